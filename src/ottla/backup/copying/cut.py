@@ -1,4 +1,22 @@
-"""Reads the offsets at which a restore point ends. The order of the readings makes them consistent."""
+"""Reads the offsets at which a restore point ends.
+
+The cluster keeps running during a backup, and we can't read all end offsets at the same instant. Instead, we
+rely on order: if one topic refers to another, we read the referring topic's end first. Whatever it refers to
+was written earlier, so the later reading includes it.
+
+Invariants:
+
+- Group positions are read before the data, so a restored group is never ahead of its topics.
+- Connect's source offsets are read before the records, and the records before their schemas.
+- Each sample lies strictly between two readings of `__transaction_state`. This lets `recovery_line.py` tell
+  whether a producer was committing while the sample was taken.
+
+For example, a group has committed offset 100 when we read the positions, and its topic has reached 120 when
+we read the data. After a restore, the group resumes at 100. It may repeat records, but doesn't skip any.
+
+Reading everything concurrently could capture the topic at 100 and the group at 120, beyond the restored log's
+end. In the same way, a source connector could resume after records that the backup doesn't contain.
+"""
 
 import asyncio
 from collections.abc import Collection
@@ -43,6 +61,7 @@ async def read_cut(
         leaders, states=states, data=data, busy=busy, sampling_s=sampling_s
     )
     ends = dict(state_ends)
+    # Each stage must finish before the next one starts, so don't gather these requests.
     for _, stage in groupby(sorted(data, key=_stage), _stage):
         ends |= await leaders.offsets(stage)
     return Cut(positions, samples, ends)

@@ -1,17 +1,30 @@
 """Decides which committed transactions a restore point must roll back. This module is pure.
 
-End offsets of different partitions can't be read at one instant. So a copy may end in the middle of a
-transaction's markers, or have a transaction but not the one whose output it has read.
+End offsets can't all be read at the same instant. A copy may therefore contain only some of a transaction's
+markers, or contain a transaction without the one whose output it read.
 
-A *boundary* of a producer lies between two of its transactions. It is represented by the set of the
-producer's commit markers after it. Markers do not name their transaction, but two things reveal a boundary:
+We cut each producer's history at a *boundary* between two of its transactions, represented by the set of
+commit markers after it. Markers don't name their transaction, but two things reveal a boundary:
 
-- A `Sample` of end offsets that was read while the producer was not committing.
-- With KIP-890, each commit has its own epoch, so a boundary lies before each commit.
+- A `Sample` of end offsets that was read while the producer wasn't committing. A sample taken during a commit
+  could fall between two markers of the same transaction.
+- With KIP-890, each commit has its own epoch, so there is a boundary before each commit.
 
-Each producer starts at its latest boundary. It moves to an earlier one as long as it keeps a transaction that
-depends on a transaction that is rolled back. This is the rollback propagation of Elnozahy et al., "A Survey
-of Rollback-Recovery Protocols in Message-Passing Systems" (2002).
+Invariants:
+
+- A transaction is either kept in all of its partitions or rolled back in all of them.
+- A kept transaction never depends on the records or group offsets of one that is rolled back.
+- If the known boundaries can't satisfy both rules, this attempt doesn't produce a restore point.
+
+Each producer starts at its latest boundary, and moves back for as long as it breaks the second rule. This is
+rollback propagation, from Elnozahy et al., "A Survey of Rollback-Recovery Protocols in Message-Passing
+Systems" (2002).
+
+For example, T1 wrote to partitions A and B, but the copy contains only A's marker, so we roll T1 back. T2
+read T1's records from A, so we roll it back too, even though all of its markers were copied.
+
+Rolling back only incomplete transactions would keep T2's results. After a restore, T1 would run again, and
+its output would be processed a second time.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

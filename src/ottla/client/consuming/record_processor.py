@@ -1,4 +1,24 @@
-"""Calls a handler for each record or batch, with retries, and several calls at the same time."""
+"""Calls a handler for each record or batch, with retries and concurrent calls.
+
+Records finish out of order, but each ordering key must stay in order, and a crash must not skip a record. The
+`Backlog` decides which record may start. This module runs the attempt, and tells the source when the record
+is finished, which allows its offset to be committed.
+
+Invariants:
+
+- A record is finished only after its handler has returned and its writes are acknowledged, or after its dead
+  letter is written.
+- Calls for the same ordering key never overlap, even if one has timed out.
+- Ownership is checked before every attempt, because a rebalance or a seek can happen while a record waits.
+- A rebalance waits for running attempts, but not for records that are waiting to be retried.
+- A failed batch doesn't reveal which record is at fault, so the failure policy only judges single records.
+
+For example, offsets 10, 11 and 12 have the keys A, B and A. If 10 fails, 11 can finish, while 12 waits for
+the retry. The committed offset stays at 10 until that record is finished.
+
+It is tempting to move on as soon as a call times out. But a thread can't be cancelled, so the old call for
+offset 10 could still complete after offset 12, and overwrite the newer result.
+"""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Hashable, Iterable, Sequence
@@ -141,6 +161,7 @@ class RecordProcessor(Generic[Key, Value]):
         try:
             await asyncio.wait((*tasks, self._failure), return_when=asyncio.FIRST_COMPLETED)
         finally:
+            # Set this before cancelling, or `_on_end` would report the cancelled attempts as failures.
             self._is_ending = True
             self._dispatch()
             attempts = list(self._attempts.values())
@@ -172,6 +193,7 @@ class RecordProcessor(Generic[Key, Value]):
                 return
 
     async def _read(self) -> None:
+        # Load the operators' requests first, so that a skipped record doesn't reach the handler again.
         await self._replays.until_read()
         while not self._state.stopped.is_set():
             if not self._backlog.wants_record:
@@ -265,6 +287,7 @@ class RecordProcessor(Generic[Key, Value]):
         record = pending.record
         if record.is_replay and not await self._confirm_replay(record):
             return _Outcome.PAUSED
+        # Check after the awaits above, during which the partition may have been revoked.
         if not self._owns(record):
             return _Outcome.FINISHED
         if not self._source.may_start(record):
@@ -273,6 +296,7 @@ class RecordProcessor(Generic[Key, Value]):
         with self._source.working(record):
             call = await self._try_handler(pending)
             is_finished = await self._try_finish(pending)
+        # Wait outside `working`, so that a hung call blocks its key but not a rebalance.
         while call is not None and not (call.has_ended or self._is_ending):
             await asyncio.sleep(_CHECK_INTERVAL_S if call.is_hung else _CANCELLING_CHECK_S)
             is_finished = is_finished or not self._owns(record) or await self._try_finish(pending)
@@ -386,6 +410,7 @@ class RecordProcessor(Generic[Key, Value]):
         if pending.final_error is not None and letters is None:
             raise pending.final_error
         try:
+            # Write the dead letter first. Once the record is finished, a crash won't redeliver it.
             if letters and pending.final_error is not None:
                 await letters.send(record, pending.final_error, pending.decision.attempts)
                 self._state.count_dead_letters()

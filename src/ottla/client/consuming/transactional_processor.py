@@ -1,21 +1,32 @@
-"""Processes records exactly once: results and offsets are committed in one transaction.
+"""Processes records exactly once, by committing results and offsets in the same transaction.
 
-A polled record waits in the list of `_process`, and then joins a transaction. The end of that transaction
-decides the record's next state:
+Many records share a transaction for throughput, but an abort undoes all of them. The processor has to isolate
+the record at fault without penalizing the others. How a transaction ends decides each record's state:
 
-    State        Cause                                        What follows
-    committed    the transaction is committed                 nothing: the record is finished
-    suspect      one of several records has failed            a transaction of its own
-    postponed    it has failed alone, and may be retried      its partition is fetched again after a delay
-    given up     it has no attempt left, or is skipped        a transaction with its dead letter and offset
-    interrupted  no record is the cause, as in a rebalance    it is fetched again, and has used no attempt
-    in doubt     the outcome of the commit is unknown         `_settle` finds it committed or interrupted
+    State        Cause                                    What follows
+    committed    the transaction committed                nothing: the record is finished
+    suspect      one of several records failed            a transaction of its own
+    postponed    it failed alone, and may be retried      its partition is fetched again after a delay
+    given up     it ran out of attempts, or was skipped   a transaction with its dead letter and offset
+    interrupted  an outside cause, such as a rebalance    it is fetched again, without using up an attempt
+    in doubt     the commit's outcome is unknown          `_settle` finds it committed or interrupted
 
-Without a dead-letter topic, a record that is given up ends the processing with its error. If the handler's
-last attempt wrote nothing, no abort is needed, and the dead letter joins the open transaction.
+Invariants:
 
-A replay has no offset to commit, and is not fetched again. So it waits in a `Backlog`, and gets a transaction
-of its own, which includes its receipt.
+- A failed call's writes are never committed. While a timed-out call is still running, we don't start the next
+  record, because the old call could write into the new transaction.
+- Offsets are sent with the member's identity, so the coordinator can reject a consumer that was replaced.
+- A commit that is in doubt is settled before the next poll. Assuming that it failed could duplicate results.
+
+For example, offsets 10 and 11 succeed, and the handler for 12 writes a result and then raises. We abort, and
+run each of the three in its own transaction. Only a failure there counts as an attempt for 12.
+
+Just adding a dead letter and committing would publish that partial result. Always aborting is safe, but too
+slow when invalid records are frequent. The dead letter therefore joins the open transaction only if the last
+attempt wrote nothing. Without a dead-letter topic, processing stops with the record's error.
+
+A replay has no offset to commit, and isn't fetched again. It waits in a `Backlog`, and runs in its own
+transaction, which includes its receipt.
 """
 
 import asyncio
@@ -248,6 +259,7 @@ class TransactionalProcessor(Generic[Key, Value]):
                 try:
                     is_postponed = await self._transact_first(records)
                 finally:
+                    # A cancelled transaction may still have committed. Drop its records before rewinding.
                     records = records[self._committed_count :]
                 if is_postponed:  # the other partitions get the next turn
                     partition = partition_of(records[0])
@@ -455,6 +467,7 @@ class TransactionalProcessor(Generic[Key, Value]):
                         next_offsets[partition] = CommittedOffset(record.offset + 1, record.leader_epoch)
                     count += 1
                 if next_offsets:
+                    # Record these first: the commit may succeed even if we never see the response.
                     self._membership.offsets_in_doubt = next_offsets
                     await self._producer.send_offsets(member, next_offsets)
         except ApiError as error:

@@ -1,16 +1,27 @@
-"""Finds out that the writers of an ordered topic have no older record on its way, so that a task can go on.
+"""Checks that no older record is on its way to an ordered topic, so that a task can continue.
 
-A check has three steps, whose order matters:
+A task merges its writers' records by timestamp (see `lanes.py`). An empty lane is ambiguous: its writer may
+have nothing to send, or may just be behind. A check tells these apart in three steps:
 
-1. Note the known ends of the task's inputs. The check *covers* the records before them.
-2. Wait until each earlier sub-topology has committed the records that it has now.
-3. Look up the ends of the task's ordered partitions.
+1. Note the known end offsets of the task's inputs. The check *covers* the records before them.
+2. Wait until each upstream sub-topology has committed all of its current input.
+3. Look up the end offsets of the task's ordered partitions.
 
-A record that is older than a covered one was in the inputs before step 1, so it lies before the ends of
-step 3. A lane that is read up to there and is empty has no such record.
+If the input arrives in timestamp order, any record older than a covered one entered the application before
+step 1. Step 2 pushes it through, so it lies before the offsets from step 3.
 
-A step with `idle` can still hold back an older result. Its task commits the time at which that result is due,
-and a check covers no record from that time on. Step 2 lasts until the check covers the oldest waiting record.
+Invariants:
+
+- A record passes an empty lane only if it is covered, and the lane has been read up to the step 3 offset.
+- A step with `idle` can hold back a result even after committing its input. Its task commits the time when
+  that result is due, and a check covers nothing from that time on. Step 2 lasts until the check covers the
+  oldest waiting record.
+
+For example, writer A has sent a record stamped 10:05, while B is still retrying one stamped 10:01. Step 2
+waits for B, step 3 includes its result, and the task processes 10:01 first.
+
+Running step 3 before or alongside step 2 would miss B's result, whose window could then close without it. So
+would a timeout, which can't distinguish an idle writer from one that is lagging, retrying or restarting.
 """
 
 import asyncio
@@ -73,6 +84,7 @@ class OrderChecks:
         for id_ in needing.keys() - self._checks.keys():
             oldest_ms = min(feeder.waiting.uncovered_ms or 0 for feeder in needing[id_])
             upstream = Upstream(self._topology, self._cluster, self._topics[id_], oldest_ms)
+            # Capture these before the check starts. It proves nothing about records that arrive later.
             ends = {
                 partition: self._known_end(partition)
                 for feeder in needing[id_]
@@ -86,6 +98,7 @@ class OrderChecks:
     ) -> None:
         await upstream.wait_for(self._earlier[feeders[0].task.subtopology.id])
         ordered = [partition for partition in covered if partition.topic in self._writers]
+        # Look these up only after the wait, so that they include everything the writers sent during it.
         ranges = await find_offset_ranges(self._cluster, ordered)
         for feeder in feeders:
             inputs = feeder.waiting.lanes

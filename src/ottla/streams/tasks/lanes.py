@@ -1,13 +1,22 @@
-"""The fetched records of one input partition, in one FIFO queue for each task that has written them.
+"""Buffers an input partition's records in one FIFO queue, or *lane*, per upstream task.
 
-Each writer of an ordered repartition topic adds a header with its partition number. The reader keeps a *lane*
-for each writer, and one for records without that header. Any other input has only this last lane.
+Several tasks write to the same repartition topic, each at its own pace. In an ordered topic, every writer
+adds a header with its partition number, so the reader can separate the writers and merge them by timestamp.
+One extra lane takes the records without that header. Other inputs use only that lane.
 
-Lanes are bounded, because the topic is the buffer: a full lane ignores further records, and the consumer
-fetches them again when the lane is empty.
+Invariants:
 
-Example: the offsets 0 to 3 have the writers A, B, A, B, and the task has processed the records of B. It
-commits the offset 0, and that B is at 4. After a restart, the lane of B ignores the offsets 1 and 3.
+- Each lane receives its writer's records once, in offset order and without gaps.
+- The committed offset is the lowest unprocessed offset in any lane. Each lane's own offset is committed with
+  it, as metadata.
+- Lanes are bounded. A full lane ignores further records, and the consumer fetches them again once it is
+  empty. Pausing the whole partition instead would cut off the slow writer that the merge is waiting for.
+
+For example, offsets 0 to 3 come from writers A, B, A and B, and the task has processed B's records. It
+commits offset 0, and notes that B is at 4. After a restart, B's lane ignores offsets 1 and 3.
+
+Processing in offset order would let the fastest writer advance stream time, and close windows that the others
+are still filling. A perfectly ordered backlog once lost three quarters of its records as late that way.
 """
 
 from bisect import bisect_left
@@ -131,6 +140,8 @@ class Lanes:
         by_lane = _split(records)
         self._grow(1 + max(by_lane, default=0))
         for index, lane in enumerate(self._lanes):
+            # `self.position` is still where this poll began. A lane that is behind it has missed records, and
+            # must fetch those before it accepts later ones.
             if lane.is_full or lane.read_to < self.position:
                 continue
             if own := by_lane.get(index):

@@ -1,9 +1,22 @@
-"""Decides which records of a join's stream must still wait for rows of its table.
+"""Decides which stream records in a join must still wait for table rows.
 
-A record can arrive before a row that was written just before it, because the two come in different fetches.
-So the end of the table is looked up. When the table is fetched up to that end, the lookup *covers* the
-records that were known to exist before it began, so a backlog needs only one. Later records wait for the next
-lookup, but don't hold up the covered ones. Otherwise, a table that keeps growing would starve its stream.
+The stream and the table are fetched separately, so a record can arrive before a row that was written just
+ahead of it. To avoid missing that row, we look up the table's end offset and read up to it. The lookup then
+*covers* the stream records that were known to exist before it began, so a backlog needs only one lookup.
+
+Invariants:
+
+- A lookup's records and target offset never change. Later records wait for the next lookup, without blocking
+  the covered ones.
+- The target is the high watermark. The last stable offset could exclude a row from the record's own
+  transaction, if the table's commit marker is written later than the stream's.
+- Waiting for the target has a deadline, so a transaction that stays open can't stop the join.
+
+For example, the stream ends at offset 50, and the lookup finds that the table ends at 200. Once the table is
+fetched up to 200, the records below 50 are released, even if the table has grown to 300 by then.
+
+Waiting until the table is fully caught up would move the target with every poll. A table that keeps growing
+could then starve its stream indefinitely.
 """
 
 from collections.abc import Callable, Mapping

@@ -1,4 +1,24 @@
-"""The snapshot of existing rows. Rows are read in key order, so that an interrupted snapshot can resume."""
+"""Reads the tables' existing rows in key order, so that an interrupted snapshot can resume.
+
+A snapshot sees the database at one LSN, and streaming continues from there. That view is lost when the
+session ends, so a resumed snapshot has to combine the rows it already sent with a newer view.
+
+Invariants:
+
+- Tables are read in oid order, and each record's offset names the table and the last key read. If the key is
+  missing or masked, or its sort order has changed, an interrupted table is read again from the start.
+- PostgreSQL compares the keys, using each column's type and collation, so that "already read" agrees with
+  `ORDER BY`. Comparing their text in Python would put 10 before 9.
+- Tables are locked before they are read. If one was rewritten before we got the lock, we retry with a new
+  view.
+- When we can't tell whether a row was read, its change is emitted. A duplicate is better than a loss.
+
+For example, a snapshot at LSN 500 stops after key 5, and resumes with a view at LSN 800. A stream first
+delivers the changes to keys up to 5 between those LSNs (see `changes.py`). We then read the keys above 5.
+
+Simply continuing after key 5 and streaming from 800 would lose an update to row 3 at LSN 600. Streaming every
+change from 500 instead would send newly inserted rows twice.
+"""
 
 import asyncio
 import logging
@@ -221,6 +241,7 @@ class Snapshot:
         held: list[bytes] = []
         while self._session.is_copying:
             lines = held + await self._session.read(self._config.max_batch_size, timeout_s=1)
+            # Hold back one row, so that the last batch has a record to carry the end-of-table offset.
             held = [lines.pop()] if lines and self._session.is_copying else []
             yield list(map(parse_copy_row, lines)), not self._session.is_copying
 
@@ -229,6 +250,7 @@ class Snapshot:
         name = identifier(published.schema, published.name)
         # Take the lock. LOCK TABLE would refuse a user who may read only some columns.
         await self._session.query(f"SELECT FROM {_rows_of(published)} LIMIT 0")
+        # Check only once we hold the lock, or a rewrite could slip in between the check and the read.
         ((is_rewritten, size, estimated_rows),) = await self._session.query(_STORAGE, oid)
         if is_rewritten:
             raise Retry(f"The table {name} was rewritten before the snapshot could lock it.")

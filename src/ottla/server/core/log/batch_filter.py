@@ -1,4 +1,21 @@
-"""Decides which records of a batch compaction retains (`Cleaner`, `MemoryRecords.filterTo`)."""
+"""Decides which records in a batch survive compaction (`Cleaner`, `MemoryRecords.filterTo`).
+
+Keeping each key's latest value isn't enough. Consumers and replicas that have read part of the log still need
+the tombstones and transaction markers that follow, and producer state is rebuilt from batch headers.
+
+Invariants:
+
+- A tombstone that is its key's latest record stays until its delete horizon, `delete.retention.ms` after the
+  first round that saw it. A marker's horizon is only set once its transaction's batches are gone.
+- Neither tombstones nor markers expire while a replica is out of sync.
+- An active producer's last batch keeps its header, and with it the sequence number, even if it is emptied.
+
+For example, key A has a value at offset 10 and a tombstone at 20. The first round removes the value and sets
+the horizon. A consumer that has already read the value has until then to learn about the deletion.
+
+Going by the clock alone would break replicas. A follower that goes offline at offset 15 and returns after the
+horizon would never receive the tombstone. It would keep A forever, and serve it if it became the leader.
+"""
 
 from collections.abc import Mapping
 from enum import Enum, auto
@@ -75,6 +92,7 @@ class BatchFilter:
     ) -> WithJobs[FilteredBatch | None]:
         """Return what replaces the batch, or None to remove it."""
         if header.is_control:
+            # Call this even if the marker hasn't expired, because it also records that the transaction ended.
             decided = self._transactions.can_discard_marker(header, end_transaction(batch, 0, header))
             discard = decided and self._has_expired(header)
         else:

@@ -1,10 +1,22 @@
-"""Compaction: a log keeps at least the last record of every key (`Cleaner`).
+"""Log compaction: retains at least the last record for every key (`Cleaner`).
 
-A round first reads the dirty part of the log and stores the latest offset of each key. Then it copies all
-segments up to there without the superseded records. Adjacent small segments are merged. New files have the
-suffix `.cleaned`. When they are complete and synced, they are renamed to `.swap`, and then replace the old
-ones. After a crash at any point the log therefore has either the old segments or the new ones (see
-`leftovers`).
+A round first reads the dirty part of the log, and maps each key to its latest offset. It then copies the
+segments up to that point without the superseded records, merging small neighbours. The round runs in short
+steps, and between any two of them the log may be truncated or the node may crash.
+
+Invariants:
+
+- Retained records keep their offsets. Aborted records aren't mapped, so they never supersede a value.
+- New files are written as `.cleaned`, synced, and renamed to `.swap` before they replace the old ones. A
+  crash therefore leaves either the old segments or the new ones (see `leftovers.py`).
+- The round is aborted if the log was truncated, or the segments being read were deleted, during a pause.
+- Every batch is validated before it is copied, because rewriting it would give damage a valid checksum.
+
+For example, offsets 0 to 3 have the keys A, B, A and B, and offset 3 was aborted. The map is {A: 2, B: 1}, so
+records 1 and 2 remain. Mapping every record would remove B's only committed value.
+
+It isn't enough to check the log once at the start. If it were truncated to offset 2 during the round, the
+swap would bring back record 2, and drop record 0, which is now A's latest value.
 """
 
 from collections.abc import Callable, Generator, Iterator, Sequence
@@ -182,6 +194,8 @@ class _Round:
                 # Apache Kafka uses the modification time of an empty segment as its largest timestamp. A
                 # lookup by an earlier time would stop in this segment, and find nothing.
                 cleaned.file.set_modified(0)
+            # Sync before the swap, since recovery trusts `.swap` files. The log can change during the sync,
+            # so check it again afterwards, and don't yield between that check and the swap.
             yield cleaned.files
             self._check_unchanged(group)
         except BaseException:

@@ -1,9 +1,23 @@
-"""Flushes a log to disk and keeps its recovery point.
+"""Flushes a log to disk and tracks its recovery point.
 
-All records below the recovery point are on disk. Recovery after a crash starts in the segment that contains
-the recovery point. A log has one sync at a time, in the background. Flush calls that arrive during a sync are
-all served by the next sync. After a failed sync the log directory must go offline, because a second sync
-would report success although records are lost.
+Crash recovery starts in the segment that contains the recovery point, and trusts all earlier segments without
+checking them. Syncs run in the background, so the log can grow, roll or be truncated during one.
+
+Invariants:
+
+- Every record below the recovery point is on disk, along with its leader epoch and its file's directory
+  entry. Syncing only the file would let a power cut remove a newly rolled segment altogether.
+- The recovery point leaves a segment only after that segment's final indexes are synced.
+- Only one background sync runs at a time. Flush calls that it doesn't cover share the next one.
+- A failed sync is never retried, because a second fsync would report success even though records were lost.
+  The log directory must go offline instead.
+
+For example, a sync up to offset 100 is running when the log is truncated to 80 and grows back to 100. That
+sync may have missed the new records. The truncation increments `_generation`, so we disregard the sync when
+it completes, and start another one for any caller that is still waiting.
+
+Advancing the recovery point when a sync starts, or whenever one completes, would declare records durable
+while they are only in the page cache. After a power cut, recovery could skip a damaged segment.
 """
 
 from collections.abc import Callable
@@ -224,6 +238,7 @@ class Flusher:
             # The indexes of the active segment need no sync, because recovery rebuilds them.
             files += [segment.file] if segment is self._segments.active else segment.files
         files += self._snapshots.unsynced.values()
+        # Reset these now, not on completion: a roll during this sync must carry over to the next.
         names = self._names
         self._names = []
         self._snapshots.unsynced = {}
@@ -233,6 +248,7 @@ class Flusher:
     def _synced(self, end: int, generation: int, error: OSError | None) -> None:
         assert self._under_way_to >= 0, "a log has one sync at a time"
         self._under_way_to = -1
+        # Run these before checking for failure, because they wait for the disk even if the log was deleted.
         while self._after_sync:
             self._after_sync.pop()()
         if self.failure is not None:

@@ -1,10 +1,23 @@
-"""The start offset of each leader epoch.
+"""Tracks the offset at which each leader epoch starts.
 
-Replicas compare them to find where their logs diverge (KIP-101, KIP-279).
+Two replicas can hold different records at the same offset. Since each epoch has only one leader, they can
+find where their logs diverge by comparing epochs (KIP-101, KIP-279). The entries are saved in
+`leader-epoch-checkpoint`: a line with `0`, a line with their count, and then an `epoch offset` line for each.
+That file and the segments reach the disk separately, so a crash can leave them in disagreement.
 
-The file `leader-epoch-checkpoint` has the lines `0`, the number of entries, and `epoch offset` for each. A
-new epoch is on disk before the recovery point passes its first record. Removed entries may stay longer,
-because loading the log removes them again.
+Invariants:
+
+- Both epochs and offsets are in ascending order.
+- A new epoch is on disk before the recovery point passes its first record. Until then, recovery can find it
+  in the batches.
+- Removed entries may remain in the file for a while, because loading the log removes them again.
+- If a batch and the file disagree, the batch wins.
+
+For example, with the entries (3, 0) and (5, 100), a follower that asks about epoch 4 learns that epoch 3 ends
+at offset 100. It truncates to 100, and then appends records from epoch 5.
+
+Simply trusting the file at startup would be wrong. A power cut can undo that follower's truncation and
+appends, yet keep its new checkpoint. The old records would then pass for epoch 5, and hide the divergence.
 """
 
 from bisect import bisect_right

@@ -1,4 +1,23 @@
-"""The producers of one log and their open transactions (`ProducerStateManager`, without its files)."""
+"""Tracks a log's producers and their open transactions (`ProducerStateManager`, without its files).
+
+This state lets the leader recognize retried batches, and decide how far `read_committed` consumers may read.
+Followers and recovery build it from the same batches, because a retry can arrive after a failover.
+
+Invariants:
+
+- Changes are staged, and applied only after the write succeeds. Otherwise, the retry of a failed write would
+  be acknowledged as a duplicate.
+- A transaction holds back consumers until the high watermark passes its marker, not just until it is written.
+- Producers expire by the broker's clock, and never during a transaction.
+- A new producer's later batch can't overtake an earlier one that was rejected with a temporary error.
+
+For example, a new producer has sequences 0 and 1 in flight, as Java's client and librdkafka allow. Batch 0 is
+rejected because the disk is full, and space is freed before batch 1 arrives. We remember the first attempt
+and reject batch 1 too, so the producer resends both in order.
+
+Remembering only successful appends wouldn't work, because a log accepts any sequence number from an unknown
+producer. Batch 1 would be written, and every retry of batch 0 would then fail as out of order.
+"""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -85,6 +104,7 @@ class ProducerState:
         """Check a batch of a producer at `offset`, and add its changes to `staged`. Raises AppendRefused."""
         producer_id = header.producer_id
         assert producer_id >= 0, "only batches with a producer id change the state of producers"
+        # Look at staged entries first: one append can contain several batches from the same producer.
         entry = staged.entries.get(producer_id) or self.producers.get(producer_id)
         before = entry or ProducerEntry(producer_id)
         if header.attributes & TRANSACTIONAL_FLAG and origin is not Origin.REPLICATION:

@@ -1,7 +1,22 @@
 """Recovers one segment after a crash: keeps its valid batches and removes the rest (`LogSegment.recover`).
 
-Recovery checks all batches, and rebuilds the indexes, leader epochs and producers from them. A second
-recovery changes nothing.
+After a power cut, any unsynced write may be missing or incomplete. That includes truncations, so the file can
+also contain intact batches that the log had already removed.
+
+Invariants:
+
+- The result is a prefix of the file. We stop at the first bad batch, even if valid ones follow it.
+- Every retained batch is complete and passes its checksum. Offsets increase and stay below the next segment's
+  base offset, and leader epochs never decrease.
+- The indexes, leader epochs and producer state are rebuilt from the retained batches.
+- Running recovery a second time changes nothing.
+
+For example, a follower holds offsets 100 and 101 from epoch 3. It truncates both, and appends a new offset
+100 from epoch 4. If only the append reaches the disk, the old 101 can reappear right after it, with a valid
+checksum and the expected offset. Only its lower epoch gives it away.
+
+Checksums alone would therefore bring back removed records. Checking only the headers fails too, because a
+torn write can leave a plausible header in front of damaged records, which we would then serve.
 """
 
 from collections.abc import Generator
@@ -58,6 +73,7 @@ def recover_segment(
             )
         if header.last_offset > offset_max:
             break  # truncated before the roll, but the truncation had not reached the disk
+        # Keep this after all the checks, so a rejected batch never reaches the indexes or producer state.
         run = index_run(segment, position, data[:_STEP_BYTES], header, offset_max)
         epoch = header.leader_epoch
         if epoch >= 0:

@@ -1,4 +1,22 @@
-"""The disk work of a truncation: loads what the truncation will read, and shortens the files."""
+"""The disk work behind a truncation: preloads the data that it will read, and shortens the files.
+
+Truncating a log takes more than shortening a file. It reads indexes, and may replay batches to rebuild the
+producer state. Meanwhile, `sendfile` may still be sending the removed records: the socket borrows their pages
+from the page cache instead of copying them.
+
+Invariants:
+
+- Everything that the truncation reads is loaded by a worker first, so a slow disk doesn't block the event
+  loop.
+- Bytes that were lent to a socket are never truncated in place.
+
+For example, a segment has lent its first 9,000 bytes to sockets, and must shrink to 6,000. We copy the first
+6,000 bytes to a new file and rename it over the original, which leaves the borrowed pages intact. If it had
+lent only 5,000, we would truncate it in place.
+
+Always truncating in place would be cheaper, but the kernel would write zeros into a response that is still
+being sent. A consumer that doesn't verify checksums would accept them as data.
+"""
 
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
@@ -91,5 +109,6 @@ def _replace_by_prefix(disk: Disk, path: str, size: int) -> None:
     copy = disk.open(f"{path}.copy{DELETED}")  # after a crash, startup removes a file with this suffix
     for position in range(0, size, _COPY_BYTES):
         copy.write(position, original.read(position, min(_COPY_BYTES, size - position)))
+    # Sync before renaming, or a power cut could replace durable records with an incomplete copy.
     copy.sync()
     disk.rename(copy.path, path)

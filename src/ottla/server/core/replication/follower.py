@@ -1,15 +1,27 @@
-"""A follower of one partition in one leader epoch: decides what to fetch and how to apply the response.
+"""A partition's follower for one leader epoch: decides what to fetch and how to apply the response.
 
-Each fetch contains the end offset of the follower's log and the epoch of its last record. If the leader's log
-has another record there, the response contains the end offset of that epoch in the leader's log (KIP-595).
-The follower truncates its log to the last offset that both logs can share, and fetches again from there. It
-never truncates to its high watermark, which would lose records (KIP-101), and two quick changes of the leader
-do no harm (KIP-279).
+After an election, the follower's log may end with records that the new leader never received. Each fetch
+therefore carries the follower's end offset and its last record's epoch. If these don't match the leader's
+log, the leader responds with the offset where that epoch ends (KIP-595). The follower truncates and fetches
+again until the logs agree, which also handles several elections in a row (KIP-279).
 
-If the leader has no record at the end of the follower's log, there are two cases. If the leader's log is
-shorter, after an unclean election, the follower truncates to the leader's log end. If the leader's log starts
-later, the follower starts again from that offset. Records that are only in tiered storage are not copied: the
-follower continues after them (KIP-405).
+Invariants:
+
+- Records are appended only if they were fetched from the current log end, and the leader saw no divergence.
+- The follower's high watermark never passes its own log end, even when the leader's does.
+- If the logs diverge before the leader's log start offset, the follower discards all of its records.
+
+For example, epoch 3 ends at offset 120 on the follower and at 100 on the leader, so the follower truncates to
+100. If the leader has already deleted everything below 110, the follower empties its log and starts at 110
+instead. Its older records can no longer be compared, and might open a transaction whose marker it will never
+receive. That would block `read_committed` consumers once this replica became the leader.
+
+Truncating to the follower's own high watermark looks simpler, but that value trails the leader's. It would
+discard committed records, and lose them for good if this replica were elected next (KIP-101).
+
+A fetch can also be out of range. If the leader's log is shorter, as after an unclean election, the follower
+truncates to its end. If it starts later, the follower restarts from there. Records that exist only in tiered
+storage are skipped rather than copied (KIP-405).
 """
 
 from enum import IntEnum
@@ -198,6 +210,7 @@ class FollowerReplica:
             return []  # the response to an earlier fetch
         match response.error:
             case ErrorCode.NONE:
+                # Check this first: the leader's high watermark doesn't apply to diverged records.
                 if response.diverging is not None:
                     return self._truncate_to_common_offset(*response.diverging, response.log_start)
                 return self._append(response)

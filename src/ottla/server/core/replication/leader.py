@@ -1,16 +1,24 @@
-"""The leader of one partition in one leader epoch: decides which records are committed and proposes the ISR.
+"""A partition's leader for one leader epoch: decides which records are committed, and proposes ISR changes.
 
-**The high watermark** is the smallest log end offset in the *maximal* ISR.
+The controller may elect any in-sync replica, so all of them must hold every committed record. But the
+controller owns the ISR, and the leader only learns about a change after it has happened. The leader therefore
+waits for the *maximal* ISR: the last confirmed ISR, plus any follower that it has proposed to add or that is
+about to join (KIP-497).
 
-This contains the committed ISR and the followers that the leader has proposed to add, because the controller
-may have added them already (KIP-497). A follower that the leader has proposed to remove stays in it until the
-controller agrees. A follower that is about to join counts as well. The high watermark never decreases, and
-does not advance while fewer than `min.insync.replicas` are in sync (KIP-966).
+Invariants:
 
-**The ISR** gains followers that have reached the high watermark and the first offset of this epoch. It loses
-followers that were not caught up for `replica.lag.time.max.ms`. The leader proposes one change at a time. If
-the result of a proposal is unknown, the proposed followers stay in the maximal ISR until the metadata shows
-the result.
+- The high watermark advances to the smallest log end offset in the maximal ISR. It never decreases, and stays
+  put while fewer than `min.insync.replicas` replicas are in sync (KIP-966).
+- A follower joins once it has reached both the high watermark and this epoch's first offset. A new leader's
+  high watermark may be out of date, so it isn't enough on its own.
+- A follower that lags for `replica.lag.time.max.ms` is removed, but counts until the controller agrees.
+- Only one proposal is in flight. It stays in force until a response or the metadata reveals its outcome.
+
+For example, the ISR is {1, 2}, and leader 1 proposes adding broker 3, which is at offset 100. Brokers 1 and 2
+then reach 110, but the high watermark stays at 100 until broker 3 fetches more.
+
+Counting only the confirmed ISR, or forgetting the proposal after a timeout, would commit up to 110. If the
+controller had already added broker 3, it could now elect a leader that lacks ten acknowledged records.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -196,6 +204,7 @@ class LeaderReplica:
         assert log_end >= self.log_end, "a leader never truncates"
         if self._followers:
             for follower in self._followers.values():
+                # Do this before moving `log_end`: a follower at the old end still counts as caught up.
                 follower.before_append(self.log_end, self._last_fetch_ms.get(follower.broker_id, NEVER_MS))
             self.log_end = log_end
             return self._advance(now.mono_ms)

@@ -1,7 +1,22 @@
-"""EndTxn: a transaction is committed or aborted, in two steps (KIP-98).
+"""EndTxn: commits or aborts a transaction in two phases (KIP-98).
 
-The coordinator first writes the outcome (PrepareCommit or PrepareAbort). When this record is committed, it
-writes a marker to each partition of the transaction. When all have their marker, the transaction is complete.
+All of a transaction's partitions must see the same outcome, even if the coordinator fails halfway through.
+The coordinator therefore logs its decision first (PrepareCommit or PrepareAbort), and then writes a marker to
+each partition. The transaction is complete when all markers are written.
+
+Invariants:
+
+- The decision is replicated before the client gets a response, and before any marker is sent.
+- A prepared outcome never changes. A new coordinator finishes it by sending the markers again.
+- From transaction version 2, ending a transaction bumps the producer epoch, so that a delayed request can't
+  become part of the next transaction (KIP-890).
+
+For example, a producer commits with epoch 7, the coordinator moves to epoch 8, and the response is lost. The
+retry still carries epoch 7. It gets CONCURRENT_TRANSACTIONS while markers are pending, and then succeeds.
+Rejecting every old epoch would fence a healthy producer whose transaction was in fact committed.
+
+Sending markers without waiting for replication would break atomicity. The next coordinator might still see an
+ongoing transaction and abort it, after some partitions had already committed.
 """
 
 from typing import NamedTuple
@@ -40,6 +55,7 @@ class EndTransaction(NamedTuple):
 
     def decide(self, context: TransactionsContext) -> EndedTransaction:
         transaction = context.find(self.transactional_id)
+        # This must precede `_check_producer`, which would fence the new epoch while markers are pending.
         if transaction.is_prepared and self.producer == transaction.next_producer:
             # The client has the response for the prepared transaction, and already ends the next one.
             raise ApiError(ErrorCode.CONCURRENT_TRANSACTIONS)

@@ -1,4 +1,22 @@
-"""Writes markers to the partitions of ended transactions (`TransactionMarkerChannelManager`)."""
+"""Writes commit and abort markers to a transaction's partitions (`TransactionMarkerChannelManager`).
+
+By this point the outcome is final, and the client may already know it. Each partition blocks its
+`read_committed` consumers until the marker arrives, so delivery has to survive outages and leader changes.
+
+Invariants:
+
+- A transaction is complete only when every partition has replicated its marker or has been deleted.
+- Retries are unlimited, and each one looks up the leader again. A missing response counts as a failure.
+- A replaced coordinator stops sending. Markers carry its epoch so that partitions can reject a late one,
+  which could otherwise end the producer's next transaction.
+
+For example, a transaction wrote to partitions A and B. A acknowledges its marker, but B has no leader, so we
+keep retrying B. If the coordinator fails now, its successor finds the transaction still prepared, and sends
+both markers again.
+
+Completing the transaction after the first marker, or after a few retries, would erase its partition list.
+Nothing would send B's marker any more, and the transaction would be committed in A but left open in B.
+"""
 
 import logging
 from collections import defaultdict

@@ -1,4 +1,23 @@
-"""Leader: tracks which records each replica has, and determines which are committed."""
+"""The Raft leader: tracks each replica's progress, and decides which records are committed.
+
+A record may only be committed once every possible future leader is certain to have it. Followers pull
+records, so their fetches are the leader's only evidence of their progress and of its own authority.
+
+Invariants:
+
+- The high watermark is an offset that a majority of voters have synced, and it never decreases. Observers
+  don't count, and neither do the leader's own unsynced records.
+- The high watermark is unknown until that majority has a record from the current epoch (Raft §5.4.2).
+- The leader resigns if a majority stops fetching, because the others may have elected a successor.
+
+For example, epoch 5 starts at offset 100, and the three voters match the leader's log up to 105, 100 and 90.
+A majority has reached 100, but we don't commit anything yet. When the second voter reaches 101, so does the
+high watermark.
+
+Just counting copies would commit too early. Suppose that the records from 90 to 99 date from epoch 3, and the
+third voter returns with different ones from epoch 4. Elections compare the last epoch first, so it could win
+the second voter's vote and overwrite them. Once a majority has a record from epoch 5, it can't win.
+"""
 
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

@@ -1,4 +1,22 @@
-"""Fetch (1) on the side of followers and observers (KIP-595)."""
+"""Fetch (1), as sent by Raft followers and observers (KIP-595).
+
+KRaft has no separate acknowledgement. A fetch asks for new records and, at the same time, tells the leader
+that it can count all earlier ones towards a commit.
+
+Invariants:
+
+- A voter fetches only when its whole log is synced.
+- Appended batches follow each other without gaps, and their epochs never decrease.
+- The high watermark advances only on a response that continues our log, and never passes our log end.
+- Committed records are never truncated. If a leader asks for that, we raise `DivergedHistory`.
+- While `replica.unconfirmed` is set, we only verify that batch, and apply nothing (see `history_check.py`).
+
+For example, follower B receives offsets 100 to 109 from leader A, syncs them, and then fetches from 110. With
+three voters, A can now commit them even though C is still at 100.
+
+Fetching while the sync is still running would be faster. But B could then lose those records in a power cut
+after A had committed them, and B and C could elect a leader that doesn't have them.
+"""
 
 from itertools import islice
 
@@ -99,6 +117,7 @@ def _apply(replica: Replica, follower: Follower, partition: fetch_response.Parti
             leader = f"leader {follower.leader_id}"
             replica.emit(LogMessage(f"Fetching snapshot {snapshot_id} from Fetch response from {leader}"))
     else:
+        # Append first, because the high watermark is capped at the end of our log.
         _append(replica, partition.records or b"")
         _advance_high_watermark(replica, partition.high_watermark)
 

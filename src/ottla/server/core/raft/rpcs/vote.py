@@ -1,4 +1,22 @@
-"""Vote (52), versions 0-2: pre-votes (KIP-996, from version 2) and votes (KIP-595)."""
+"""Vote (52), versions 0-2: pre-votes (KIP-996, from version 2) and votes (KIP-595).
+
+An election must produce at most one leader per epoch, and that leader must hold every committed record. Both
+guarantees rely on the fact that any two majorities share a voter.
+
+Invariants:
+
+- A replica votes for only one candidate per epoch, and the vote is on disk before the response is sent.
+- The candidate's log must be at least as up to date as the voter's. The last epoch is compared first, and the
+  end offset breaks a tie.
+- A pre-vote only asks whether the candidate could win. It isn't stored, and doesn't use up the real vote.
+
+For example, A and B have committed up to offset 100 in epoch 4, while C is at 90. When A fails, B rejects C
+but C accepts B, so the ten records survive. B would also reject a log that ends at 120 in epoch 3: it is
+longer, but lacks everything that was committed in epoch 4.
+
+Keeping the vote only in memory isn't enough. B could vote for A, restart, and vote for C in the same epoch.
+Both would then have a majority, and write different records under the same epoch and offsets.
+"""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.topics import METADATA_TOPIC
@@ -83,6 +101,7 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
             replica, event.listener, vote_response.NodeEndpoint, is_supported=event.version >= 1
         ),
     )
+    # Effects run in order, so the vote that `_vote` persisted is on disk before the candidate can count it.
     replica.emit(Respond(event.ticket, response))
 
 
@@ -123,6 +142,7 @@ def _vote(replica: Replica, voter_id: int, request: vote_request.PartitionData) 
     refused = validate_voter_only_request(replica, request.replica_id, request.replica_epoch)
     if refused is not None:
         return refused, False
+    # Enter the new epoch before deciding, because the old epoch's vote and leader no longer apply.
     if request.replica_epoch > replica.state.epoch:
         become_unattached(replica, request.replica_epoch)
     if not is_for_this_replica(replica, voter_id, request.voter_directory_id):
