@@ -63,7 +63,7 @@ WITH_FRAGMENTS = {
     "docs/streams/reference.md",
     "docs/connect/reference.md",
 }
-"""Their examples are fragments, not programs."""
+"""Pages that contain fragments, so they can't be run from top to bottom."""
 LANGUAGES_NOT_RUN = {"", "ini", "json", "mermaid", "properties", "py", "shell", "text", "toml", "yaml"}
 SKIPPED_NOTES = {"needs docker", "takes long", "stays open, takes long"}
 """Blocks that other tests run, or none."""
@@ -107,6 +107,13 @@ def test_every_block_of_a_page_works_unchanged(page: str, tmp_path: Path) -> Non
                 runner.run_block(block)
     finally:
         runner.close()
+
+
+def test_the_opening_event_time_example_prints_the_documented_count(tmp_path: Path) -> None:
+    program, output, *_ = blocks(ROOT / "docs/streams/event-time.md")
+    with closing(PageRunner(checkout(tmp_path))) as runner:
+        runner.run_block(program)
+        runner.run_block(output)
 
 
 def test_all_commands_of_the_documentation_are_tested() -> None:
