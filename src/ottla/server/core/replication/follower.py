@@ -12,7 +12,7 @@ Invariants:
 - If the logs diverge before the leader's log start offset, the follower discards all of its records.
 
 For example, epoch 3 ends at offset 120 on the follower and at 100 on the leader, so the follower truncates to
-100. If the leader has already deleted everything below 110, the follower empties its log and starts at 110
+100. If the leader has already deleted everything below 100, the follower empties its log and restarts there
 instead. Its older records can no longer be compared, and might open a transaction whose marker it will never
 receive. That would block `read_committed` consumers once this replica became the leader.
 
