@@ -153,7 +153,7 @@ def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
         evidence.append(
             Text(
                 "After a repartition, windows also wait for open transactions in the inputs, and for "
-                "results that wait for an idle input. The application's health check identifies that input "
+                "results awaiting the idle timeout. The application's health check identifies that input "
                 "partition."
             )
         )

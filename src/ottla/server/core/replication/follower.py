@@ -9,7 +9,7 @@ Invariants:
 
 - Records are appended only if they were fetched from the current log end, and the leader saw no divergence.
 - The follower's high watermark never passes its own log end, even when the leader's does.
-- If the logs diverge before the leader's log start offset, the follower discards all of its records.
+- If the logs diverge at or before the leader's log start offset, the follower discards all of its records.
 
 For example, epoch 3 ends at offset 120 on the follower and at 100 on the leader, so the follower truncates to
 100. If the leader has already deleted everything below 100, the follower empties its log and restarts there
