@@ -15,14 +15,14 @@ from ottla.server.requests.api import Api, served_apis
 _HEAD: Final = f"""\
 # APIs
 
-This page lists the APIs of Kafka's protocol that Ottla serves, at all versions that \
+This page lists the Kafka protocol APIs that Ottla serves, at all versions that \
 Apache Kafka {KAFKA_SERIES} serves.
-The linked file of each API says what its versions add and which errors it returns. APIs that are not listed
+Each API's linked file explains what its versions add and which errors it returns. APIs that are not listed
 are not advertised to clients. [Compatibility](../compatibility.md) lists the differences.
 """
 _LISTENERS: Final = {
-    "broker": ("Brokers", "by the listeners of brokers"),
-    "controller": ("Controllers", "by the listeners of controllers"),
+    "broker": ("Brokers", "on broker listeners"),
+    "controller": ("Controllers", "on controller listeners"),
 }
 
 

@@ -7,11 +7,11 @@ from ottla.cli.catalogue import COMMANDS_BY_TASK, TOOL_MODULES, summary
 _HEAD: Final = """\
 # Commands
 
-Run a command as `bin/ottla COMMAND`. `bin/ottla COMMAND --help` shows its options. A command that names one
+Run a command as `bin/ottla COMMAND`. `bin/ottla COMMAND --help` shows its options. A command based on one
 of Kafka's tools has the same options, output and exit codes, and is also in `bin/` under Kafka's name.
 
 Ottla's own commands exit with 1 after a failure, with 2 if the command line is invalid, and with 3 if they
-worked and found a problem.
+ran successfully but found a problem.
 """
 
 

@@ -21,14 +21,14 @@ from tools.docs.descriptions import describe_class, describe_function
 _REFERENCE: Final = """\
 # Connect API reference
 
-Import the names on this page from `ottla.connect`, and those for tests from `ottla.testing`.
+Import the names on this page from `ottla.connect`, and the test helpers from `ottla.testing`.
 [Write a connector](writing-connectors.md) shows how to use them. A method that can return an
-`Awaitable` may be `async`, or plain.
+`Awaitable` can be defined with either `async def` or `def`.
 """
 _SETTINGS: Final = """\
 # Connect settings
 
-The settings of workers, connectors, converters and transformations. [Run Connect](workers.md) explains them.
+Settings for workers, connectors, converters and transformations. [Run Connect](workers.md) explains them.
 """
 _WITH_BASES: Final[dict[type, list[type]]] = {
     connect.Source: [Plugin, Connector],
@@ -79,7 +79,7 @@ def connect_settings_page() -> str:
         "## Converters\n",
         *_plugins(plugins, connect.Converter),
     ]
-    parts += ["## Transformations and predicates\n", "Each transformation also has these settings:\n"]
+    parts += ["## Transformations and predicates\n", "Each transformation also accepts these settings:\n"]
     return "\n".join(
         [*parts, _table(Condition), *_plugins(plugins, connect.Transformation, connect.Predicate)]
     )

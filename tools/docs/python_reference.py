@@ -33,19 +33,19 @@ _CLIENTS: Final = ("Producer", "Consumer", "ShareConsumer", "Admin")
 _SETTINGS: Final = """\
 ## Settings
 
-Pass settings to a client as keyword arguments: `Producer(linger_ms=10)`. They have the names and defaults of
-Kafka's clients, with underscores for dots. Names that end with `_ms` are times in milliseconds.
+Pass settings to a client as keyword arguments: `Producer(linger_ms=10)`. Names and defaults match
+Kafka's clients, with underscores instead of dots. Names that end with `_ms` are times in milliseconds.
 """
 _SETTINGS_CLASSES: Final = {
-    "Settings of every client": ClientSettings,
-    "Settings of Producer": ProducerSettings,
-    "Settings of Consumer": ConsumerSettings,
-    "Settings of ShareConsumer": ShareConsumerSettings,
+    "Common client settings": ClientSettings,
+    "Producer settings": ProducerSettings,
+    "Consumer settings": ConsumerSettings,
+    "ShareConsumer settings": ShareConsumerSettings,
 }
 _BLOCKING: Final = """\
 ## Blocking API
 
-`ottla.client.blocking` has {} with the same settings and methods.
+`ottla.client.blocking` provides {} with the same settings and methods.
 Call them without `await`, and use `with` and `for` instead of `async with` and `async for`.
 """
 
@@ -86,7 +86,7 @@ def _blocking() -> Iterator[str]:
         if missing := [
             method for method, member in methods if method not in there and not is_internal(member)
         ]:
-            yield f"`{name}` has no {listed(missing)} there.\n"
+            yield f"The blocking `{name}` omits {listed(missing)}.\n"
     yield from describe_function("read_topic", blocking.read_topic, "###")
 
 
@@ -118,7 +118,7 @@ def _tracing() -> Iterator[str]:
 
 
 def _testing() -> Iterator[str]:
-    yield "## Testing\n\nImport these names from `ottla.testing`. [Testing](testing.md) has examples.\n"
+    yield "## Testing\n\nImport these names from `ottla.testing`. See [Testing](testing.md) for examples.\n"
     yield from describe_function("broker", testing.broker, "###")
     yield from describe_function("broker_process", testing.broker_process, "###")
     yield f"### Kafka\n\n{inspect.getdoc(testing.Kafka)}\n"
@@ -138,7 +138,7 @@ def _types_of_admin() -> Iterator[str]:
     for method in public_members(ottla.client.Admin).values():
         for hint in get_type_hints(inspect.unwrap(method)).values():
             _collect(hint, found)
-    yield "## Types of Admin\n\nImport these names from `ottla.client.admin`.\n"
+    yield "## Admin types\n\nImport these names from `ottla.client.admin`.\n"
     for class_ in sorted(found, key=lambda each: each.__name__):
         if class_.__name__ not in dir(ottla.client):
             assert class_.__name__ in admin.__all__, f"ottla.client.admin must export {class_.__name__}"

@@ -29,7 +29,7 @@ _SETTINGS: Final = """\
 ## Settings
 
 Pass settings to `App` as keyword arguments. It also accepts the
-[settings of every client](../clients/reference.md#settings-of-every-client).
+[common client settings](../clients/reference.md#common-client-settings).
 """
 _SECTIONS: Final = {
     "Applications": "App",
@@ -38,14 +38,14 @@ _SECTIONS: Final = {
     "WindowedCogroupedStream SessionCogroupedStream",
     "Windows": "TimeWindows SlidingWindows SessionWindows JoinWindows Windowed windowed",
     "Processors": "Context ValuesContext Timer TableReader",
-    "Stores of processors": "StateStore VersionedStateStore WindowStateStore DuplicateWindowStateStore "
+    "Processor state stores": "StateStore VersionedStateStore WindowStateStore DuplicateWindowStateStore "
     "SessionStateStore",
     "Queries and monitoring": "StoreView Version RestoreProgress",
     "Errors": "Failure TimerCall HeldResult log_and_continue TopologyError QueryFailed BufferFull LateRecord",
     "Tests": "Driver TopologyTestDriver MockContext MockValuesContext",
 }
 _NOT_EXPORTED: Final[dict[str, list[type]]] = {
-    "Stores of processors": [VersionedMapping, WindowMapping, DuplicateWindows],
+    "Processor state stores": [VersionedMapping, WindowMapping, DuplicateWindows],
     "Queries and monitoring": [QueryOptions],
     "Tests": [SimulatedTestDriver],
 }
@@ -68,7 +68,7 @@ def streams_reference_page() -> str:
             )
         for class_ in _NOT_EXPORTED.get(title, []):
             heading, *rest = _class(class_, described)
-            parts += [heading, f"This class is in `{class_.__module__}`.\n", *rest]
+            parts += [heading, f"Import this class from `{class_.__module__}`.\n", *rest]
     return "\n".join([*parts, _SETTINGS, *describe_settings(StreamsSettings)])
 
 
@@ -87,7 +87,7 @@ def _class(class_: type, described: dict[Any, str]) -> Iterator[str]:
     first_method = next((at for at, text in enumerate(sections) if text.startswith("#### ")), len(sections))
     yield from sections[:first_method]
     for owner, names in inherited.items():
-        yield fill(f"It also has {listed(names)} of [`{owner}`](#{owner.lower()}).", 120) + "\n"
+        yield fill(f"It also provides {listed(names)} from [`{owner}`](#{owner.lower()}).", 120) + "\n"
     yield from sections[first_method:]
 
 

@@ -160,7 +160,7 @@ async def _verify_series(
     if holes.point_count and not result.mirror_problem:
         result.restore_points -= holes.point_count
         result.gaps.append(
-            f"Earlier restore points that lack history, and are not counted: {holes.point_count}, the last "
+            f"Earlier restore points not counted because of missing history: {holes.point_count}, the last "
             f"at {time_text(holes.last_point_ms)}."
         )
     return result

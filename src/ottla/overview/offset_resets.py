@@ -155,7 +155,7 @@ def check_is_stopped(group: GroupProgress) -> None:
     """Raise ApiError unless the group is known to have no members."""
     if group.error is not None:
         raise ApiError(
-            ErrorCode.INVALID_REQUEST, Text("The coordinator answered: {error}", error=group.error)
+            ErrorCode.INVALID_REQUEST, Text("The coordinator responded: {error}", error=group.error)
         )
     if group.members != ():
         raise ApiError(ErrorCode.NON_EMPTY_GROUP, Text("The group has members. Stop them first."))

@@ -32,7 +32,7 @@ def test_a_port_without_a_listener_is_named() -> None:
     client = Producer(bootstrap_servers=f"127.0.0.1:{port}", socket_connection_setup_timeout_ms=200)
     assert error_of(client) == (
         f"No connection to 127.0.0.1:{port} within 0.2 s. 127.0.0.1:{port}: port {port} refuses connections. "
-        "Is the node running, and is this the port of one of its listeners?"
+        "Is the node running, and is it listening on this port?"
     )
 
 
@@ -48,7 +48,7 @@ def test_an_advertised_address_that_cannot_be_reached_is_named() -> None:
         client = Consumer("t", bootstrap_servers=running.bootstrap, socket_connection_setup_timeout_ms=500)
         message = error_of(client)
     assert "broker 1 is at unknown.invalid:9092, but unknown.invalid can't be resolved" in message
-    assert "Set advertised.listeners of broker 1 to an address that this machine can reach." in message
+    assert "Set advertised.listeners on broker 1 to an address that this machine can reach." in message
 
 
 def test_a_consumer_is_ready_only_while_a_broker_is_connected() -> None:

@@ -103,12 +103,12 @@ def test_a_missing_package_is_named_with_the_command_that_installs_it(
 
 
 def test_an_application_needs_at_least_one_process() -> None:
-    assert "'0' is not a number above 0" in Program("localhost:1").run("run", "--processes", "0").stderr
+    assert "'0' is not a positive integer" in Program("localhost:1").run("run", "--processes", "0").stderr
 
 
 def test_a_query_of_an_unknown_table_names_the_tables() -> None:
     assert (
-        "no table other. The tables are: word-counts"
+        "Unknown table other. Available tables: word-counts"
         in Program("localhost:1").run("query", "other", "a").stderr
     )
 
@@ -215,4 +215,4 @@ def test_a_running_application_answers_queries_and_is_reset_when_it_has_ended(bo
         process.communicate()
     assert f"Would delete topic {program.id}-word-counts-changelog" in program.run("reset").stdout
     assert f"Deleted group {program.id}" in program.run("reset", "--execute").stdout
-    assert program.run("reset").stdout == f"{program.id} has stored nothing.\n"
+    assert program.run("reset").stdout == f"{program.id} has no stored state.\n"

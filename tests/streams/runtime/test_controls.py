@@ -101,7 +101,7 @@ def test_a_pool_waits_longer_before_each_restart_of_a_crashing_process() -> None
         assert pool.stderr is not None
         try:
             for delay_s in (0.1, 0.2, 0.4, 0.8, 1.6):
-                message = pool.stderr.readline().removeprefix("Process 1 was killed. It starts again in ")
+                message = pool.stderr.readline().removeprefix("Process 1 was killed. Restarting it in ")
                 assert float(message.removesuffix(" s.\n")) == pytest.approx(delay_s, rel=0.201)
             assert time.monotonic() - began_s >= 0.8 * 1.5
         finally:

@@ -21,7 +21,7 @@ def test_a_restored_cluster_serves_the_history_and_replaces_its_original(tiered:
     backup, mirror = back_up(tiered)
     directory = backup.with_name("restored")
     restore = ("restore", "cluster", backup, "--dir", directory / "data")
-    assert f"Set {URL} to the mirror" in ottla(*restore, code=1)
+    assert f"Set {URL} to the backup's mirror" in ottla(*restore, code=1)
     assert not directory.exists()
     assert "hand-over" in ottla(*restore, f"--override={URL}={mirror}")
     hand_over = ("backup", "hand-over", backup, "--mirror", mirror, "--yes")

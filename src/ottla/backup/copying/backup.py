@@ -188,7 +188,7 @@ class Backup:
             await verify_next(self._repository, last, steps)
         except DamagedObject as damage:
             await self._repository.check_present(last.series)  # an unmounted store is not damaged
-            last.damage = f"{damage} Restore points may need it, until a new base is complete."
+            last.damage = f"{damage} Restore points may depend on it until a new base is complete."
 
     async def _copy_base(self, last: Manifest | None) -> None:
         if last is None or self._needs_successor(last):
@@ -306,5 +306,5 @@ class Backup:
 
     def _report(self, problem: str) -> None:
         if problem != self._problem:
-            _log.warning("No restore point can be made, and the backup keeps trying. %s", problem)
+            _log.warning("The backup can't create a restore point, but keeps trying. %s", problem)
         self._problem = problem

@@ -39,7 +39,7 @@ class Credentials:
             while (position := self._position).offset < quorum.high_watermark:
                 await self._fetch(controller, quorum.leader_epoch, quorum.high_watermark)
                 if self._position == position:
-                    raise Disconnected("The controller sends no records")
+                    raise Disconnected("The controller did not return any records")
         finally:
             await controller.close()
 

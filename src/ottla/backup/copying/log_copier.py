@@ -118,7 +118,7 @@ class LogCopier:
             before = missing
             missing = self._missing({partition: ends[partition] for partition in missing})
             if missing == before and not any(throttles_ms):
-                raise UnstableCluster(f"The leader of {min(missing)} does not serve its latest records.")
+                raise UnstableCluster(f"The leader of {min(missing)} is not serving its latest records.")
             progress(total - sum(missing.values()), total)
 
     async def _follow_compaction(self, partitions: list[TopicPartition]) -> None:
@@ -161,7 +161,7 @@ class LogCopier:
         copy = self._manifest.copy_of(partition)
         leader_epoch = self._leaders.view.leader_epoch(partition)
         if leader_epoch < copy.leader_epoch:
-            raise UnstableCluster(f"A broker names a former leader of {partition}.")
+            raise UnstableCluster(f"A broker reported an outdated leader for {partition}.")
         return FetchPartition(
             partition=partition.partition,
             current_leader_epoch=leader_epoch,
@@ -179,7 +179,7 @@ class LogCopier:
             error is ErrorCode.OFFSET_OUT_OF_RANGE and end < copy.end_offset
         ):
             _log.warning(
-                "The cluster has lost records of %s. Earlier restore points still have them.", partition
+                "The cluster has lost records from %s. Earlier restore points still contain them.", partition
             )
             self._begin_again(partition, fetched.log_start_offset)
             raise UnstableCluster(f"The log of {partition} was truncated.")
@@ -195,7 +195,7 @@ class LogCopier:
         if sum(header.record_count for _, header in wanted) < new_end - copy.end_offset:
             if window:  # a record after the restore point may have replaced the removed record
                 raise UnstableCluster(
-                    f"The newest records of {partition} are compacted before they are copied."
+                    f"The newest records of {partition} were compacted before they could be copied."
                 )
             if partition.topic == TRANSACTION_STATE_TOPIC:  # the removed states may name any partition
                 for _, other in self._manifest.copies():

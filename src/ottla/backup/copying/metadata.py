@@ -59,7 +59,7 @@ class ClusterMetadata:
         topics = sorted(set(visible) - excluded)
         features = (await self._cluster.call(describe_features())).finalized
         if metadata_version.FEATURE not in features:
-            raise BackupError("The cluster has no metadata.version. A backup needs a cluster with KRaft.")
+            raise BackupError("The cluster has no metadata.version. Backups require a KRaft cluster.")
         self.records += feature_records(features[metadata_version.FEATURE], features)
         if await self._cluster.call(hidden_topics([_ABSENT_TOPIC])):
             self._omit("the topics that it can't see", "Describe on all topics")
@@ -68,9 +68,7 @@ class ClusterMetadata:
         with self._if_allowed("the cluster's configuration and quotas", "DescribeConfigs on the cluster"):
             await self._read_configs([ALL_BROKERS])
             await self._read_quotas()
-        with self._if_allowed(
-            "the configurations of groups", "DescribeConfigs on the cluster and all groups"
-        ):
+        with self._if_allowed("the group configurations", "DescribeConfigs on the cluster and all groups"):
             for kind in (ConfigResourceType.CLIENT_METRICS, ConfigResourceType.GROUP):
                 with suppress(UnsupportedVersion):  # before KIP-1142
                     names = await self._cluster.call(list_config_resources(kind))
@@ -101,7 +99,11 @@ class ClusterMetadata:
             if not allowed:
                 raise UnstableCluster(f"The topic {topic} is being created or deleted.")
             if Operation.READ not in allowed:
-                harm = ", so transactions may be restored in part" if topic == TRANSACTION_STATE_TOPIC else ""
+                harm = (
+                    ", so transactions may be only partly restored"
+                    if topic == TRANSACTION_STATE_TOPIC
+                    else ""
+                )
                 self._omit(f"the topic {topic}{harm}", "Read on the topic")
                 continue
             self.delete_retention_ms[topic] = LogConfig().delete_retention_ms
@@ -146,7 +148,7 @@ class ClusterMetadata:
             await credentials.refresh()
         except (KafkaError, UnsupportedVersion) as error:
             self.omissions.append(
-                f"The backup lacks {'the latest changes of ' if credentials.records else ''}the users' "
+                f"The backup lacks {'the latest changes to ' if credentials.records else ''}the users' "
                 f"passwords, which only controllers serve: {str(error).rstrip('.')}. It needs ClusterAction "
                 "on the cluster, and --controller-config if controllers authenticate differently from "
                 "brokers."

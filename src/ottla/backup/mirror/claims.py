@@ -62,7 +62,8 @@ class Claimant:
         if last is None or last.backup_id != self._repository.id:
             raise BackupError(
                 "The mirror belongs to another backup of this cluster. Give each backup its own --mirror. "
-                "If this backup replaces the other one, as for a new key, start it with --take-over-mirror."
+                "If this backup replaces the other one (for example, to change the key), start it with "
+                "--take-over-mirror."
             )
         self._has_claimed = True
 
@@ -124,5 +125,5 @@ async def _read(store: ObjectStore, key: str) -> Claim:
         return msgspec.json.decode(await store.get(key) or b"", type=Claim)
     except (msgspec.DecodeError, UnicodeDecodeError):
         raise BackupError(
-            f"The object {key} of the mirror is damaged. Delete it, and restart the backup."
+            f"The object {key} in the mirror is damaged. Delete it, and restart the backup."
         ) from None

@@ -96,8 +96,8 @@ class HandOver:
             )
         if status.age_ms > status.age_max_ms:
             raise BackupError(
-                "The old backup is still needed: the next restore point of the new cluster is overdue. Check "
-                "that its backup runs."
+                "The old backup is still needed: the next restore point of the new cluster is overdue. "
+                "Check that its backup is running."
             )
         if status.omissions:
             raise IncompleteBackup(

@@ -174,7 +174,7 @@ class Mirror:
         if await self._claimant.is_shared():
             _log.warning(
                 "Erased records stay in the mirror until the --keep of its previous backup has passed. If "
-                "you have deleted that backup, delete all objects in %s/ of the mirror but the last.",
+                "you have deleted that backup, delete all objects in %s/ in the mirror except the last one.",
                 CLAIMS,
             )
             return

@@ -60,7 +60,9 @@ def tiered_topics(manifest: Manifest) -> list[str]:
 def _stored_records(manifest: Manifest) -> list[Message]:
     records = [decode_metadata_record(record)[0] for record in manifest.restore_point.metadata]
     if any(isinstance(record, TopicRecord) for record in records):  # its name would escape validation
-        raise DamagedObject("The restore point defines a topic among its settings, which no backup does.")
+        raise DamagedObject(
+            "The restore point defines a topic among its settings, which a valid backup never does."
+        )
     return records
 
 

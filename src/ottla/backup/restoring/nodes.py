@@ -178,7 +178,7 @@ def _check_quorum(node: NodeToRestore) -> None:
         node.quorum.standalone or node.quorum.initial_controllers or node.quorum.no_initial_controllers
     ):
         raise BackupError(
-            "A controller of a dynamic quorum needs --standalone, --initial-controllers or "
+            "A controller in a dynamic quorum needs --standalone, --initial-controllers or "
             "--no-initial-controllers."
         )
     check_format_options(node_to_format(node.config), node.quorum, current_ports().entropy)

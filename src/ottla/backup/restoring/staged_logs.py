@@ -65,7 +65,7 @@ class StagedLogs:
         logs = {}
         for partition, copy in cluster.copies_of(node_id).items():
             if (staged := self.checkpoint.logs.get(point.log_ids.get(copy.id, 0))) is None:
-                raise BackupError(f"Node {node_id} has no log of {partition}. Pass the standby's --brokers.")
+                raise BackupError(f"Node {node_id} has no log for {partition}. Pass the standby's --brokers.")
             logs[partition] = staged
         return logs
 

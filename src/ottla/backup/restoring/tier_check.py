@@ -54,7 +54,7 @@ class TierCheck:
     async def _check(self, cluster: NewCluster) -> None:
         values = self._node.config.values
         if not has_tiered_storage(values):
-            raise ConfigException(f"Set {URL} to the mirror of the backup.")
+            raise ConfigException(f"Set {URL} to the backup's mirror.")
         settings = store_settings(values)
         store = self._store = self._store or store_at(settings.url, settings.s3_options)
         objects = self._objects = self._objects or open_tier(settings, store)
@@ -81,5 +81,5 @@ async def require_mirror(settings: StoreSettings, store: ObjectStore, cluster_id
     if not await is_mirror_of(store, cluster_id, settings.key_prefix):
         raise BackupError(
             f"The store {settings.url} is not the mirror, whose object `owner` says "
-            f"`{mirror_owner(cluster_id)}`. Set {URL} to the --mirror of the backup."
+            f"`{mirror_owner(cluster_id)}`. Set {URL} to the backup's --mirror."
         )

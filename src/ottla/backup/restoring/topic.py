@@ -65,7 +65,7 @@ class TopicRestore:
         mirror: Objects | None = None,
     ) -> None:
         if is_internal(name):
-            raise BackupError(f"{name} belongs to the brokers. It can only be restored with a whole cluster.")
+            raise BackupError(f"{name} is an internal topic. It can only be restored with a whole cluster.")
         self._repository = repository
         self._manifest = manifest
         self._topic = topic

@@ -300,7 +300,7 @@ def show_ends(url: str, key_file: str | None, at_ms: int, as_json: bool) -> None
 @click.option("--mirror", metavar="URL", help="The backup's mirror, if it has one.")
 @json_option
 def verify_objects(url: str, key_file: str | None, mirror: str | None, as_json: bool) -> int:
-    """Read every object in the backup, and check that the mirror contains all its segments.
+    """Verify the backup. Reads every object, and checks that the mirror contains all its segments.
 
     The exit code is 3 if the backup is damaged, has no restore point, or requires --mirror.
     """

@@ -53,13 +53,13 @@ class _Listing(NamedTuple):
 @cluster_options("[TOPIC]", complete_topics)
 @_consumer_option
 @click.option(
-    "--limit", type=click.IntRange(1), default=100, metavar="N", help="List at most N. Default: 100."
+    "--limit", type=click.IntRange(1), default=100, metavar="N", help="List at most N dead letters."
 )
 @view_options
 def show(
     target: TargetCluster, topic: str | None = None, *, reader: str | None, limit: int, **view: Any
 ) -> int:
-    """Count open dead letters across all topics, or list them for one dead-letter topic."""
+    """Count all open dead letters, or list one dead-letter topic."""
     if reader is not None and topic is None:
         raise click.UsageError("--consumer needs a TOPIC.")
 

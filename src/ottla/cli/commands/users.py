@@ -91,7 +91,7 @@ def create(target: TargetCluster, name: str, *, mechanisms: Iterable[ScramMechan
 @cluster_options("USER", complete_users, is_change=True)
 @change_options
 def change_password(target: TargetCluster, name: str, **flags: bool) -> None:
-    """Change a user's password for every mechanism that the user has.
+    """Change a user's password for all their mechanisms.
 
     The password is read from a prompt or from standard input.
     """

@@ -30,6 +30,7 @@ class Service(NamedTuple):
     """How the address of a service is spelt as an option, as a property and as an environment variable."""
 
     title: str
+    description: str
     flag: str
     key: str
     variable: str
@@ -42,8 +43,9 @@ class Service(NamedTuple):
     def option(self, callback: Callback) -> Callback:
         """Add the service's option to a command."""
         text = (
-            f"{self.title}. Default: {self.key} in --command-config, or {self.variable}. Falls back to "
-            f"{self.local} if you specify no other address."
+            f"{self.description}. If omitted, it is read from {self.key} in the --command-config file, "
+            f"then from ${self.variable}. Defaults to {self.local} unless another service uses a "
+            "custom address."
         )
         if self is BROKERS:
             return click.option("-b", self.flag, metavar="LIST", help=text)(callback)
@@ -57,6 +59,7 @@ class Service(NamedTuple):
 
 BROKERS: Final = Service(
     title="Cluster",
+    description="A comma-separated list of brokers (HOST:PORT)",
     flag="--bootstrap-server",
     key="bootstrap.servers",
     variable="KAFKA_BOOTSTRAP_SERVERS",
@@ -64,6 +67,7 @@ BROKERS: Final = Service(
 )
 REGISTRY: Final = Service(
     title="Schema registry",
+    description="The schema registry URL",
     flag="--registry",
     key="schema.registry.url",
     variable="SCHEMA_REGISTRY_URL",
@@ -71,6 +75,7 @@ REGISTRY: Final = Service(
 )
 CONNECT: Final = Service(
     title="Connect worker",
+    description="The Connect worker URL",
     flag="--connect",
     key="connect.url",
     variable="CONNECT_URL",

@@ -75,7 +75,7 @@ at_option = click.option(
     help="Use the latest restore point up to this time, such as '2026-03-01 14:30' or 15m.",
 )
 limit_option = click.option(
-    "--limit", type=click.IntRange(1), default=10, metavar="N", help="Show the latest N. Default: 10."
+    "--limit", type=click.IntRange(1), default=10, metavar="N", help="Show the latest N restore points."
 )
 keep_expired_option = click.option(
     "--keep-expired",

@@ -106,7 +106,7 @@ _LOCATION_OPTIONS = (
         type=FILE,
         default="data",
         metavar="DIRECTORY",
-        help="The directory for `ottla start`. Default: ./data",
+        help="The directory for `ottla start`.",
     ),
     click.option(
         "--nodes",

@@ -22,10 +22,10 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 _WITHIN_MS = 5_000
 _FAILURES: Final = (ApiError, CallTimedOut, UnsupportedVersion)
 _ADVERTISED = (
-    "Clients connect to the advertised address, whichever address they start with. Set advertised.listeners "
-    "of broker {} to an address that this machine can reach."
+    "Clients connect to the advertised address, whichever address they start with. Set "
+    "advertised.listeners on broker {} to an address that this machine can reach."
 )
-_DOWN = "Other brokers can be reached. Is broker {} running, and is this its address?"
+_DOWN = "Other brokers are reachable. Is broker {} running, and is this its address?"
 _NO_METADATA = "It is probably a controller. Clients connect to brokers."
 
 
@@ -91,12 +91,14 @@ async def check_topic(cluster: Cluster, topic: str) -> StepResult:
         return StepResult(False, f"topic {topic} can't be used: {error}")
     missing = [operation for operation in (Operation.READ, Operation.WRITE) if operation not in permitted]
     if not missing:
-        return StepResult(True, f"this client may read and write topic {topic}")
+        return StepResult(True, f"this client is allowed to read and write topic {topic}")
     advice = permission_advice(cluster, missing, "--topic", topic)
     if len(missing) == 1:
         may, may_not = ("write", "read") if missing == [Operation.READ] else ("read", "write")
-        return StepResult(True, f"this client may {may} topic {topic}, but not {may_not} it", advice)
-    return StepResult(False, f"this client may not read or write topic {topic}", advice)
+        return StepResult(
+            True, f"this client is allowed to {may} topic {topic}, but not to {may_not} it", advice
+        )
+    return StepResult(False, f"this client is not allowed to read or write topic {topic}", advice)
 
 
 async def check_group(cluster: Cluster, group: str) -> StepResult:
@@ -106,9 +108,9 @@ async def check_group(cluster: Cluster, group: str) -> StepResult:
     except _FAILURES as error:
         if isinstance(error, ApiError) and error.code is ErrorCode.GROUP_AUTHORIZATION_FAILED:
             advice = permission_advice(cluster, [Operation.READ], "--group", group)
-            return StepResult(False, f"this client may not consume with group {group}", advice)
+            return StepResult(False, f"this client is not allowed to consume with group {group}", advice)
         return StepResult(False, f"group {group} can't be used: {error}")
-    return StepResult(True, f"this client may consume with group {group}")
+    return StepResult(True, f"this client is allowed to consume with group {group}")
 
 
 def permission_advice(cluster: Cluster, missing: Sequence[Operation], *resource: str) -> str:
@@ -131,7 +133,7 @@ async def explain(settings: ClientSettings) -> str:
         )
         failures = [step for step in steps if not step.succeeded]
         if not failures:
-            return f"{host}:{port} can be reached now. Try again."
+            return f"{host}:{port} is reachable now. Try again."
         found.append(f"{host}:{port}: {failures[0].what}. {with_runnable_commands(failures[0].advice)}")
     return " ".join(found)
 
@@ -165,12 +167,14 @@ async def _check_controller(host: str, port: int, settings: ClientSettings) -> S
         quorum = await cluster.call(describe_quorum())
     except _FAILURES as error:
         if isinstance(error, ApiError) and error.code is ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
-            return StepResult(True, "not checked whether a controller is active: this user may not ask")
+            return StepResult(
+                True, "skipped the check for an active controller: this user doesn't have permission"
+            )
         return StepResult(
             False,
-            f"no active controller responds within {_within_s(settings):g} s: no topic can be created, and a "
-            "partition whose leader fails gets no new leader",
-            f"More than half of the controllers must run. To see which do: ottla status {host}:{port}",
+            f"no active controller responded within {_within_s(settings):g} s: topics can't be created, and "
+            "failed partition leaders can't be replaced",
+            f"More than half of the controllers must be running. To check them: ottla status {host}:{port}",
         )
     finally:
         await cluster.close()
@@ -189,7 +193,7 @@ async def _check_address(host: str, port: int, settings: ClientSettings) -> list
                 "Check the name. If it is right, add it to DNS or /etc/hosts.",
             )
         ]
-    steps = [StepResult(True, f"{host} is {', '.join(addresses)}")]
+    steps = [StepResult(True, f"{host} resolves to {', '.join(addresses)}")]
     try:
         async with asyncio.timeout(_within_s(settings)):
             _, writer = await asyncio.open_connection(host, port)
@@ -197,7 +201,9 @@ async def _check_address(host: str, port: int, settings: ClientSettings) -> list
         finding = f"port {port} does not respond within {_within_s(settings):g} s"
         return [
             *steps,
-            StepResult(False, finding, "A firewall may block it, or the address belongs to another network."),
+            StepResult(
+                False, finding, "A firewall may be blocking it, or the address may belong to another network."
+            ),
         ]
     except OSError:
         return [*steps, StepResult(False, f"port {port} refuses connections", LISTENERS)]
@@ -207,7 +213,7 @@ async def _check_address(host: str, port: int, settings: ClientSettings) -> list
     if problem is not None:
         return [*steps, StepResult(False, *problem)]
     user = user_of(settings)
-    steps.append(StepResult(True, "it uses Kafka's protocol"))
+    steps.append(StepResult(True, "it uses the Kafka protocol"))
     return steps if user is None else [*steps, StepResult(True, f"it accepts the client as User:{user}")]
 
 

@@ -12,19 +12,19 @@ from ottla.net.resolver import resolve
 from ottla.protocol.errors import AuthenticationFailed
 from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeRequest
 
-LISTENERS: Final = "Is the node running, and is this the port of one of its listeners?"
-_NAMES = "Connect to a name that is in the certificate of the node, or create one with this name."
+LISTENERS: Final = "Is the node running, and is it listening on this port?"
+_NAMES = "Use a host name listed in the node's certificate, or create a certificate for this name."
 _INVALID_CREDENTIALS = (
     "The user name or the password is wrong, or the user has no password for this sasl.mechanism."
 )
 _ADVICE: Final = {
     "expired": "Create a new certificate for the node: ottla certificates --help",
-    "not yet valid": "Check the clocks of the node and of this machine.",
+    "not yet valid": "Check the clocks on the node and on this machine.",
     "mismatch": _NAMES,
     "not valid for": _NAMES,
     "not trusted": "Set ssl.truststore.location to the certificate of the authority that signed it.",
     "does not support": "Set sasl.mechanism to one of these.",
-    "invalid_token": "The access token has expired or is for another cluster. See the log of the node.",
+    "invalid_token": "The access token has expired or is for another cluster. See the node's log.",
     "invalid credentials": _INVALID_CREDENTIALS,
     "Invalid username or password": _INVALID_CREDENTIALS,
 }
@@ -52,7 +52,9 @@ async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s
         return Finding(f"it refuses the connection: {error}", advice[0] if advice else "")
     except Disconnected as error:
         if isinstance(error.__cause__, NoToken):
-            return Finding(f"the client has no token: {error.__cause__}", "Check the identity provider.")
+            return Finding(
+                f"the client couldn't obtain a token: {error.__cause__}", "Check the identity provider."
+            )
         if isinstance(error, ResponseTimedOut):
             return Finding("it accepts connections, but does not respond", LISTENERS)
         return await _explain_disconnection(host, port, settings, timeout_s)
@@ -62,7 +64,7 @@ async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s
         return None
     protocol = "SASL_SSL" if security.tls is not None else "SASL_PLAINTEXT"
     return Finding(
-        "it requires a login",
+        "it requires authentication",
         f"Set security.protocol={protocol}, and sasl.mechanism to one of: {', '.join(mechanisms)}.",
     )
 
@@ -83,13 +85,13 @@ async def _explain_disconnection(host: str, port: int, settings: ClientSettings,
         if accepts_any and not accepts_older:
             # With TLS 1.3, a node that gets no client certificate just closes the connection.
             return Finding(
-                "it uses TLS, but refuses this client without a certificate",
+                "it uses TLS, but requires a client certificate",
                 "Set ssl.keystore.location to a private key and a certificate that the node trusts.",
             )
-        return Finding("it does not use TLS, or not a version that this client supports", LISTENERS)
+        return Finding("it does not use TLS, or uses a version that this client doesn't support", LISTENERS)
     if accepts_any or accepts_older:
         return Finding("it uses TLS", "Set security.protocol=SSL (or SASL_SSL) for the client.")
-    return Finding("it does not use Kafka's protocol", LISTENERS)
+    return Finding("it does not use the Kafka protocol", LISTENERS)
 
 
 async def _accepts_tls(host: str, port: int, version: ssl.TLSVersion, timeout_s: float) -> bool:

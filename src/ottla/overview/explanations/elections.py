@@ -17,7 +17,7 @@ def preferred_election(name: TopicPartition, bootstrap: str) -> Suggestion:
 
 def unclean_election(name: TopicPartition, bootstrap: str) -> Suggestion:
     text = Text(
-        "As a last resort, elect another leader of {partition} and lose its newest records:",
+        "As a last resort, elect another leader for {partition} and lose its newest records:",
         partition=str(name),
     )
     return Suggestion(text, _election_command("unclean", name, bootstrap))

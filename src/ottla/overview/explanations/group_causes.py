@@ -19,7 +19,7 @@ from ottla.overview.text import Text
 
 
 def explain_undescribed(facts: GroupFacts) -> Explanation:
-    error = Text("The coordinator answered: {error}", error=facts.group.error)
+    error = Text("The coordinator responded: {error}", error=facts.group.error)
     explanation = answer_about(
         facts,
         "not-described",

@@ -48,8 +48,8 @@ def _to_earliest(facts: GroupFacts, name: TopicPartition) -> Suggestion:
 
 def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
     answer = Text(
-        "Records in {partitions} were deleted before the group read them. Consumers continue where "
-        "auto.offset.reset says, and fail if it is none.",
+        "Records in {partitions} were deleted before the group read them. Consumers resume according to "
+        "auto.offset.reset, and fail if it is none.",
         partitions=listed(names),
     )
     positions = [facts.group.partitions[name] for name in names]
@@ -61,7 +61,7 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
         severity = Severity.INFO
         answer = Text(
             "One offset in {partitions} was deleted before the group read it. If producers use "
-            "transactions, that was only a marker. Consumers continue where auto.offset.reset says.",
+            "transactions, that was only a marker. Consumers resume according to auto.offset.reset.",
             partitions=listed(names),
         )
     evidence = [*position_texts(facts, names), start]

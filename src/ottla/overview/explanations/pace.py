@@ -55,7 +55,7 @@ def explain_unknown_lag(facts: GroupFacts) -> Explanation:
     if facts.group.error is None:
         return explanation
     return explanation._replace(
-        evidence=(Text("The coordinator answered: {error}", error=facts.group.error),)
+        evidence=(Text("The coordinator responded: {error}", error=facts.group.error),)
     )
 
 

@@ -75,9 +75,11 @@ _CAUSES: Final = (
         "updated its subscribed|Updating metadata|selectedProtocol will change",
         Text("A member asked for a new assignment, for example after its topics changed."),
     ),
-    _Cause("topics-changed", "Topics of the group", Text("Topics of the group or their partitions changed.")),
+    _Cause("topics-changed", "Topics of the group", Text("The group's topics or their partitions changed.")),
     _Cause(
-        "warmed-up", "after a warm-up", Text("A member restored the state for tasks that now move to it.")
+        "warmed-up",
+        "after a warm-up",
+        Text("A member restored the state for tasks that are now moving to it."),
     ),
     _OTHER,
 )

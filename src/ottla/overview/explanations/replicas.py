@@ -189,7 +189,9 @@ def _cause(broker: int, reason: str) -> Text:
         case "broker-unreachable":
             return Text("Broker {id} is unreachable from here.", id=broker)
         case "disk-failed":
-            return Text("The log directory with the replica of broker {id} has failed or is full.", id=broker)
+            return Text(
+                "The log directory that holds the replica on broker {id} has failed or is full.", id=broker
+            )
         case "log-shortened":
             return Text("The log on broker {id} has lost records, so it must not lead.", id=broker)
         case "being-added":
@@ -259,7 +261,7 @@ def _evidence(facts: ReplicaFacts, diagnosis: _Diagnosis, name: TopicPartition) 
     yield describe_replicas(name, partition.leader, partition.replicas, partition.isr)
     if name.topic in facts.configs:
         yield Text(
-            "min.insync.replicas of {topic} is {count}.", topic=name.topic, count=_min_isr(facts, name)
+            "min.insync.replicas for {topic} is {count}.", topic=name.topic, count=_min_isr(facts, name)
         )
     else:
         yield Text("min.insync.replicas is unknown: you don't have permission to see the configuration.")

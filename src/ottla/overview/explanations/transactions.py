@@ -234,8 +234,8 @@ def _known(transaction: DescribedTransaction, age_ms: int, bootstrap: str) -> _A
 
 def _hanging(first: Blocked, bootstrap: str) -> _Answer:
     answer = Text(
-        "A transaction is open that no coordinator lists. It is hanging and will never complete, unless "
-        "its transactional id is just hidden from you."
+        "An open transaction is not listed by any coordinator. It is hanging and will never complete, "
+        "unless its transactional id is just hidden from you."
     )
     where = *option("--topic", first.partition.topic), "--partition", first.partition.partition
     abort = Suggestion(
@@ -250,8 +250,8 @@ def _hanging(first: Blocked, bootstrap: str) -> _Answer:
 
 def _unidentified(bootstrap: str) -> _Answer:
     answer = Text(
-        "A transaction is open. Its owner is unknown: a coordinator is not responding, or you may not read "
-        "the topic or describe the transactional id."
+        "A transaction is open. Its owner is unknown: a coordinator is not responding, or you don't have "
+        "permission to read the topic or describe the transactional id."
     )
     return (
         "transaction-unknown",

@@ -43,7 +43,7 @@ async def _query(app: "App", given: argparse.Namespace) -> str:
     """Return the value of a key as JSON, or `null`. Raises QueryFailed."""
     tables = table_formats(app.topology)
     if given.table not in tables:
-        raise QueryFailed(f"There is no table {given.table}. The tables are: {', '.join(tables) or 'none'}")
+        raise QueryFailed(f"Unknown table {given.table}. Available tables: {', '.join(tables) or 'none'}")
     parameters = {"partition": given.partition, "allow_stale": "true" if given.allow_stale else None}
     path = write_path(given.table, given.key.encode(), parameters)
     id_ = app.topology.application_id
@@ -52,26 +52,26 @@ async def _query(app: "App", given: argparse.Namespace) -> str:
 
 
 def _parser(application_id: str) -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(description=f"The application {application_id}.")
+    parser = argparse.ArgumentParser(description=f"Run or manage the application {application_id}.")
     parser.set_defaults(command="run", processes=1)
     commands = parser.add_subparsers(dest="command")
     run = commands.add_parser("run", help="process records until Ctrl-C")
     run.add_argument(
-        "--processes", type=_positive, default=1, metavar="N", help="share the work of this machine"
+        "--processes", type=_positive, default=1, metavar="N", help="run N processes on this machine"
     )
     describe = commands.add_parser("describe", help="print the topology")
-    describe.add_argument("--mermaid", action="store_true", help="as a flowchart for mermaid.js.org")
-    query = commands.add_parser("query", help="print the value of a key while the application runs")
-    query.add_argument("table", help="name of the table, as in count('word-counts')")
+    describe.add_argument("--mermaid", action="store_true", help="print a flowchart for mermaid.js.org")
+    query = commands.add_parser("query", help="look up a key in the running application")
+    query.add_argument("table", help="the table name, as in count('word-counts')")
     query.add_argument("key")
     query.add_argument("--partition", type=int, metavar="N", help="read only this partition")
     query.add_argument("--allow-stale", action="store_true", help="allow reads from a standby replica")
-    reset = commands.add_parser("reset", help="delete all state, to process all records again")
-    reset.add_argument("--execute", action="store_true", help="really delete it")
+    reset = commands.add_parser("reset", help="delete all state so that every record is reprocessed")
+    reset.add_argument("--execute", action="store_true", help="perform the reset instead of previewing it")
     return parser
 
 
 def _positive(text: str) -> int:
     if not text.isdecimal() or int(text) == 0:
-        raise argparse.ArgumentTypeError(f"{text!r} is not a number above 0")
+        raise argparse.ArgumentTypeError(f"{text!r} is not a positive integer")
     return int(text)

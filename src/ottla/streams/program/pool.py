@@ -77,14 +77,14 @@ class Pool:
             for number, handler in earlier.items():
                 signal.signal(number, handler)
         if failed:
-            raise WorkerFailed("A process has failed. Its error is above.")
+            raise WorkerFailed("A process failed. See the error above.")
 
     def _back_off(self, number: int, reason: str) -> None:
         """Delay the next start, so that a process that crashes at once does not cause constant rebalances."""
         now_s = time.monotonic()
         self._starts[number] = self._starts[number].restart(now_s, current_ports().entropy)
         delay_s = round(self._starts[number].at_s - now_s, 3)
-        _log.warning("Process %d %s. It starts again in %g s.", number, reason, delay_s)
+        _log.warning("Process %d %s. Restarting it in %g s.", number, reason, delay_s)
 
     def _resize(self, number: int, _frame: object) -> None:
         self._count = max(1, self._count + (1 if number == signal.SIGTTIN else -1))

@@ -36,11 +36,11 @@ async def reset(topology: Topology, settings: StreamsSettings, *, execute: bool)
                 own = replace(settings, state_dir=str(directory.parent))
                 delete_under_lock(directory, locked_state_directory(own, application_id))
     if not found:
-        sys.stdout.write(f"{application_id} has stored nothing.\n")
+        sys.stdout.write(f"{application_id} has no stored state.\n")
         return
     sys.stdout.writelines(f"{'Deleted' if execute else 'Would delete'} {resource}\n" for resource in found)
     if not execute:
-        sys.stdout.write("Add --execute to delete them. The results in other topics stay.\n")
+        sys.stdout.write("Add --execute to delete them. Results in other topics are kept.\n")
 
 
 async def _delete_group(admin: Admin, application_id: str) -> None:
@@ -49,7 +49,7 @@ async def _delete_group(admin: Admin, application_id: str) -> None:
     except ApiError as error:
         if error.code is ErrorCode.NON_EMPTY_GROUP:
             text = (
-                f"{application_id} is running. Stop all its processes first. One that was killed counts as "
+                f"{application_id} is running. Stop all its processes first. A killed process counts as "
                 "running until its session times out, after 45 seconds by default."
             )
             raise ApiError(error.code, text) from None

@@ -50,7 +50,7 @@ def test_an_unresolvable_advertised_address_is_reported(capsys: pytest.CaptureFi
     assert found[-1]["message"] == (
         "broker 1 is at no.such.host.invalid:9092, but no.such.host.invalid can't be resolved"
     )
-    assert "advertised.listeners of broker 1" in str(found[-1]["remedy"])
+    assert "advertised.listeners on broker 1" in str(found[-1]["remedy"])
 
 
 def test_a_closed_port_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
@@ -65,7 +65,7 @@ def test_a_server_with_another_protocol_is_reported(capsys: pytest.CaptureFixtur
         threading.Thread(target=serve_http, args=(server,), daemon=True).start()
         code, found = findings(capsys, f"127.0.0.1:{server.getsockname()[1]}")
     assert code == 1
-    assert found[-1]["message"] == "it does not use Kafka's protocol"
+    assert found[-1]["message"] == "it does not use the Kafka protocol"
 
 
 @pytest.mark.slow
@@ -79,5 +79,5 @@ def test_a_dead_broker_is_not_taken_for_a_wrong_address(
         cluster.nodes[2].kill()
         _, found = findings(capsys, first)
     assert [each["remedy"] for each in found if not each["ok"]] == [
-        "Other brokers can be reached. Is broker 2 running, and is this its address?"
+        "Other brokers are reachable. Is broker 2 running, and is this its address?"
     ]

@@ -69,7 +69,7 @@ def test_a_wrong_password_is_explained(node: Secured, status: Status) -> None:
 def test_a_missing_login_is_explained(node: Secured, status: Status) -> None:
     trust = str(node.certificates.authority)
     [(what, advice)] = status.findings(node.sasl, security_protocol="SSL", ssl_truststore_location=trust)
-    assert what == "it requires a login"
+    assert what == "it requires authentication"
     assert advice.startswith(
         "Set security.protocol=SASL_SSL, and sasl.mechanism to one of: PLAIN, SCRAM-SHA-256"
     )
@@ -104,7 +104,7 @@ def test_an_expired_certificate_is_explained(status: Status, tmp_path: Path) -> 
 def test_a_missing_client_certificate_is_explained(node: Secured, status: Status) -> None:
     trust = str(node.certificates.authority)
     [(what, advice)] = status.findings(node.tls, security_protocol="SSL", ssl_truststore_location=trust)
-    assert what == "it uses TLS, but refuses this client without a certificate"
+    assert what == "it uses TLS, but requires a client certificate"
     assert "ssl.keystore.location" in advice
 
 

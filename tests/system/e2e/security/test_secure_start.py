@@ -79,13 +79,13 @@ def test_status_names_the_command_that_grants_a_missing_permission(
     status = ["status", address, "--command-config", str(client_file)]
     assert run([*status, "topic", "closed"]) == 1
     error = capsys.readouterr().err
-    assert "this client may not read or write topic closed" in error
+    assert "this client is not allowed to read or write topic closed" in error
     assert "acls allow User:alice read,write --topic closed" in error
     assert run([*status, "group", "reports"]) == 1
-    assert "this client may not consume with group reports" in capsys.readouterr().err
+    assert "this client is not allowed to consume with group reports" in capsys.readouterr().err
     write = ("--add", "--allow-principal", "User:alice", "--producer", "--topic", "closed")
     assert not node.run("kafka-acls", *write).code
     assert run([*status, "topic", "closed"]) == 0
-    assert "this client may write topic closed, but not read it" in capsys.readouterr().out
+    assert "this client is allowed to write topic closed, but not to read it" in capsys.readouterr().out
     assert run(status) == 0
     assert "Not checked (missing permissions or data): the controllers" in capsys.readouterr().out

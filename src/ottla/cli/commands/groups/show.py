@@ -41,7 +41,7 @@ def list_groups(target: TargetCluster, **view: Any) -> int:
 @cluster_options("GROUP", complete_groups)
 @view_options
 def describe(target: TargetCluster, group: str, **view: Any) -> int:
-    """Show the members, offsets, last rebalance and requests for a group or sink:NAME."""
+    """Describe a group or sink:NAME. Shows its members, offsets, last rebalance and requests."""
     return _show(target, group, view)
 
 

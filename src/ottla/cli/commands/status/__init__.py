@@ -45,5 +45,5 @@ def group(target: TargetCluster, name: str, **view: Any) -> int:
 @cluster_options("TOPIC", complete_topics)
 @view_options
 def topic(target: TargetCluster, name: str, **view: Any) -> int:
-    """Show a topic's partitions and explain missing replicas or blocked consumers."""
+    """Diagnose a topic. Shows its partitions and explains missing replicas or blocked consumers."""
     return show_report(target, partial(topic_reports, name=name), view)
