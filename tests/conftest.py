@@ -35,6 +35,9 @@ from tests.support.paths import FRAMEWORKS, ROOT
 from tests.support.seeded import EFFORT
 
 pytest_plugins = ["tests.support.journal"]
+# Failed assertions in these modules show their values. Several folders import them, in any order.
+_AVAILABILITY_MODULES = ("case", "full_disks", "hanging_disks", "lost_nodes", "silent_brokers")
+pytest.register_assert_rewrite(*(f"tests.sim.availability.{module}" for module in _AVAILABILITY_MODULES))
 
 _TESTS = ROOT / "tests"
 _INTEGRATION_FOLDERS = (_TESTS / "system", _TESTS / "docs", _TESTS / "cli/kafka")
