@@ -95,7 +95,7 @@ groups:
           summary: "One more failure of a controller stops the quorum."
           description: >-
             Only a bare majority of the controllers takes part in the quorum. Do not stop or restart any
-            controller now. Start the missing one; `ottla status` names it. Three controllers need a vote each.
+            controller now. Start the missing one; `ottla status` names it. A quorum needs at least three voters.
 
       - alert: OttlaReplicaShortened
         expr: ottla_log_shortened_replicas > 0 unless ottla_log_shortened_replicas offset 1h > 0

@@ -63,7 +63,7 @@ def command(
 
     If the registry has a TOPIC-value or TOPIC-key subject, enter the value or key as JSON. It is validated
     and encoded with the latest schema, and the command stops at the first invalid line. If the topic's newest
-    record has a schema id, the subject must exist unless you pass --no-schema.
+    record has a schema id, the subject must exist. Pass --no-schema to skip this check.
 
     A tombstone is written to its key's default partition and to any other partition that contains the key.
     The exit code is 3 if the command can't read the whole topic to find those partitions.

@@ -44,8 +44,8 @@ class Service(NamedTuple):
         """Add the service's option to a command."""
         text = (
             f"{self.description}. If omitted, it is read from {self.key} in the --command-config file, "
-            f"then from ${self.variable}. Defaults to {self.local} unless another service uses a "
-            "custom address."
+            f"then from ${self.variable}. Defaults to {self.local}, but only if you haven't set an address "
+            "for any other service."
         )
         if self is BROKERS:
             return click.option("-b", self.flag, metavar="LIST", help=text)(callback)
