@@ -209,7 +209,7 @@ def test_the_client_the_tools_and_the_converter_write_plain_bytes_without_a_leng
 def test_the_tools_show_all_digits_of_json_and_write_no_nan() -> None:
     number = ResolvedSchema("JSON", '{"type": "number"}')
     assert to_json(number, b"12345678901234567.89") == "12345678901234567.89"
-    with pytest.raises(ValueError, match="no NaN"):
+    with pytest.raises(ValueError, match="does not support NaN"):
         from_json(number, b"NaN")
 
 

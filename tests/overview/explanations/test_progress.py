@@ -88,7 +88,7 @@ def stuck_application(*inputs: TopicPartition) -> GroupFacts:
 
 def test_a_repartition_topic_that_stands_still_alone_may_wait_for_idle() -> None:
     (found,) = explain_progress(stuck_application())
-    assert "results that wait for an idle" in " ".join(found.evidence)
+    assert "idle timeout" in " ".join(found.evidence)
 
 
 def test_a_repartition_topic_that_stands_still_names_the_input_record_that_holds_it() -> None:
