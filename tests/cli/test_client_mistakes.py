@@ -19,7 +19,7 @@ PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required;"
     ],
 )
 def test_a_misspelt_key_is_named(wrong: str, meant: str) -> None:
-    with pytest.raises(ConfigException, match=f"Did you mean {meant} by {wrong}"):
+    with pytest.raises(ConfigException, match=f"Did you mean {meant} instead of {wrong}"):
         check_client_properties({wrong: ""})
 
 
