@@ -171,4 +171,4 @@ def test_a_misspelt_setting_gets_a_warning(
     config = tmp_path / "client.properties"
     config.write_text("security.protocoll=SSL")
     run(["status", node.bootstrap, "--command-config", str(config)])
-    assert f"Warning: {config}: Did you mean security.protocol by" in capsys.readouterr().err
+    assert f"Warning: {config}: Did you mean security.protocol instead of" in capsys.readouterr().err

@@ -194,7 +194,7 @@ def test_it_does_not_go_on_in_the_middle_of_a_new_topic(kafka: Kafka) -> None:
             asyncio.run(change_topic(kafka, name, exists=exists))
         write(kafka.bootstrap, name, [(0, b"new")] * 2_001)
         assert b"new" not in tail.stdout.read()
-        assert b"created again" in tail.stderr.read()
+        assert b"recreated" in tail.stderr.read()
 
 
 @pytest.mark.integration
