@@ -34,5 +34,5 @@ def test_a_reset_to_the_listed_time_of_a_message_reads_it_again(
     field = page.get_by_label("Time (Europe/Madrid)")
     field.fill(listed.replace(" ", "T"))
     page.get_by_role("button", name="Preview").click()
-    expect(page.locator("#preview")).to_contain_text(f"{listed}:00 Reads 3 again")
+    expect(page.locator("#preview")).to_contain_text(f"{listed}:00 Rereads 3")
     expect(field).to_have_value(listed.replace(" ", "T"))
