@@ -52,6 +52,7 @@ NO_CHANGES = {
     "POST /login",
     "POST /logout",
     "POST /preferences",
+    "POST /search",
     "POST /topics/{topic}/messages",
     "POST /topics/{topic}/export",
 }
