@@ -65,7 +65,9 @@ def test_a_table_whose_keys_have_moved_ends_the_application(
         if not is_running:
             await process.stop()
         await node.grow(BEDS.name, partitions=2)
-        with pytest.raises(TopologyError, match="beds has 2 partitions, but had 1 when the table beds began"):
+        with pytest.raises(
+            TopologyError, match="beds has 2 partitions, but had 1 when the table beds was created"
+        ):
             await (keys(node) if is_running else node.start(app))
 
     with_a_node(check)

@@ -66,7 +66,7 @@ def test_a_connector_is_managed_and_its_dead_letters_are_found(
         expect(page.get_by_role("row", name="errors.tolerance")).to_contain_text("none")
         if is_java:
             assert "tell-nobody" in str(worker.request("GET", "/connectors?expand=info"))
-        for button, notice in (("Restart", "restart."), ("Pause", "pauses."), ("Resume", "resumes.")):
+        for button, notice in (("Restart", "restarting."), ("Pause", "pausing."), ("Resume", "resuming.")):
             click(page, button)
             expect(page.get_by_text(notice)).to_be_visible()
 
