@@ -91,7 +91,7 @@ class MoveCommand:
             return moves
         if moves or leaving:
             if refusal := run_connected(self.target, lambda cluster: refusal_of_moves(cluster, moves)):
-                raise Impossible(f"{refusal} Nothing was changed.")
+                raise Impossible(f"Nothing was changed. {refusal}")
             if not self.yes:
                 confirm("Carry out this plan?")
         # Even an empty plan runs, to remove the throttle of a command that was killed.

@@ -41,7 +41,9 @@ def test_decommission_names_the_missing_permission(
     bootstrap: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["decommission", "1", bootstrap, "--yes"]) == 1
-    assert f"{REFUSAL}. Nothing was changed." in capsys.readouterr().err
+    error = capsys.readouterr().err
+    assert f"Nothing was changed. Throttling the moves {REFUSAL}." in error
+    assert error.endswith("--command-config FILE\n")  # nothing follows the suggested command
 
 
 def test_apply_changes_nothing_if_it_may_not_move_replicas(
