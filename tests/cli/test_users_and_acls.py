@@ -112,6 +112,15 @@ def test_a_user_that_may_be_a_broker_is_protected(shell: Shell, action: str) -> 
     assert "stop replication" in shell.run(f"users {action} bob --yes", "new\n", code=1)
 
 
+def test_the_suggested_commands_delete_a_user_that_is_not_a_broker_after_all(shell: Shell) -> None:
+    create_bob(shell, is_application=False)
+    for line in shell.run("users delete bob --yes", code=1).splitlines()[-2:]:
+        words = shlex.split(line)
+        assert run(words[words.index("configs") :]) == 0
+    shell.capsys.readouterr()
+    assert [user["name"] for user in shell.listed("users", 2)] == ["ana", "root"]
+
+
 @pytest.mark.parametrize(
     ("line", "stdin", "code", "message"),
     [

@@ -21,7 +21,6 @@ from ottla.client.core.admin.acls import describe_acls
 from ottla.client.core.admin.scram import describe_credentials
 from ottla.operations.apply.users import export_users
 from ottla.operations.lockout import password_lockout
-from ottla.ottla_command import ottla_command
 from ottla.protocol.acls import Acl, AclFilter
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -98,6 +97,9 @@ def change_password(target: TargetCluster, name: str, **flags: bool) -> None:
 
     async def change(cluster: Cluster) -> None:
         iterations = await _changeable_credentials(cluster, target, name)
+        if reason := await password_lockout(cluster, name, iterations):
+            changes = [f"--add-config={mechanism}=[password=PASSWORD]" for mechanism in iterations]
+            raise _lockout_error(target, name, reason, changes)
         effect: Screen = [f"Changes the password of user {name} for {' and '.join(iterations)}."]
         if is_own := name == cluster.settings.sasl_username:
             effect.append("You are logged in as this user. Your client configuration will stop working.")
@@ -124,6 +126,9 @@ def delete(target: TargetCluster, name: str, **flags: bool) -> None:
                 f"You are logged in as {name}, so this change would lock you out. Log in as another user."
             )
         mechanisms = list(await _changeable_credentials(cluster, target, name))
+        if reason := await password_lockout(cluster, name, mechanisms):
+            changes = [f"--delete-config={mechanism}" for mechanism in mechanisms]
+            raise _lockout_error(target, name, reason, changes)
 
         async def delete_passwords() -> None:
             for mechanism in mechanisms:
@@ -146,19 +151,23 @@ def delete(target: TargetCluster, name: str, **flags: bool) -> None:
 async def _changeable_credentials(
     cluster: Cluster, target: TargetCluster, name: str
 ) -> dict[ScramMechanism, int]:
-    """Return a user's iteration count by mechanism. Fails if the user is unknown or may be a broker."""
+    """Return a user's iteration count by mechanism. Fails if the user does not exist."""
     await require_cluster_permission(cluster, Operation.ALTER)
     found = (await cluster.call(describe_credentials([name]))).get(name)
     if found is None:
         raise click.ClickException(f"User {name} does not exist. To list users: {target.command('users')}")
     if isinstance(found, ErrorCode):
         raise ApiError(found)
-    if reason := await password_lockout(cluster, name, found):
-        raise click.ClickException(
-            f"{reason} Nothing was changed.\nIf you are sure, use Kafka's tool: "
-            f"{ottla_command('help', 'configs')}"
-        )
     return {mechanism: found[mechanism] for mechanism in get_args(ScramMechanism) if mechanism in found}
+
+
+def _lockout_error(
+    target: TargetCluster, name: str, reason: str, changes: Iterable[str]
+) -> click.ClickException:
+    """Return an error that shows how to make the changes anyway, with Kafka's unguarded tool."""
+    commands = [target.command("configs", "--alter", f"--user={name}", change) for change in changes]
+    lines = [f"{reason} Nothing was changed.", "If you are sure, use Kafka's tool instead:", *commands]
+    return click.ClickException("\n".join(lines))
 
 
 async def _user_acls(cluster: Cluster, name: str) -> list[Acl]:
