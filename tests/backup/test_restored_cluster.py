@@ -128,10 +128,11 @@ async def test_topics_that_the_backup_may_not_read_or_see_are_named(site: Site) 
             acl("vitals", Operation.DESCRIBE, PermissionType.ALLOW),
         ]
     )
-    assert (await site.back_up()).restore_point.omissions == [
-        "The backup lacks the topics that it can't see. Grant it Describe on all topics.",
-        "The backup lacks the topic vitals. Grant it Read on the topic.",
-    ]
+    unseen, unread = (await site.back_up()).restore_point.omissions
+    assert unseen.startswith("The backup lacks the topics that it can't see")
+    assert "acls allow User:NAME describe --topic '*' --bootstrap-server" in unseen
+    assert unread.startswith("The backup lacks the topic vitals")
+    assert "acls allow User:NAME read --topic vitals --bootstrap-server" in unread
 
 
 @on_site()

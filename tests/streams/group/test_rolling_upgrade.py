@@ -118,8 +118,9 @@ def test_a_new_version_without_a_permission_exits_before_it_is_ready(operation: 
         await allow_only(Operation.DESCRIBE, topic)
         new = counting("counts")
         new.stream(BEDS).to(OUT)
-        with pytest.raises(TopologyError, match=f"permission {operation} for {topic}"):
+        with pytest.raises(TopologyError, match=f"permission {operation} for {topic}") as raised:
             await node.start(new)
+        assert f"acls allow User:NAME {operation.lower()} --topic {topic} " in str(raised.value)
 
     with_a_node(check, WITH_ACLS)
 

@@ -15,6 +15,7 @@ from ottla.client.core.admin.features import describe_features
 from ottla.client.core.admin.permissions import hidden_topics, permissions_by_topic
 from ottla.client.core.admin.quotas import describe_quotas
 from ottla.client.core.admin.scram import describe_credentials
+from ottla.client.diagnostics.diagnosis import permission_advice
 from ottla.protocol.acls import Acl, AclFilter, PatternType
 from ottla.protocol.authorization import Operation, ResourceType
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -62,24 +63,24 @@ class ClusterMetadata:
             raise BackupError("The cluster has no metadata.version. Backups require a KRaft cluster.")
         self.records += feature_records(features[metadata_version.FEATURE], features)
         if await self._cluster.call(hidden_topics([_ABSENT_TOPIC])):
-            self._omit("the topics that it can't see", "Describe on all topics")
+            self._omit("the topics that it can't see", Operation.DESCRIBE, "--topic", "*")
         for start in range(0, len(topics), _TOPICS_PER_REQUEST):
             await self._read_topics(topics[start : start + _TOPICS_PER_REQUEST])
-        with self._if_allowed("the cluster's configuration and quotas", "DescribeConfigs on the cluster"):
+        with self._if_allowed("the cluster's configuration and quotas", Operation.DESCRIBE_CONFIGS):
             await self._read_configs([ALL_BROKERS])
             await self._read_quotas()
-        with self._if_allowed("the group configurations", "DescribeConfigs on the cluster and all groups"):
+        with self._if_allowed("the group configurations", Operation.DESCRIBE_CONFIGS, "--group", "*"):
             for kind in (ConfigResourceType.CLIENT_METRICS, ConfigResourceType.GROUP):
                 with suppress(UnsupportedVersion):  # before KIP-1142
                     names = await self._cluster.call(list_config_resources(kind))
                     await self._read_configs([ConfigResource(kind, name) for name in names])
-        with self._if_allowed("the ACLs", "Describe on the cluster"):
+        with self._if_allowed("the ACLs", Operation.DESCRIBE):
             acls = await self._cluster.call(describe_acls(AclFilter()))
             await self._name_hidden_topics(acls, excluded)
             for acl in acls:
                 acl_id = sha256(repr(acl).encode()).digest()[:16]
                 self.records.append(AccessControlEntryRecord(id=acl_id, **acl._asdict()))
-        with self._if_allowed("the users", "Describe on the cluster"):
+        with self._if_allowed("the users", Operation.DESCRIBE):
             if await self._cluster.call(describe_credentials()):
                 await self._read_users(credentials)
 
@@ -91,7 +92,11 @@ class ClusterMetadata:
         for start in range(0, len(names), _TOPICS_PER_REQUEST):
             for name in await self._cluster.call(hidden_topics(names[start : start + _TOPICS_PER_REQUEST])):
                 subject = f"the topics that begin with {name}" if name in prefixes else f"the topic {name}"
-                self._omit(f"{subject}, which an ACL hides from it", "Read and DescribeConfigs there")
+                # No command is suggested, because an allow ACL would not override a deny ACL.
+                self.omissions.append(
+                    f"The backup lacks {subject}, which an ACL hides from it. "
+                    "Grant it Read and DescribeConfigs there."
+                )
 
     async def _read_topics(self, topics: Sequence[str]) -> None:
         configured = []
@@ -104,13 +109,15 @@ class ClusterMetadata:
                     if topic == TRANSACTION_STATE_TOPIC
                     else ""
                 )
-                self._omit(f"the topic {topic}{harm}", "Read on the topic")
+                self._omit(f"the topic {topic}{harm}", Operation.READ, "--topic", topic)
                 continue
             self.delete_retention_ms[topic] = LogConfig().delete_retention_ms
             if Operation.DESCRIBE_CONFIGS in allowed:
                 configured.append(ConfigResource(ConfigResourceType.TOPIC, topic))
             else:
-                self._omit(f"the configuration of the topic {topic}", "DescribeConfigs on the topic")
+                self._omit(
+                    f"the configuration of the topic {topic}", Operation.DESCRIBE_CONFIGS, "--topic", topic
+                )
         await self._read_configs(configured)
 
     async def _read_configs(self, resources: Sequence[ConfigResource]) -> None:
@@ -156,17 +163,19 @@ class ClusterMetadata:
         self.records += credentials.records.values()
 
     @contextmanager
-    def _if_allowed(self, subject: str, permission: str) -> Iterator[None]:
+    def _if_allowed(self, subject: str, operation: Operation, *resources: str) -> Iterator[None]:
+        """Report `subject` as missing if `operation` is denied on the cluster or on other resources."""
         try:
             yield
         except ApiError as error:
             if error.code in (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.GROUP_AUTHORIZATION_FAILED):
-                self._omit(subject, permission)
+                self._omit(subject, operation, "--cluster", *resources)
             elif error.code is not ErrorCode.SECURITY_DISABLED:
                 raise
 
-    def _omit(self, subject: str, permission: str) -> None:
-        self.omissions.append(f"The backup lacks {subject}. Grant it {permission}.")
+    def _omit(self, subject: str, operation: Operation, *resources: str) -> None:
+        advice = permission_advice(self._cluster, [operation], *resources)
+        self.omissions.append(f"The backup lacks {subject}. A permission is missing. {advice}")
 
 
 def _is_restored(kind: ConfigResourceType, entry: ConfigEntry) -> bool:

@@ -117,7 +117,7 @@ def permission_advice(cluster: Cluster, missing: Sequence[Operation], *resource:
     """Return the command that grants the client the missing permissions."""
     principal = f"User:{user_of(cluster.settings) or 'NAME'}"
     operations = ",".join(operation.name.lower() for operation in missing)
-    literal = ["--literal"] if resource[-1].endswith("*") else []
+    literal = ["--literal"] if resource[-1].endswith("*") and resource[-1] != "*" else []
     connection = ["--bootstrap-server", cluster.address, "--command-config", "FILE"]
     command = portable_command("acls", "allow", principal, operations, *resource, *literal, *connection)
     return f"A super user can allow it: {command}"

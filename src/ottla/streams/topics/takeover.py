@@ -10,7 +10,8 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.admin.permissions import permissions_by_topic
 from ottla.client.core.admin.topics import CLUSTER_DEFAULT, create_topic
-from ottla.ottla_command import tool_command
+from ottla.client.diagnostics.diagnosis import permission_advice
+from ottla.ottla_command import tool_command, with_runnable_commands
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -74,4 +75,8 @@ async def _check_permission(cluster: Cluster, operation: Operation, topics: set[
     """Check the topics for which the brokers report any permission. Those of other topics are unknown."""
     permitted = await cluster.call(permissions_by_topic(sorted(topics)))
     if denied := [topic for topic, known in permitted.items() if known and operation not in known]:
-        raise TopologyError(f"The application needs the permission {operation.name} for {', '.join(denied)}.")
+        options = [word for topic in denied for word in ("--topic", topic)]
+        advice = with_runnable_commands(permission_advice(cluster, [operation], *options))
+        raise TopologyError(
+            f"The application needs the permission {operation.name} for {', '.join(denied)}. {advice}"
+        )
