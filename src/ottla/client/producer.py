@@ -221,6 +221,8 @@ class Producer(TransactionMethods):
         partition: int | None,
         timestamp_ms: int | None,
     ) -> RecordMetadata:
+        if (writes := ENQUEUED_WRITES.get()) is not None:
+            writes.check_not_fenced(self)
         written: asyncio.Future[RecordMetadata] = asyncio.get_running_loop().create_future()
         ticket = partial(settle, written)
         if (batch := self._appender.append(name, value, key, headers, partition, timestamp_ms)) is None:
@@ -232,7 +234,6 @@ class Producer(TransactionMethods):
             batch.tickets.append((batch.count - 1, ticket))
         batch.awaited = True
         self._sender.wake()
-        writes = ENQUEUED_WRITES.get()
         return await (written if writes is None else writes.timed(written))
 
     @overload
@@ -304,7 +305,8 @@ class Producer(TransactionMethods):
         if self._trace is not None:
             with self._trace("create", name, headers or ()) as traced:
                 headers = traced
-        if ENQUEUED_WRITES.get() is not None:
+        if (writes := ENQUEUED_WRITES.get()) is not None:
+            writes.check_not_fenced(self)
             await self._enqueue_in_handler(name, value, key, headers, partition, timestamp_ms, on_delivery)
         elif (batch := self._appender.append(name, value, key, headers, partition, timestamp_ms)) is None:
             await self.buffer.wait_and_append(name, value, key, headers, partition, timestamp_ms, on_delivery)

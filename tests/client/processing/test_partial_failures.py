@@ -293,3 +293,49 @@ def test_a_dead_letter_never_commits_what_its_handler_wrote(
     assert Counter(committed(ottla_servers, f"{topic}.failed")) == Counter(failed)
     results = committed(ottla_servers, f"{topic}.results")
     assert Counter([*failed, *results]) == Counter(b"%d" % number for number in numbers)
+
+
+@pytest.mark.parametrize("method", ["send", "enqueue"])
+@pytest.mark.parametrize("failure", ["gather", "timeout"])
+def test_code_that_outlives_a_failed_call_cannot_write_to_a_later_transaction(
+    method: str, failure: str
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        results = Topic("results", value=int)
+
+        async def write_result(pulse: int) -> None:
+            await asyncio.sleep(0.0001)
+            await getattr(producer, method)(results, pulse)
+
+        async def validate(pulse: int) -> None:
+            if pulse < 0:
+                raise ValueError
+
+        async def handle(record: Any) -> None:
+            if failure == "gather":  # after an error, it leaves the other coroutine running
+                await asyncio.gather(validate(record.value), write_result(record.value))
+                return
+            try:
+                await asyncio.sleep(60 if record.value < 0 else 0)
+            finally:
+                await write_result(record.value)
+
+        await node.create(PULSES.name, results.name, "failed")
+        async with (
+            Consumer(PULSES, **MEMBER) as consumer,
+            Producer(bootstrap_servers=SERVERS, transactional_id="ward") as producer,
+            asyncio.TaskGroup() as tasks,
+        ):
+            tasks.create_task(
+                consumer.process_in_transactions(
+                    handle, producer, retry_delays_ms=[], dead_letter_topic="failed", handler_timeout_ms=2000
+                )
+            )
+            for pulse in (72, -1, 80):
+                await node.send(PULSES, ana=pulse)
+                await asyncio.sleep(10)
+            consumer.stop()
+        assert sorted(pulse for _, pulse in await node.read(results)) == [72, 80]
+        assert await node.read(Topic("failed", key=str, value=int)) == [("ana", -1)]
+
+    with_a_node(check)

@@ -13,8 +13,9 @@ the record at fault without penalizing the others. How a transaction ends decide
 
 Invariants:
 
-- A failed call's writes are never committed. While a timed-out call is still running, we don't start the next
-  record, because the old call could write into the new transaction.
+- A failed call's writes are never committed. Its tasks can outlive it, for example in `asyncio.gather`, so
+  the producer rejects their later writes. It can't recognize threads that the handler started itself, so we
+  also wait for a timed-out call to end before starting the next record.
 - Offsets are sent with the member's identity, so the coordinator can reject a consumer that was replaced.
 - A commit that is in doubt is settled before the next poll. Assuming that it failed could duplicate results.
 
@@ -586,6 +587,9 @@ class TransactionalProcessor(Generic[Key, Value]):
         except asyncio.CancelledError:
             if self._state.caller_thread is None:  # its thread could write into a later transaction
                 await call.until_threads_have_ended()
+            raise
+        except Exception:
+            writes.fence(self._producer)
             raise
         finally:
             if self._state.has_brokers:

@@ -22,6 +22,7 @@ class EnqueuedWrites:
     def __init__(self) -> None:
         self.is_open = True
         """Whether the call is still running."""
+        self._fenced_producer: object = None
         self.enqueued_count = 0
         self._completed_count = 0
         self._failure: ApiError | None = None
@@ -67,6 +68,17 @@ class EnqueuedWrites:
     def raise_failure(self) -> None:
         if self._failure is not None:  # all records of a batch share this error, so raise a copy
             raise ApiError(self._failure.code, f"An enqueued record was not written: {self._failure}")
+
+    def fence(self, producer: object) -> None:
+        """Reject this call's future writes to a transactional producer, because the call has failed."""
+        self._fenced_producer = producer
+
+    def check_not_fenced(self, producer: object) -> None:
+        if producer is self._fenced_producer:
+            raise RuntimeError(
+                "The handler call that started this code has failed or timed out, so the code can't write to "
+                "a transaction anymore. Start long-lived tasks outside the handler."
+            )
 
     def _count_result(self) -> None:
         self._completed_count += 1
