@@ -7,6 +7,8 @@ from contextlib import suppress
 from threading import Thread
 
 _CONTROL = re.compile(r"\x1b\[[\d;?]*[mhlAK]|\r")
+_ERASED = re.compile(r"(?<![^\r\n])[^\r\n]*\r+ +\r(?!\n)")
+"""A progress line that the program has overwritten with spaces."""
 
 
 class PageMismatch(AssertionError):
@@ -22,8 +24,8 @@ class Screen:
         Thread(target=self._read, daemon=True).start()
 
     def output(self) -> str:
-        """Return everything printed so far, without colours."""
-        return _CONTROL.sub("", self._received.decode(errors="replace"))
+        """Return everything printed so far, without colours and erased lines."""
+        return _CONTROL.sub("", _ERASED.sub("", self._received.decode(errors="replace")))
 
     def press(self, keys: str) -> None:
         os.write(self._terminal, keys.encode())
