@@ -5,6 +5,7 @@ import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from random import Random
+from typing import Any
 
 from bench.budgets.calls import Calls
 from bench.nodes import ROOT
@@ -91,7 +92,8 @@ async def _start(cluster: Members) -> None:
         for prefix in (USER, f"connect-{USER}")
         for operation in (Operation.READ, Operation.WRITE, Operation.CREATE, Operation.DESCRIBE_CONFIGS)
     ]
-    async with Admin(**cluster.settings("admin") | {"sasl_username": "admin"}) as admin:
+    as_admin: dict[str, Any] = cluster.settings("admin") | {"sasl_username": "admin"}
+    async with Admin(**as_admin) as admin:
         await admin.create_acls(acls)
         await admin.create_topic(INPUT, 1)
         await admin.create_topic(OUTPUT, 1)

@@ -132,7 +132,7 @@ def test_clients_outlast_any_error_of_their_token_function(node: Secured, topic:
         failures.append(KeyError("access_token"))
 
     async def work() -> None:
-        settings = token_settings(node) | {"sasl_oauth_token": token}
+        settings: dict[str, Any] = token_settings(node) | {"sasl_oauth_token": token}
         async with Producer(**settings) as producer:
             await fail_next_login(producer)
             await producer.send(topic, b"first")
@@ -161,6 +161,6 @@ def test_a_token_function_with_async_is_refused(node: Secured) -> None:
     async def token() -> str:
         return "token"
 
-    settings = token_settings(node) | {"sasl_oauth_token": token}
+    settings: dict[str, Any] = token_settings(node) | {"sasl_oauth_token": token}
     with pytest.raises(TypeError, match="plain function"):
         Producer(**settings)

@@ -247,7 +247,7 @@ def test_the_record_of_a_cancelled_task_is_not_committed(ottla_servers: str, top
 def test_a_fenced_member_returns_no_fetched_record(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, 300)
-        settings = member_settings(ottla_servers, topic) | {"group_instance_id": "ward"}
+        settings: dict[str, Any] = member_settings(ottla_servers, topic) | {"group_instance_id": "ward"}
         async with Consumer(topic, **settings) as first:
             await first.poll(max_records=1)
             async with Consumer(topic, **settings) as second:
@@ -264,7 +264,9 @@ def test_a_fenced_member_returns_no_fetched_record(ottla_servers: str, topic: st
 def test_assigned_partitions_start_at_the_offsets_of_the_group(groups: GroupBroker, topic: str) -> None:
     async def work() -> None:
         await write(groups.bootstrap, topic, 9)
-        settings = member_settings(groups.bootstrap, topic) | {"group_protocol": groups.protocol}
+        settings: dict[str, Any] = member_settings(groups.bootstrap, topic) | {
+            "group_protocol": groups.protocol
+        }
         partition = TopicPartition(topic, 0)
         async with Consumer(topic, **settings) as consumer:
             await consumer.poll(max_records=4)

@@ -26,7 +26,7 @@ def test_one_member_of_the_group_that_failed_gets_a_replay(ottla_servers: str, t
     bystander: list[int] = []
     options: dict[str, Any] = {"retry_delays_ms": (), "dead_letter_topic": f"{topic}.dead"}
     shared: dict[str, Any] = {"bootstrap_servers": ottla_servers, "fetch_max_wait_ms": 20}
-    quick = shared | {"auto_offset_reset": "earliest", "heartbeat_interval_ms": 50}
+    quick: dict[str, Any] = shared | {"auto_offset_reset": "earliest", "heartbeat_interval_ms": 50}
 
     async def handle(record: ConsumerRecord[Any, int]) -> None:
         attempts[record.value] += 1

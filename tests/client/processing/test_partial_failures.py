@@ -171,7 +171,8 @@ def test_a_consumer_is_not_ready_while_a_call_for_its_new_partitions_hangs(
     async def check(node: SimulatedNode) -> None:
         async with Producer(bootstrap_servers=SERVERS) as producer:
             await producer.send(PULSES, 72, key="ana")
-        consumer = Consumer(PULSES, **MEMBER | {"group_id": group_id})
+        settings: dict[str, Any] = MEMBER | {"group_id": group_id}
+        consumer = Consumer(PULSES, **settings)
         if cause == "listener":
             consumer.rebalance_listener = Hanging()
         else:

@@ -110,9 +110,8 @@ def test_a_listener_chooses_where_to_start(groups: GroupBroker, topic: str, poli
 
         await write(groups.bootstrap, topic, 9)
         settings = member_settings(groups.bootstrap, topic)
-        consumer = Consumer(
-            topic, **settings | {"auto_offset_reset": policy, "group_protocol": groups.protocol}
-        )
+        chosen: dict[str, Any] = {"auto_offset_reset": policy, "group_protocol": groups.protocol}
+        consumer = Consumer(topic, **settings | chosen)
         consumer.rebalance_listener = Seeking()
         async with consumer:
             assert [record.offset for record in await consumer.poll()] == [7, 8]

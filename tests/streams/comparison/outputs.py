@@ -77,7 +77,8 @@ def output_of(
     Without a `timing`, each record is processed at once, and the wall clock advances after it.
     """
     name, _, optimization = name.partition(" with ")
-    app = App("app", **({"topology_optimization": optimization} if optimization else {}) | settings)
+    defaults: dict[str, Any] = {"topology_optimization": optimization} if optimization else {}
+    app = App("app", **defaults | settings)
     TOPOLOGIES[name](app)
     topics = {topic.name: topic for topic in (LEFT, RIGHT)}
     description = app.topology.describe()

@@ -18,7 +18,8 @@ async def export_quotas(cluster: Cluster) -> list[QuotaDeclaration]:
     quotas = []
     for entity, rates in (await cluster.call(describe_quotas([], strict=False))).items():
         fields: dict[str, Any] = {kind.replace("-", "_"): name or _DEFAULT for kind, name in entity}
-        quotas.append(QuotaDeclaration(**fields | _without_fractions(rates)))
+        fields |= _without_fractions(rates)
+        quotas.append(QuotaDeclaration(**fields))
     return sorted(quotas, key=lambda quota: _title(_entity(quota)))
 
 

@@ -177,7 +177,7 @@ class Cluster:
 
     def heartbeat(self, broker_id: int, **changes: Any) -> BrokerHeartbeatResponse:
         broker = self.image.brokers.get(broker_id)
-        fields = {
+        fields: dict[str, Any] = {
             "broker_id": broker_id,
             "broker_epoch": broker.epoch if broker else -1,
             "current_metadata_offset": self.state.next_offset - 1,

@@ -35,7 +35,7 @@ def create(cluster: Cluster, *acls: Acl) -> list[tuple[int, str | None]]:
 
 
 def delete(cluster: Cluster, *filters: dict[str, Any]) -> Any:
-    everything = {
+    everything: dict[str, Any] = {
         "resource_type_filter": ANY,
         "resource_name_filter": None,
         "pattern_type_filter": ANY,

@@ -49,6 +49,7 @@ def a_node(root: Path, **changes: Any) -> NodeToFormat:
 def run_format(node: NodeToFormat, **options: Any) -> list[str]:
     """Format the node and return the output."""
     said: list[str] = []
-    asked = FormatOptions(**{"cluster_id": CLUSTER} | options)
+    options.setdefault("cluster_id", CLUSTER)
+    asked = FormatOptions(**options)
     format_storage(node, asked, local_disk(), CountingEntropy(), NOW_MS, said.append)
     return said

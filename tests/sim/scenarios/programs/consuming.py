@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from typing import Any
 
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.rebalance_listener import RebalanceListener
@@ -46,7 +47,7 @@ class ConsumingProgram(Program):
     async def run(self) -> None:
         await self._create_input()
         random = self._random
-        self._settings = MEMBER_SETTINGS | {
+        self._settings: dict[str, Any] = MEMBER_SETTINGS | {
             "group_id": self._name,
             "group_protocol": random.choice(["classic", "consumer"]),
         }

@@ -2,6 +2,7 @@
 
 import asyncio
 from contextlib import suppress
+from typing import Any
 
 from ottla.client.consumer import Consumer
 from ottla.client.producer import Producer
@@ -21,7 +22,10 @@ class CopyingProgram(Program):
         await self._create_topic(self._output)
         await self._create_input()
         protocol = self._random.choice(["classic", "consumer"])
-        self._settings = MEMBER_SETTINGS | {"group_id": self._name, "group_protocol": protocol}
+        self._settings: dict[str, Any] = MEMBER_SETTINGS | {
+            "group_id": self._name,
+            "group_protocol": protocol,
+        }
         await self._start()
         while not await self._attempt(self._copy):
             if self._random.random() < 0.5:

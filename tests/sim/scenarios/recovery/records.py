@@ -2,7 +2,7 @@
 
 import asyncio
 from random import Random
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from ottla.backup.repository.manifest import Manifest
 from ottla.client import Admin, Consumer, Producer
@@ -101,7 +101,8 @@ async def resend_lost_keys(members: Members, contents: Contents) -> int:
 async def read_contents(members: Members) -> Contents:
     contents = Contents({at: [] for at in _COMPARED}, {at: [] for at in _COMPARED})
     for records, level in zip(contents, ("read_uncommitted", "read_committed"), strict=True):
-        async with Consumer((), **members.settings("auditor") | {"isolation_level": level}) as consumer:
+        settings: dict[str, Any] = members.settings("auditor") | {"isolation_level": level}
+        async with Consumer((), **settings) as consumer:
             consumer.assign(_COMPARED)
             ends = {partition: await end_offset(consumer, partition) for partition in _COMPARED}
             while any((consumer.position(partition) or 0) < end for partition, end in ends.items()):

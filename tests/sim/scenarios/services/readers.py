@@ -92,7 +92,7 @@ class Processing(Reader):
         self._consumer.stop()
 
     def _create(self) -> None:
-        settings = SETTINGS | self._deployment.settings
+        settings: dict[str, Any] = SETTINGS | self._deployment.settings
         self._consumer = Consumer[bytes, bytes](
             INPUT, group_id=GROUP, max_poll_interval_ms=self._deployment.max_poll_interval_ms, **settings
         )

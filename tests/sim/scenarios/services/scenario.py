@@ -214,7 +214,7 @@ class ServiceRun:
     # --- observers -------------------------------------------------------------------------------
 
     async def _observe(self) -> None:
-        settings = SETTINGS | {"fetch_max_wait_ms": 20_000}
+        settings: dict[str, Any] = SETTINGS | {"fetch_max_wait_ms": 20_000}
         async with Consumer[Any, Any]([OUTPUT, FAILED], **settings) as reader:
             async for record in reader:
                 if record.topic == FAILED:

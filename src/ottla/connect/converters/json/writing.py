@@ -161,7 +161,7 @@ class Writers:
                 unknown = next(name for name in tree if name not in nulls)
                 raise InvalidValue(UNKNOWN_FIELD).within(unknown)
             for name, classes, low, high, write in fields:
-                item = tree[name]
+                item: Any = tree[name]
                 kind = type(item)
                 if (kind is int and low <= item < high) or kind in classes:
                     continue
