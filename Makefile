@@ -177,8 +177,10 @@ budgets: $(VENV)/test
 PIN = $(RUN) -m tools.uv compile --quiet --universal --python-version=3.11.2 --no-annotate --custom-compile-command='make lock' $(ARGS)
 # Prints each "NAME>=VERSION" as NAME==VERSION. The other packages of lowest.txt start from constraints.txt.
 LOWER_BOUNDS = grep -oE '[^" ]+>=[0-9.]+' pyproject.toml | sed 's/>=/==/'
+# Later releases only have wheels for macOS 15 and newer.
+MACOS_BOUND = printf '%s\n' "google-re2<1.1.20261208; sys_platform == 'darwin'" "google-re2>=1.1.20261208; sys_platform != 'darwin'"
 lock: $(VENV)/bin/uv
-	$(PIN) pyproject.toml --all-extras --group=run --group=integration -o constraints.txt
+	$(MACOS_BOUND) | $(PIN) pyproject.toml --all-extras --group=run --group=integration --constraints=- -o constraints.txt
 	$(PIN) pyproject.toml --extra=all --constraints=constraints.txt --generate-hashes -o requirements/image.txt
 	$(PIN) --group=compile --constraints=constraints.txt --generate-hashes -o requirements/image-build.txt
 	$(PIN) pyproject.toml --extra=server --extra=streams --extra=parquet --extra=postgres --group=frameworks -o requirements/frameworks.txt

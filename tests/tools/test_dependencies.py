@@ -3,10 +3,12 @@
 import tomllib
 from collections import Counter
 from collections.abc import Iterator
+from importlib.metadata import distributions
 from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
+from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
 from packaging.version import Version
 
@@ -97,3 +99,21 @@ def test_the_image_has_the_versions_that_the_tests_run(path: str) -> None:
 )
 def test_no_pinned_file_names_an_index(path: Path) -> None:
     assert "://" not in path.read_text()
+
+
+def test_a_package_that_excludes_python_4_is_not_required_there() -> None:
+    """Poetry resolves for every Python that a project allows, and finds no solution otherwise."""
+    future = {"python_version": "4.0", "python_full_version": "4.0.0"}
+    supported = {
+        canonicalize_name(found.name): str(found.metadata.json.get("requires_python", ""))
+        for found in distributions()
+    }
+    for package in packages(_BASE, *_EXTRAS.values()):
+        if package.marker is None or package.marker.evaluate(future):
+            assert "4.0" in SpecifierSet(supported.get(canonicalize_name(package.name), "")), package
+
+
+@pytest.mark.parametrize(("name", "version"), [("aiohttp", "4.0"), ("paho-mqtt", "3.0")])
+def test_a_package_whose_private_attributes_we_use_is_capped(name: str, version: str) -> None:
+    [package] = (package for package in packages(*_EXTRAS.values()) if package.name == name)
+    assert version not in package.specifier
