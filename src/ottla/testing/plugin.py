@@ -3,11 +3,20 @@
 `kafka` is a broker in this process, `kafka_process` one in its own process. Each starts once for all tests.
 `kafka_topic` is a new topic for each test, and `schema_registry_url` a new registry.
 `streams_driver` runs a Streams application, and needs the extra `streams`. The other fixtures need `server`.
+
+pytest loads this module in every project that has Ottla installed. It must therefore work with old pytest
+versions, and must not depend on other plug-ins or add fixtures to unrelated tests.
 """
 
+from __future__ import annotations  # pytest 6 doesn't export the types used below
+
+import os
+import shutil
+import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
-from typing import TYPE_CHECKING
+from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
+from typing import TYPE_CHECKING, Final
 
 import pytest
 
@@ -17,6 +26,8 @@ from ottla.host.windows import NeedsUnix, require_unix
 if TYPE_CHECKING:
     from ottla.streams import App, Driver
     from ottla.testing.kafka import Kafka
+
+_STATE_VARIABLE: Final = "OTTLA_STATE_DIR"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -29,23 +40,32 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    """Keep the state of applications under test out of the home directory, also in child processes."""
+    with suppress(OSError):  # without a writable temporary directory, unrelated tests must still run
+        directory = tempfile.mkdtemp(prefix="ottla-state-")
+        config.add_cleanup(partial(_remove_state, directory, os.environ.get(_STATE_VARIABLE)))
+        os.environ[_STATE_VARIABLE] = directory
+
+
+def _remove_state(directory: str, previous: str | None) -> None:
+    shutil.rmtree(directory, ignore_errors=True)
+    if previous is None:
+        os.environ.pop(_STATE_VARIABLE, None)
+    else:
+        os.environ[_STATE_VARIABLE] = previous
+
+
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    if "streams_driver" in metafunc.fixturenames:
+    # Look for the private name, because a project may define its own `streams_driver`.
+    if "_ottla_seed" in metafunc.fixturenames:
         seeds = range(1, metafunc.config.getoption("--streams-seeds") + 1)
         ids = ["no-faults", *(f"seed-{seed}" for seed in seeds)]
-        metafunc.parametrize("streams_driver", [None, *seeds], ids=ids, indirect=True)
-
-
-@pytest.fixture(scope="session", autouse=True)
-def _ottla_state_dir(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Keep the state of applications under test out of the home directory, also in child processes."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("OTTLA_STATE_DIR", str(tmp_path_factory.getbasetemp() / "ottla-state"))
-        yield
+        metafunc.parametrize("_ottla_seed", [None, *seeds], ids=ids)
 
 
 @pytest.fixture(scope="session")
-def kafka() -> "Iterator[Kafka]":
+def kafka() -> Iterator[Kafka]:
     """A running broker on a free port."""
     with _fails_without("server"):
         require_unix("The test broker")
@@ -56,7 +76,7 @@ def kafka() -> "Iterator[Kafka]":
 
 
 @pytest.fixture(scope="session")
-def kafka_process() -> "Iterator[Kafka]":
+def kafka_process() -> Iterator[Kafka]:
     """A running broker in a process of its own."""
     with _fails_without("server"):
         require_unix("The test broker")
@@ -68,7 +88,7 @@ def kafka_process() -> "Iterator[Kafka]":
 
 
 @pytest.fixture
-def schema_registry_url(kafka: "Kafka") -> Iterator[str]:
+def schema_registry_url(kafka: Kafka) -> Iterator[str]:
     """The address of an empty schema registry, for Ottla's client and for any other."""
     with _fails_without("server"):
         check_server_is_installed()
@@ -79,25 +99,25 @@ def schema_registry_url(kafka: "Kafka") -> Iterator[str]:
 
 
 @pytest.fixture
-def kafka_topic(kafka: "Kafka") -> str:
+def kafka_topic(kafka: Kafka) -> str:
     """The name of a new topic on `kafka`."""
     return kafka.topic()
 
 
 @pytest.fixture
-def streams_driver(request: pytest.FixtureRequest) -> "Iterator[Callable[[App], Driver]]":
+def streams_driver(_ottla_seed: int | None) -> Iterator[Callable[[App], Driver]]:
     """Creates a driver for an application. The test runs once without faults, and then in the simulator."""
     with _fails_without("streams"):
         from ottla.streams import TopologyTestDriver
 
-    if request.param is None:
+    if _ottla_seed is None:
         yield TopologyTestDriver
         return
     with _fails_without("streams"):
         from ottla.testing.streams import SimulatedTestDriver
 
     with ExitStack() as stack:
-        yield lambda app: stack.enter_context(SimulatedTestDriver(app, seed=request.param))
+        yield lambda app: stack.enter_context(SimulatedTestDriver(app, seed=_ottla_seed))
 
 
 @contextmanager
