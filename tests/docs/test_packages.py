@@ -62,6 +62,15 @@ if __name__ == "__main__":
     app.main()
 """
 SCHEMAS = {"AVRO": '"string"', "JSON": "{}", "PROTOBUF": 'syntax = "proto3"; message Bed { int32 n = 1; }'}
+TWO_VERSIONS = """
+import json, sys
+from ottla.client.schemas import SchemaRegistry
+from ottla.client.schemas.schema import ResolvedSchema
+
+registry = SchemaRegistry("mock://")
+for schema in ({"enum": ["a"]}, {"type": "string", sys.argv[1]: "a"}):
+    registry.register_blocking("beds", ResolvedSchema("JSON", json.dumps(schema)))
+"""
 FIXTURES = {
     "kafka": "server",
     "kafka_process": "server",
@@ -173,6 +182,13 @@ def test_streams_alone_runs_an_application_and_its_tests(with_extra: Environment
     with closing(Terminal(directory)) as terminal:
         terminal.leave_running("python words.py run\n")
         assert node.read("totals", 1, timeout_ms=60_000)[0].key == b"hello", terminal.output()
+
+
+def test_schemas_alone_compares_json_schemas_unless_it_must_match_a_pattern(with_extra: Environments) -> None:
+    directory = with_extra("schemas")
+    (directory / "versions.py").write_text(TWO_VERSIONS)
+    run(".venv/bin/python versions.py title", directory)
+    assert advice("server").search(failure(".venv/bin/python versions.py pattern", directory)[-1])
 
 
 def test_connect_alone_runs_the_worker_and_the_commands_of_the_readme(

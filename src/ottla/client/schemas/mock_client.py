@@ -6,6 +6,7 @@ from typing import ClassVar
 
 from ottla.client.schemas.rest_client import Found
 from ottla.client.serdes.serde import RegistryError
+from ottla.extras import needs_extra
 from ottla.schemas.errors import Refusal
 from ottla.schemas.schema import SchemaDefinition, Version
 from ottla.schemas.subjects.finding import find_id, find_version, subject_name
@@ -46,7 +47,7 @@ class MockClient:
 
     def _call(self, work: Callable[[], Version]) -> Found:
         try:
-            with self._lock:
+            with self._lock, needs_extra("server"):  # for the patterns in JSON Schemas
                 found = work()
         except Refusal as refusal:
             raise RegistryError(

@@ -4,8 +4,6 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
-import re2
-
 from ottla.schemas.conflicts import Budget
 from ottla.schemas.json_schema.nodes import ANYTHING, TYPES, Node, Parts, enum_of, parts_of, type_of
 
@@ -123,6 +121,8 @@ def matches(pattern: str, text: str, budget: Budget) -> bool | None:
 
 @lru_cache(300)
 def _compiled(pattern: str) -> Any:
+    import re2  # the extra `schemas` doesn't include it, because only a registry compares schemas
+
     options = re2.Options()
     options.log_errors = False
     options.max_mem = 2**18
