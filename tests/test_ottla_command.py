@@ -59,6 +59,25 @@ def test_an_installed_package_suggests_pip_for_a_missing_dependency(installed: P
     assert text.endswith(" 'ottla[server]'\n")
 
 
+@pytest.mark.parametrize(
+    ("code", "ending"),
+    [
+        (
+            "from ottla.cli.main import run; run(['tail', 'a b'])",
+            "uvx --from 'ottla[server]' ottla tail 'a b'",
+        ),
+        ("from ottla.extras import *; print(install_advice('tracing'))", "--with 'ottla[tracing]'"),
+        ("from ottla.ottla_command import *; print(ottla_command('status'))", " -m ottla status"),
+    ],
+)
+def test_advice_under_uvx_works_outside_its_temporary_environment(
+    installed: Path, code: str, ending: str, tmp_path: Path
+) -> None:
+    (tmp_path / "CACHEDIR.TAG").touch()
+    prefix = str(tmp_path / "archive-v0/abc")
+    assert output(installed, "-c", f"import sys; sys.prefix = {prefix!r}; {code}").endswith(f"{ending}\n")
+
+
 @pytest.mark.parametrize("name", ["a\nb", "\x1b[2J'\\n$HOME", "é\x85\u202e1"])
 def test_a_word_with_control_characters_is_printable_and_arrives_unchanged(name: str) -> None:
     line = ottla_command(name)

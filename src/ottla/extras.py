@@ -2,12 +2,12 @@
 
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from importlib.util import find_spec
 from typing import Final
 
-from ottla.ottla_command import is_checkout, shell_command
+from ottla.ottla_command import is_checkout, is_in_uv_cache, shell_command
 
 _CHECKOUT: Final = os.path.abspath(f"{__file__}/../../..")
 _INSTALLED_BY_MAKE: Final = ("streams", "connect", "server", "schemas")
@@ -15,11 +15,12 @@ _INSTALLED_BY_MAKE: Final = ("streams", "connect", "server", "schemas")
 
 
 class MissingExtra(ModuleNotFoundError):
-    """A package of an extra is not installed. The message is one line, and ends with the command to run."""
+    """An extra's package is not installed. The message is one line, and ends with the remedy."""
 
-    def __init__(self, package: str | None, extra: str) -> None:
-        advice = f"Install the extra `{extra}` with: {install_command(extra)}"
+    def __init__(self, package: str | None, extra: str, arguments: Sequence[str] | None = None) -> None:
+        advice = install_advice(extra, arguments)
         super().__init__(f"The Python package {package} is missing. {advice}", name=package)
+        self.extra = extra
 
 
 @contextmanager
@@ -40,7 +41,40 @@ def check_server_is_installed() -> None:
             raise MissingExtra(package, "server")
 
 
-def install_command(extra: str) -> str:
+def install_advice(extra: str, arguments: Sequence[str] | None = None) -> str:
+    """Return a sentence that says how to get an extra. It ends with text that can be pasted.
+
+    Args:
+        arguments: The arguments of the `ottla` command that needs the extra. They may contain secrets, so
+            only pass them for a message to the user who typed them.
+    """
+    if is_checkout() or not is_in_uv_cache():
+        return f"Install the extra `{extra}` with: {_install_command(extra)}"
+    # uv shares its cached environments and may delete them, so ask it for another one instead.
+    requirement = f"ottla[{extra}]"
+    if arguments is None:
+        return f"Add this option to `uvx` or `uv run`: {shell_command('--with', requirement)}"
+    if url := _source_url():
+        requirement += f" @ {url}"
+    command = shell_command("uvx", "--from", requirement, "ottla", *arguments)
+    return f"Run Ottla with the extra `{extra}`: {command}"
+
+
+def _source_url() -> str | None:
+    """Return the file or repository that Ottla was installed from (PEP 610), or None for a package index."""
+    import json
+    from importlib.metadata import distributions
+
+    for installed in distributions(name="ottla"):
+        match json.loads(installed.read_text("direct_url.json") or "{}"):
+            case {"url": url, "vcs_info": {"vcs": vcs, "commit_id": commit}}:
+                return f"{vcs}+{url}@{commit}"
+            case {"url": url}:
+                return str(url)
+    return None
+
+
+def _install_command(extra: str) -> str:
     """Return the command that installs the libraries of an extra such as `mqtt` for this Python."""
     if is_checkout() and extra in _INSTALLED_BY_MAKE:
         return shell_command("make", "-C", _CHECKOUT, ".venv/run")

@@ -47,7 +47,8 @@ def launcher() -> tuple[str, ...]:
     """Return the words that start `ottla` in any directory: its name if it is on the PATH, else its path."""
     on_path = which("ottla")
     if not is_checkout():
-        return ("ottla",) if on_path is not None else (sys.executable, "-m", "ottla")
+        # uvx adds its environment to the PATH of this process, but not to that of the user's shell.
+        return ("ottla",) if on_path and not is_in_uv_cache() else (sys.executable, "-m", "ottla")
     is_found = on_path is not None and os.path.samefile(on_path, _LAUNCHER)
     return ("ottla",) if is_found else (_LAUNCHER,)
 
@@ -55,6 +56,12 @@ def launcher() -> tuple[str, ...]:
 def is_checkout() -> bool:
     """Return whether Ottla runs from a checkout or from the image, and can use the scripts in `bin/`."""
     return sys.platform != "win32" and os.path.exists(_LAUNCHER)
+
+
+def is_in_uv_cache() -> bool:
+    """Return whether `uvx` or `uv run --with` created this environment, as in `CACHE/archive-v0/ID`."""
+    cache, bucket = os.path.split(os.path.dirname(os.path.realpath(sys.prefix)))
+    return bool(re.fullmatch(r"\w+-v\d+", bucket)) and os.path.exists(f"{cache}/CACHEDIR.TAG")
 
 
 def _quoted(word: str) -> str:

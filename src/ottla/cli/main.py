@@ -34,8 +34,9 @@ def run(arguments: list[str]) -> int:
         from ottla.extras import MissingExtra  # here, so that other runs start sooner
 
         extra = "connect" if arguments[:1] == ["connect"] else "server"
-        missing = error if isinstance(error, MissingExtra) else MissingExtra(error.name, extra)
-        sys.stderr.write(f"ottla: {missing}\n")
+        if isinstance(error, MissingExtra):
+            extra = error.extra
+        sys.stderr.write(f"ottla: {MissingExtra(error.name, extra, arguments)}\n")
         return 1
 
 

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.system_properties import system_property
-from ottla.extras import install_command
+from ottla.extras import install_advice
 from ottla.net.connection_security import authentication_failed
 from ottla.protocol.security_protocol import GSSAPI_NO_PROTECTION
 
@@ -14,7 +14,7 @@ try:
     import gssapi
 except (ImportError, OSError) as _error:  # OSError: the system's library is missing
     raise ConfigException(
-        f"GSSAPI needs the Python package gssapi: {_error}. Install it with: {install_command('kerberos')}"
+        f"GSSAPI needs the Python package gssapi: {_error}. {install_advice('kerberos')}"
     ) from _error
 
 

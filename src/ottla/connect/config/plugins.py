@@ -25,7 +25,7 @@ from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Transformation
 from ottla.connect.config.extras import EXTRAS, Extra
-from ottla.extras import install_command
+from ottla.extras import install_advice
 
 ENTRY_POINTS: Final = "ottla.connect"
 """The group of entry points in which installed packages name their plugins."""
@@ -114,8 +114,10 @@ class Plugins:
         try:
             self._imported[extra.class_name] = plugin = extra.load()
         except ImportError as error:
-            advice = "" if extra.extra is None else f" Run on each worker: {install_command(extra.extra)}"
-            raise UnknownPlugin(f"{extra.class_name} needs the package {error.name}.{advice}") from None
+            advice = "" if extra.extra is None else f" {install_advice(extra.extra)}"
+            raise UnknownPlugin(
+                f"{extra.class_name} needs the package {error.name} on each worker.{advice}"
+            ) from None
         return plugin
 
     def _import(self, name: str) -> list[type[Plugin]]:

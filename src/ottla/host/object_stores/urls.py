@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from urllib.parse import unquote
 
-from ottla.extras import install_command
+from ottla.extras import install_advice
 from ottla.host.object_stores.directory import DirectoryObjects
 from ottla.host.ports import ObjectStore, StoreUnavailable
 
@@ -28,8 +28,6 @@ def store_at(
             try:
                 from ottla.host.object_stores.s3 import S3Objects
             except ModuleNotFoundError:
-                raise StoreUnavailable(
-                    f"S3 needs the package obstore. Run: {install_command('s3')}"
-                ) from None
+                raise StoreUnavailable(f"S3 needs the package obstore. {install_advice('s3')}") from None
             return S3Objects(url, s3_options or {})
     raise StoreUnavailable("The URL of a store is a directory, or s3://BUCKET/PREFIX.")

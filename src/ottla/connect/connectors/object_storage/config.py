@@ -18,7 +18,7 @@ from ottla.connect.connectors.object_storage.store import Store
 from ottla.connect.connectors.object_storage.time_folders import TimeFolders, check_path, check_pattern
 from ottla.connect.connectors.object_storage.views import Part, View
 from ottla.connect.connectors.proxies import proxy_url
-from ottla.extras import install_command
+from ottla.extras import install_advice
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.proxies import add_this_machine_to_no_proxy
 
@@ -247,10 +247,10 @@ class StorageConfig(Configurable):
             "s3.sse.kms.key.id needs s3.ssea.name=aws:kms.": self.s3_sse_kms_key_id
             and self.s3_ssea_name != "aws:kms",
             "s3.ssea.name can't encrypt the files in store.folder.": self.s3_ssea_name and self.store_folder,
-            f"Parquet needs the package pyarrow. Run: {install_command('parquet')}": (
+            f"Parquet needs the package pyarrow. {install_advice('parquet')}": (
                 "ParquetFormat" in self._formats.values() and find_spec("pyarrow") is None
             ),
-            f"Avro needs the package fastavro. Run: {install_command('schemas')}": (
+            f"Avro needs the package fastavro. {install_advice('schemas')}": (
                 "AvroFormat" in self._formats.values() and find_spec("fastavro") is None
             ),
         }
@@ -266,7 +266,7 @@ class StorageConfig(Configurable):
             "aws.sts.role.arn needs a bucket.": self.aws_sts_role_arn and self.store_folder,
             "aws.sts.config.endpoint must have the form https://HOST:PORT.": endpoint
             and not _is_endpoint(endpoint),
-            f"A role needs the package botocore. Run: {install_command('aws')}": (
+            f"A role needs the package botocore. {install_advice('aws')}": (
                 self.aws_sts_role_arn and find_spec("botocore") is None
             ),
         }

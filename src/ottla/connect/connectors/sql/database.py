@@ -20,7 +20,7 @@ from ottla.connect.connectors.sql.errors import translated
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options
 from ottla.connect.connectors.sql.mysql_options import pymysql_arguments
 from ottla.connect.connectors.sql.urls import Address, parse_url
-from ottla.extras import install_command
+from ottla.extras import install_advice
 
 
 def time_zone(name: str) -> tzinfo:
@@ -136,7 +136,7 @@ def _engine(address: Address, is_source: bool) -> sa.Engine:
         from ottla.connect.connectors.sql import hanging, postgres_session  # psycopg is optional
     except ModuleNotFoundError as error:
         extra = "mysql" if address.dialect == "mysql" else "postgres"
-        raise ConnectError(f"The package {error.name} is missing. Run: {install_command(extra)}") from None
+        raise ConnectError(f"The package {error.name} is missing. {install_advice(extra)}") from None
     arguments = connection_options(address.options)
     timeout_s = int(arguments.pop("socket_timeout")) if "socket_timeout" in arguments else None
     engine = sa.create_engine(url, connect_args=arguments, use_native_hstore=False, **options)

@@ -10,7 +10,7 @@ from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from ottla.config.config_exception import ConfigException
-from ottla.extras import install_command
+from ottla.extras import install_advice
 from ottla.protocol.records.buffer import Buffer
 from ottla.server.config.tiering import KeyFiles
 from ottla.server.core.tiering.layout import WrappedKey
@@ -94,9 +94,7 @@ def _read_pair(files: KeyFiles) -> Any:
         from Crypto.Hash import SHA3_512
         from Crypto.PublicKey import RSA
     except ModuleNotFoundError:
-        raise ConfigException(
-            f"Encrypted tiers need pycryptodome. Run: {install_command('tiering')}"
-        ) from None
+        raise ConfigException(f"Encrypted tiers need pycryptodome. {install_advice('tiering')}") from None
     try:
         public, private = (RSA.import_key(Path(path).read_bytes()) for path in files)
     except OSError as error:
