@@ -174,6 +174,18 @@ async def test_a_directory_with_data_is_refused(site: Site) -> None:
 
 
 @on_site()
+async def test_a_directory_that_only_finder_has_written_to_counts_as_empty(site: Site) -> None:
+    await site.write("a")
+    await site.back_up()
+    site.lose_disk()
+    disk = Mount(site.machine.disk)
+    disk.make_dir("/data")
+    disk.replace("/data/.DS_Store", b"icons")
+    await site.restore()
+    assert await site.values() == {0: "a"}
+
+
+@on_site()
 async def test_the_backup_of_another_cluster_is_refused(site: Site) -> None:
     await site.back_up()
     await site.lose_and_restore()

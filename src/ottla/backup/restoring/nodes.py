@@ -37,7 +37,8 @@ from ottla.server.node.storage.log_directories import METADATA_PARTITION_DIRECTO
 from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE
 from ottla.server.runtime.partitions.closing import close_logs
 
-_HARMLESS_NAMES: Final = {LOCK_FILE, "lost+found"}
+_HARMLESS_NAMES: Final = {LOCK_FILE, "lost+found", ".DS_Store"}
+"""Entries that don't count as data. The macOS Finder creates `.DS_Store` in directories that it shows."""
 
 
 async def restore_nodes(

@@ -25,9 +25,8 @@ _SPANISH_NUMBERS: Final = str.maketrans(",.", ".,")
 @cache
 def spanish() -> dict[str, str]:
     """Return the translations of all templates, from the files in `spanish/`."""
-    tables = (
-        tomllib.loads(file.read_text("utf-8")) for file in (files("ottla.console") / "spanish").iterdir()
-    )
+    entries = (files("ottla.console") / "spanish").iterdir()
+    tables = (tomllib.loads(file.read_text("utf-8")) for file in entries if file.name.endswith(".toml"))
     return {english: translation for table in tables for english, translation in table.items()}
 
 
