@@ -288,6 +288,7 @@ def _takeover(contender: Contender) -> Figures:
                 time.sleep(_SETTLE_S + random.random())  # at any time between two heartbeats
                 began_s = time.monotonic()
                 os.kill(owner, signal.SIGTERM)
+                assert hasattr(os, "waitid"), "on macOS, this case needs Python 3.13"
                 os.waitid(os.P_PID, owner, os.WEXITED | os.WNOWAIT)
                 producer.produce(topic, b"72", b"ana")
                 next(results)

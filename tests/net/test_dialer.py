@@ -71,20 +71,24 @@ def test_a_name_lookup_that_fails_after_a_timeout_is_not_reported_as_an_error() 
 
 def test_an_address_that_never_responds_does_not_hide_the_next_one(monkeypatch: pytest.MonkeyPatch) -> None:
     async def story() -> None:
-        with socket.create_server(("127.0.0.2", 0), backlog=0) as silent, contextlib.ExitStack() as waiting:
-            port = silent.getsockname()[1]
-            for _ in range(3):  # the kernel drops connections when the backlog is full
-                client = waiting.enter_context(socket.socket())
-                client.setblocking(False)
-                client.connect_ex(("127.0.0.2", port))
-            found = [
-                (socket.AF_INET, socket.SOCK_STREAM, 6, "", (ip, port)) for ip in ("127.0.0.2", "127.0.0.1")
-            ]
-            monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: found)
-            server = await asyncio.get_running_loop().create_server(SmallestNode, "127.0.0.1", port)
-            channel = Channel("two-addresses", port, "test")
-            await channel.open(timeout_s=20)
-            channel.close()
-            server.close()
+        loop = asyncio.get_running_loop()
+        connect = loop.sock_connect
+        tried = []
+
+        async def connect_or_hang(client: socket.socket, address: tuple[str, int]) -> None:
+            tried.append(address[0])
+            await (connect(client, address) if address[0] == "127.0.0.1" else loop.create_future())
+
+        server = await loop.create_server(SmallestNode, "127.0.0.1", 0)
+        port = server.sockets[0].getsockname()[1]
+        addresses = ["192.0.2.1", "127.0.0.1"]
+        found = [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, port)) for address in addresses]
+        monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: found)
+        monkeypatch.setattr(loop, "sock_connect", connect_or_hang)
+        channel = Channel("two-addresses", port, "test")
+        await channel.open(timeout_s=20)
+        channel.close()
+        server.close()
+        assert tried == addresses
 
     asyncio.run(story())

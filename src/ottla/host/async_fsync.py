@@ -52,7 +52,9 @@ class AsyncFsync:
         addresses = (ctypes.addressof(self._requests) + index * _IOCB.size for index in range(capacity))
         self._pointers = (ctypes.c_void_p * capacity)(*addresses)
         self._context = ctypes.c_long()
-        self.eventfd = os.eventfd(0, os.EFD_CLOEXEC | os.EFD_NONBLOCK)
+        self.eventfd = os.eventfd(
+            0, os.O_CLOEXEC | os.O_NONBLOCK
+        )  # equal to the EFD_ flags, which macOS lacks
         """A descriptor that becomes readable when an fsync has ended."""
         try:
             self._call(numbers.io_setup, capacity, ctypes.addressof(self._context))
@@ -76,7 +78,7 @@ class AsyncFsync:
     def collect(self, *, at_least: int = 0) -> list[tuple[int, OSError | None]]:
         """Return the token and the error of each fsync that has ended. Blocks only for `at_least` fsyncs."""
         with suppress(BlockingIOError):
-            os.eventfd_read(self.eventfd)
+            os.read(self.eventfd, 8)  # resets its 64-bit counter
         events = ctypes.addressof(self._events)
         count = self._call(self._numbers.io_getevents, self._context.value, at_least, self._capacity, events)
         return [

@@ -2,6 +2,7 @@
 
 import asyncio
 import errno
+import fcntl
 import os
 import resource
 import shutil
@@ -27,6 +28,12 @@ from tests.server.core.log.memory_disk import CountingEntropy
 from tests.support.own_process import in_own_process
 
 READ_NOWAIT = "ottla.server.runtime.disk.local_file.read_nowait"
+
+
+@pytest.fixture(autouse=True)
+def _plain_fsync(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Use `os.fsync` on macOS too, so that tests can observe it."""
+    monkeypatch.delattr("fcntl.F_FULLFSYNC", raising=False)
 
 
 def test_a_snapshot_that_apache_kafka_has_made_read_only_is_read(tmp_path: Path) -> None:
@@ -91,6 +98,7 @@ def test_syncs_that_wait_for_a_slow_disk_hold_a_bounded_number_of_descriptors(tm
         assert (len(synced), errors) == (300, [None] * 300)
 
     resource.setrlimit(resource.RLIMIT_NOFILE, (1_024, 1_024))
+    vars(fcntl).pop("F_FULLFSYNC", None)  # fixtures don't reach this process
     with patch("os.fsync", slow_in_workers), patch("os.eventfd", side_effect=PermissionError, create=True):
         asyncio.run(story())
 

@@ -12,6 +12,7 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from tempfile import TemporaryFile
 
 from tests.system.availability import disk_server
 
@@ -75,8 +76,7 @@ class Machine:
         device = directory.with_name("device")
         device.touch()
         with ExitStack() as stack:
-            image = os.open(directory.parent, os.O_TMPFILE | os.O_RDWR)
-            stack.callback(os.close, image)
+            image = stack.enter_context(TemporaryFile(dir=directory.parent)).fileno()
             os.ftruncate(image, _DISK_BYTES)
             _run("mkfs.xfs", f"/proc/self/fd/{image}", descriptors=[image])
             fuse = os.open("/dev/fuse", os.O_RDWR)

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from random import Random
 
 from tests.support.nodes.ottla_node import OttlaNode
+from tests.support.process_limits import process_limits
 from tests.system.chaos.cluster import ChaosCluster
 from tests.system.chaos.transaction import surviving_transaction
 
@@ -62,7 +63,7 @@ def fill_disk(cluster: ChaosCluster, random: Random) -> str:
     node = cluster.nodes.nodes[broker]
     process = node.process
     assert process is not None
-    resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (4_096, resource.RLIM_INFINITY))
+    process_limits(process.pid, resource.RLIMIT_FSIZE, (4_096, resource.RLIM_INFINITY))
     process.wait(60)
     node.kill()
     node.start()

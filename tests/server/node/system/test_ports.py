@@ -33,7 +33,7 @@ def test_the_error_for_an_unknown_host_names_it() -> None:
 
 def test_an_address_of_another_machine_is_refused() -> None:
     listener = Listener("PLAINTEXT", "broker", "192.0.2.1", 9092, SecurityProtocol.PLAINTEXT)
-    with pytest.raises(PortTaken, match=r"192\.0\.2\.1:9092: Cannot assign requested address"):
+    with pytest.raises(PortTaken, match=r"192\.0\.2\.1:9092: Can(not|'t) assign requested address"):
         check_ports((listener,))
 
 

@@ -12,6 +12,7 @@ from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
 from ottla.server.network.socket_limit import SocketLimit
 from ottla.server.runtime.loop.clock import Clock
 from tests.support.nodes.ottla_node import OttlaNode
+from tests.support.process_limits import process_limits
 from tests.system.differential.batches import batch
 from tests.system.differential.recorder import Connection, Recorder
 from tests.system.differential.sections.requests import append
@@ -58,7 +59,7 @@ def test_idle_connections_without_a_login_stop_neither_logs_nor_other_clients(tm
         append(recorder, "many", batch("a"))
         with closing(Connection(ports[BEFORE_LOGIN])) as newcomer:
             log_in(newcomer, "eve")
-        assert resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE) == (256, 256)
+        assert process_limits(node.process.pid, resource.RLIMIT_NOFILE) == (256, 256)
     assert "Too many open files" not in node.output.read_text()
 
 

@@ -17,6 +17,7 @@ from ottla.protocol.wire.messages.describe_log_dirs_request import DescribeLogDi
 from tests.support.nodes.served import Served, serving
 from tests.support.nodes.start_command import environment, stop
 from tests.support.oracle.ports import consecutive_free_ports
+from tests.support.process_limits import process_limits
 from tests.support.waiting import wait_until
 
 BIG, LIMIT = 300_000, 200_000
@@ -24,7 +25,7 @@ BIG, LIMIT = 300_000, 200_000
 
 def break_big_files(node: Served) -> None:
     """Make writes beyond LIMIT bytes of a file fail."""
-    resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (LIMIT, resource.RLIM_INFINITY))
+    process_limits(node.process.pid, resource.RLIMIT_FSIZE, (LIMIT, resource.RLIM_INFINITY))
 
 
 def directories(node: Served) -> dict[str, tuple[int, set[str]]]:
@@ -89,7 +90,7 @@ def test_a_node_stops_and_logs_the_reason_when_its_last_directory_fails(
 def test_a_node_stops_although_its_output_is_on_the_full_disk_too(tmp_path: Path) -> None:
     with serving(tmp_path) as node:
         assert node.create("t") == ErrorCode.NONE
-        resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
+        process_limits(node.process.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
         with suppress(Disconnected):
             node.produce("t")
         assert node.process.wait(10) == 1
