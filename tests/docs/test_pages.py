@@ -6,6 +6,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from tools.docs.published import published
 
 from tests.docs.page import RUN_LANGUAGES, Block, blocks
 from tests.docs.page_runner import PageRunner
@@ -40,6 +41,7 @@ TRANSLATED = {
 }
 RUN_BY_OTHER_TESTS = {
     "docs/guide.md",
+    "docs/installation.md",
     "docs/operations/starting.md",
     "docs/connectors/tutorial.md",
     "docs/connectors/hl7.md",
@@ -64,7 +66,19 @@ WITH_FRAGMENTS = {
     "docs/connect/reference.md",
 }
 """Pages that contain fragments, so they can't be run from top to bottom."""
-LANGUAGES_NOT_RUN = {"", "ini", "json", "mermaid", "properties", "py", "shell", "text", "toml", "yaml"}
+LANGUAGES_NOT_RUN = {
+    "",
+    "diff",
+    "ini",
+    "json",
+    "mermaid",
+    "properties",
+    "py",
+    "shell",
+    "text",
+    "toml",
+    "yaml",
+}
 SKIPPED_NOTES = {"needs docker", "takes long", "stays open, takes long"}
 """Blocks that other tests run, or none."""
 
@@ -109,6 +123,18 @@ def test_every_block_of_a_page_works_unchanged(page: str, tmp_path: Path) -> Non
         runner.close()
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["index.md", "quickstart.md"])
+def test_the_published_version_of_a_first_page_works(name: str, tmp_path: Path) -> None:
+    page = tmp_path / name
+    page.write_text(published(name, (ROOT / "docs" / name).read_text()))
+    start = "ottla start --port 9092 --registry-port 8081 --console-port 9021 --metrics-port 9404\n"
+    with closing(PageRunner(checkout(tmp_path), with_free_ports())) as runner:
+        for block in blocks(page):
+            if not block.text.startswith("pip install"):
+                runner.run_block(block._replace(text=block.text.replace("ottla start\n", start)))
+
+
 def test_the_opening_event_time_example_prints_the_documented_count(tmp_path: Path) -> None:
     program, output, *_ = blocks(ROOT / "docs/streams/event-time.md")
     with closing(PageRunner(checkout(tmp_path))) as runner:
@@ -134,6 +160,12 @@ def test_commands_inside_sentences_can_be_copied() -> None:
     not_copyable = re.compile(r"`(?:source <\()?(?:ottla|kafka-[a-z-]+\.sh) [^`]*`|`bin/[^`]*…[^`]*`")
     pages = [*ROOT.glob("README*.md"), *ROOT.glob("docs/**/*.md")]
     assert not [command for page in pages for command in not_copyable.findall(page.read_text())]
+
+
+def test_sed_commands_also_work_on_macos() -> None:
+    """BSD sed requires a backup suffix after -i."""
+    pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("examples/*/*.md")]
+    assert not [page for page in pages if "sed -i " in page.read_text()]
 
 
 @pytest.mark.parametrize("page", TRANSLATED)

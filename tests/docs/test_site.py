@@ -26,6 +26,7 @@ from tests.system.console.browser import WIDTHS, chromium, new_page
 PROJECT = tomllib.loads((ROOT / "zensical.toml").read_text(encoding="utf-8"))["project"]
 TERMS_BY_PAGE = {
     "quickstart": ["quickstart"],
+    "installation": ["Poetry", "pipx"],
     "troubleshooting": ["troubleshooting", "under-replicated partitions"],
     "clients/data-frames": ["data frame"],
     "clients/error-handling": [

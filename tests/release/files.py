@@ -71,3 +71,9 @@ def test_the_site_has_each_file_that_its_pages_name() -> None:
             link = urlsplit(unescape(target))
             assert not link.path.startswith("/") or link.scheme, "the site must work below any path"
             assert link.scheme or (page.parent / unquote(link.path)).exists(), f"{page}: {target}"
+
+
+@pytest.mark.parametrize("page", ["", "quickstart", "es", "es/quickstart"])
+def test_the_site_starts_with_pip(page: str) -> None:
+    text = unescape(re.sub("<[^>]*>", "", (_DIST / "site" / page / "index.html").read_text()))
+    assert 'pip install "ottla[server]"' in text
