@@ -1,4 +1,5 @@
 # `make start` runs a node on localhost:9092, `make test` runs the tests. Both install what they need.
+# `make help` lists the other targets. It prints the comments that start with two hash signs.
 VENV := .venv
 RUN := $(VENV)/bin/python
 # $(call constant,NAME,FILE) is the value of a string constant in a Python file.
@@ -22,7 +23,7 @@ GO_CLIENTS := tests/system/clients/go
 FRAMEWORKS := build/frameworks
 JAVA_PEERS := $(patsubst tools/%/pom.xml,build/%/complete,$(wildcard tools/peers/*/pom.xml))
 MINISEARCH := tools/docs/theme/assets/minisearch
-JOURNAL := build/nightly$(EFFORT).jsonl
+JOURNAL := build/nightly$(EFFORT)$(SHARD:%=-%).jsonl
 PYTEST := -m pytest --dist worksteal -q
 export PYTHONPATH := src
 # If the environment disables Python's bytecode cache, half of each start would be spent on compilation.
@@ -34,51 +35,69 @@ unexport PIP_TARGET PIP_PREFIX PIP_ROOT PIP_QUIET
 
 .PHONY: start test integration coverage check lint types wheel messages docs diagrams site bench budgets simulate chaos fuzz
 .PHONY: endurance screenshots hospital buttons nightly oracle peers lock clean python compiled
-.PHONY: generate settings json-fields usage record record-responses record-tools record-streams
+.PHONY: help generate settings json-fields usage record record-responses record-tools record-streams
 
+## Run a node on localhost:9092
 start: python
 	@$(INSTALL) run --compile=background
 	@exec $(RUN) -m ottla start $(ARGS)
 
+## List these targets
+help:
+	@echo "Usage: make TARGET [ARGS='...'] [PYTHON=python3.13]" && echo
+	@awk -F: 'text { printf "  %-12s %s\n", $$1, text; text = "" } sub(/^## /, "") { text = $$0 }' Makefile
+	@echo && echo "For example: make test ARGS=tests/protocol. See CONTRIBUTING.md for details."
+
 # The example in examples/hospital/. `make hospital ARGS=--help` lists its commands.
+## Run the example hospital
 hospital: python
 	@$(INSTALL) hospital --compile=background
 	@PYTHONPATH=src:examples/hospital exec $(RUN) -m hospital $(ARGS)
 
 # Many tests wait for a broker, so more of them run at once than a small machine has cores.
 # They don't wait for the compiler, except in `make compiled test`.
+## Run the quick tests
 test: $(VENV)/test
 	$(RUN) $(PYTEST) -n 3 $(ARGS)
 
 # Tests that compare with Apache Kafka, use clients in other languages, kill nodes of clusters or take long.
+## Run the integration tests, or one shard of them: SHARD=client
 integration: $(VENV)/integration compiled $(VENV)/kerberos peers
-	$(RUN) $(PYTEST) -n 4 --integration $(ARGS)
+	$(RUN) $(PYTEST) -n 4 --integration $(SHARD:%=--shard=%) $(ARGS)
 
 # All tests, and then the page of results. After an interruption or a failure, the next call runs only the tests
 # that have not passed. ARGS selects tests, without the page. CONTRIBUTING.md explains its other options.
+## Run all tests, including the slow ones (takes hours)
 nightly: export OTTLA_EFFORT = $(EFFORT)
 nightly: export OTTLA_ENGINE = $(ENGINE)
 nightly: export OTTLA_KUBERNETES = $(KUBERNETES)
 nightly: export OTTLA_IMAGES = $(if $(ENGINE)$(KUBERNETES),$(or $(IMAGES),of unknown origin))
 nightly: $(VENV)/integration $(VENV)/release compiled $(VENV)/kerberos peers $(KAFKA_OLDEST)/complete $(FRAMEWORKS)/frameworks $(JAVA_PEERS) build/peers/nestjs/complete build/wine/complete
 ifdef ARGS
-	$(RUN) $(PYTEST) --slow $(ARGS)
+	$(RUN) $(PYTEST) --slow $(SHARD:%=--shard=%) $(ARGS)
 else
 	@git diff --quiet HEAD -- ':!*results.md' || { echo "The page names a commit, so commit your changes first."; exit 1; }
 	@[ ! -e $(JOURNAL) ] || echo "Continuing the last run. To start a new one: rm $(JOURNAL)"
 	@touch build/nightly-start
-	$(RUN) $(PYTEST) --slow --journal=$(JOURNAL) $(AGAIN:%=--again=%) -m 'not alone' -n 4 || [ $$? = 1 ]
-	$(RUN) $(PYTEST) --slow --journal=$(JOURNAL) $(AGAIN:%=--again=%) -m alone || [ $$? = 1 ]
+	$(RUN) $(PYTEST) --slow $(SHARD:%=--shard=%) --journal=$(JOURNAL) $(AGAIN:%=--again=%) -m 'not alone' -n 4 || [ $$? = 1 ]
+	$(RUN) $(PYTEST) --slow $(SHARD:%=--shard=%) --journal=$(JOURNAL) $(AGAIN:%=--again=%) -m alone || [ $$? = 1 ]
+ifdef SHARD
+	mkdir -p build/journals && mv $(JOURNAL) build/journals/$(SHARD).jsonl
+	@! grep '"outcome": "failed"' build/journals/$(SHARD).jsonl
+else
 	$(RUN) -m tools.docs.results $(JOURNAL) build/nightly-start
 	mv $(JOURNAL) build/nightly-passed.jsonl
 endif
+endif
 
 # Branch coverage of the quick tests by folder. After `make integration`, ARGS=--integration measures those tests.
+## Show the quick tests' branch coverage by folder
 coverage: $(VENV)/test
 	rm -rf build/coverage
 	OTTLA_INTERPRETED=1 $(RUN) -m coverage run $(PYTEST) -n 3 --timeout-factor 5 $(ARGS)
 	@$(RUN) -m tools.coverage_by_folder
 
+## Run the linters and the type checker
 check: lint types
 
 lint: $(VENV)/lint
@@ -89,10 +108,11 @@ lint: $(VENV)/lint
 types: $(VENV)/integration
 	$(RUN) -m mypy
 
+## Build the source archive and a wheel in dist/
 wheel: $(VENV)/release
 	$(RUN) -m build --outdir dist
 
-# Generate the code that follows from Apache Kafka's jars.
+## Regenerate the code that is derived from Apache Kafka's jars
 generate: messages settings json-fields usage
 
 messages: $(VENV)/run $(VENV)/lint $(KAFKA)/complete
@@ -107,7 +127,7 @@ json-fields: $(VENV)/run $(KAFKA)/complete
 usage: $(VENV)/test $(KAFKA)/complete
 	$(RUN) -m tests.cli.kafka.record --usage
 
-# Record what Apache Kafka does, for the tests that compare with it without running it.
+## Record Apache Kafka's behaviour for the comparison tests
 record: record-responses record-tools record-streams
 
 record-responses: $(VENV)/integration oracle
@@ -121,16 +141,16 @@ record-tools: $(VENV)/test oracle
 record-streams: $(VENV)/test oracle
 	$(RUN) -m tests.streams.comparison.kafka_streams
 
-# Generate the pages of docs/ that describe the code.
+## Regenerate the reference pages in docs/
 docs: $(VENV)/test
 	$(RUN) -m tools.docs
 
-# Draw the site's pictures of new or changed `mermaid` blocks. Needs npm and Chromium.
+## Draw new or changed diagrams (needs npm and Chromium)
 diagrams: $(VENV)/integration
 	mkdir -p build/mermaid && cd build/mermaid && tar xzf "$$(npm pack --silent mermaid@11.12.0)"
 	$(RUN) -m tools.docs.draw build/mermaid/package/dist/mermaid.min.js
 
-# Build the documentation site in site/. `make site ARGS=serve` serves it and updates it on changes.
+## Build the documentation site in site/, or preview it: ARGS=serve
 site: $(VENV)/site $(MINISEARCH)/index.js
 	PYTHONPATH=. $(VENV)/bin/zensical $(or $(ARGS),build --strict)
 
@@ -140,36 +160,40 @@ $(MINISEARCH)/index.js: tools/docs/package-lock.json
 	npm ci --silent --prefix $(<D)
 	mkdir -p $(@D) && cp $(addprefix $(<D)/node_modules/minisearch/,LICENSE.txt dist/umd/index.js) $(@D)
 
-# Take the pictures in docs/images/ from the running hospital. Needs Chromium.
+## Retake the screenshots in docs/images/ (needs Chromium)
 screenshots: $(VENV)/integration compiled
 	$(RUN) -m tests.system.hospital.screenshots $(ARGS)
 
+## Look for bugs in simulated clusters
 simulate: $(VENV)/run
 	$(RUN) -m tests.sim $(if $(SECONDS),--last $(SECONDS)) $(ARGS)
 
-# Kill, pause and disconnect nodes and let their disks fail, while clients write and read.
+## Kill, pause and disconnect real nodes while clients use them
 chaos: $(VENV)/integration compiled $(KAFKA)/complete
 	$(RUN) -m tests.system.chaos $(ARGS)
 
-# Let clients, groups, topics and connectors come and go for an hour, or for SECONDS. No process may grow.
+## Check for memory and file leaks, for an hour or for SECONDS
 endurance: $(VENV)/test compiled
 	$(RUN) -m tests.system.endurance $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
-# Press random buttons of the hospital for an hour, or for SECONDS.
+## Press random hospital buttons, for an hour or for SECONDS
 buttons: $(VENV)/integration compiled
 	$(RUN) -m tests.system.hospital $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
 # Send valid and damaged requests of every API and version. `make fuzz SECONDS=3600` runs for an hour.
+## Send valid and malformed requests to every API
 fuzz: $(VENV)/integration compiled
 	$(RUN) -m tests.system.fuzz $(if $(SECONDS),--seconds $(SECONDS)) $(ARGS)
 
 # By default, the cases that users ask about. Only the other cases need Aiven's plug-in.
 BENCH_PEERS = debezium avro-converter apicurio $(if $(filter-out --docs --quick --again,$(ARGS)),aiven)
+## Benchmark Ottla against Apache Kafka and other peers
 bench: $(VENV)/integration compiled $(KAFKA)/complete $(KAFKA_PREVIOUS)/complete $(FRAMEWORKS)/frameworks $(BENCH_PEERS:%=build/peers/%/complete)
 	@$(if $(findstring --before,$(ARGS)),$(INSTALL) compile)
 	@$(RUN) -m bench $(ARGS)
 
 # Count calls and modules (bench/budgets/counts.toml), and check a node's memory. Needs the image's version of Python.
+## Check the performance budgets
 budgets: $(VENV)/test
 	@OTTLA_INTERPRETED=1 $(RUN) -m bench.budgets $(ARGS)
 
@@ -179,6 +203,7 @@ PIN = $(RUN) -m tools.uv compile --quiet --universal --python-version=3.11.2 --n
 LOWER_BOUNDS = grep -oE '[^" ]+>=[0-9.]+' pyproject.toml | sed 's/>=/==/'
 # Later releases only have wheels for macOS 15 and newer.
 MACOS_BOUND = printf '%s\n' "google-re2<1.1.20261208; sys_platform == 'darwin'" "google-re2>=1.1.20261208; sys_platform != 'darwin'"
+## Update the pinned package versions after editing pyproject.toml
 lock: $(VENV)/bin/uv
 	$(MACOS_BOUND) | $(PIN) pyproject.toml --all-extras --group=run --group=integration --constraints=- -o constraints.txt
 	$(PIN) pyproject.toml --extra=all --constraints=constraints.txt --generate-hashes -o requirements/image.txt
@@ -190,6 +215,7 @@ lock: $(VENV)/bin/uv
 $(VENV)/bin/uv:
 	@$(INSTALL) run
 
+## Delete the virtual environment, downloads and build output
 clean:
 	rm -rf $(VENV) build $(NODE_MODULES) $(MINISEARCH) tools/docs/node_modules
 
@@ -210,6 +236,7 @@ $(VENV)/%: python
 	@$(INSTALL) $*
 
 # The modules that touch every record. If they can't be compiled, they run interpreted.
+## Compile the modules that touch every record
 compiled: python
 	@$(INSTALL) run --compile=now
 

@@ -5,10 +5,12 @@ updates:
     directories: [/, /requirements]
     exclude-paths: ["**/lowest.txt"]
     schedule: { interval: weekly }
+    cooldown: { default-days: 7 }
     groups:
       packages: { patterns: ["*"] }
   - package-ecosystem: github-actions
     directory: /
     schedule: { interval: weekly }
+    cooldown: { default-days: 7 }
     groups:
       actions: { patterns: ["*"] }

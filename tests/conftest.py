@@ -26,6 +26,7 @@ from random import Random
 import pytest
 from hypothesis import HealthCheck, settings
 from tools.progress import progress
+from tools.shards import INTEGRATION, NIGHTLY, Shards, shard_of
 
 from tests.docs.engine import ENGINE, missing_docker, missing_kubernetes
 from tests.support import postgres
@@ -94,6 +95,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--integration", action="store_true", help="run the integration tests, not the quick ones"
     )
     parser.addoption("--slow", action="store_true", help="run all tests, including the slow ones")
+    parser.addoption("--shard", help="only run the test files in this shard of tools/shards.py")
     parser.addoption("--timeout-factor", type=float, default=1, help="multiply the time limits of tests")
     parser.addoption(
         "--seeds", default=f"1-{4 * EFFORT}", help="seeds of the random directories, such as 17 or 31-60"
@@ -101,6 +103,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    if (shard := config.getoption("--shard")) and shard not in _shards(config):
+        raise pytest.UsageError(f"Unknown shard '{shard}'. Choose one of: {', '.join(_shards(config))}")
     environment = isolated(os.environ)
     os.environ.clear()
     os.environ.update(environment)
@@ -143,6 +147,8 @@ def pytest_runtest_logstart() -> None:
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     if collection_path in _INTEGRATION_FOLDERS and Suite.INTEGRATION not in _selected_suites(config):
         return True
+    if (shard := config.getoption("--shard")) and collection_path.is_file():
+        return shard_of(str(collection_path.relative_to(ROOT)), _shards(config)) != shard or None
     return None
 
 
@@ -193,6 +199,10 @@ def _selected_suites(config: pytest.Config) -> set[Suite]:
     if [Path(argument).absolute() for argument in config.args] != [_TESTS]:
         return {Suite.QUICK, Suite.INTEGRATION}
     return {Suite.INTEGRATION if config.getoption("--integration") else Suite.QUICK}
+
+
+def _shards(config: pytest.Config) -> Shards:
+    return NIGHTLY if config.getoption("--slow") else INTEGRATION
 
 
 def _suite(item: pytest.Item) -> Suite:

@@ -22,6 +22,8 @@ class Result(NamedTuple):
     """Measurements of the test, from pytest's `record_property`."""
     images: str = ""
     """The kind of container images that the run was given, or empty if it had no containers."""
+    shard: str = ""
+    """The shard that ran the test on its own machine, or empty if the run wasn't split."""
 
 
 def append_result(journal: Path, result: Result) -> None:

@@ -1,40 +1,65 @@
-# All tests, including the slow ones.
+# All tests, including the slow ones, in the shards that tools/shards.py defines.
 name: Nightly
 
 on:
   schedule:
-    - cron: "17 2 * * *"
+    - cron: "17 2 * * 1-6"
+    - cron: "17 2 * * 0" # also runs the shard `weekly`
   workflow_dispatch:
+  workflow_call:
+    inputs:
+      shards: { type: string, required: true, description: A JSON list of shard names }
 
 permissions:
   contents: read
 
 jobs:
-  nightly:
-    runs-on: ubuntu-latest
-    timeout-minutes: 360
+  tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: >-
+          ${{ fromJSON(inputs.shards
+          || github.event.schedule == '17 2 * * 1-6' && '["connect", "docs", "packages", "simulation", "system"]'
+          || '["connect", "docs", "packages", "simulation", "system", "weekly"]') }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: mamba-org/setup-micromamba@v2
-      - name: Let Wine run in a user namespace
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      - name: Allow user namespaces, which Wine and some tests need
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - name: Start a Kubernetes that has the image
+      - run: docker build --tag ottla .
+      - name: Start a Kubernetes cluster with the image
+        if: matrix.shard == 'weekly'
         run: |
-          docker build --tag ottla .
           kind create cluster --kubeconfig /tmp/kubeconfig
           kind load docker-image ottla
-      - run: .ci/in-debian .ci/run tools nightly
+      - run: .ci/in-debian .ci/run tools "nightly:$NAME"
         env:
+          NAME: ${{ matrix.shard }}
           ENGINE: unix:///var/run/docker.sock
           IMAGES: built in this run, on the official base images
-          KUBERNETES: /tmp/kubeconfig
-      - name: Leave out a page that this run has not written
-        if: always()
-        run: if git diff --quiet docs/test-results.md; then rm docs/test-results.md; fi
+          KUBERNETES: ${{ matrix.shard == 'weekly' && '/tmp/kubeconfig' || '' }}
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
-          name: test-results
-          path: |
-            docs/test-results.md
-            build/nightly*.jsonl
+          name: journal-${{ matrix.shard }}
+          path: build/journals
+          overwrite: true
+
+  results:
+    if: ${{ !cancelled() && !inputs.shards }}
+    needs: tests
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with: { pattern: journal-*, merge-multiple: true, path: build/journals }
+      - name: Merge the journals into a new results page
+        run: rm docs/test-results.md && python3 -m tools.docs.results build/journals
+      - if: always()
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with: { name: test-results, path: docs/test-results.md, overwrite: true }

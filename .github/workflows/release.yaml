@@ -19,30 +19,36 @@ env:
 
 jobs:
   ci:
-    uses: ./.github/workflows/ci.yaml
+    uses: ./.github/workflows/ci.yaml # zizmor: ignore[self-repository] actionlint rejects `$/`
+
+  weekly:
+    uses: ./.github/workflows/nightly.yaml # zizmor: ignore[self-repository] as above
+    with: { shards: '["weekly"]' }
 
   sources:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     steps:
       - run: ': "${REGISTRY:?Set the variable IMAGE_REGISTRY of the repository to the host of a container registry}"'
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
       - run: .ci/in-debian .ci/release sources
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with: { name: dist-sources, path: dist }
 
   wheels:
     needs: sources
     strategy:
       matrix:
-        runner: [ubuntu-latest, ubuntu-24.04-arm]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: mamba-org/setup-micromamba@v2
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: { name: dist-sources, path: dist }
       - run: .ci/in-debian .ci/release wheels
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: dist-wheels-${{ matrix.runner }}
           path: dist/*/*manylinux*.whl
@@ -51,51 +57,56 @@ jobs:
     needs: sources
     strategy:
       matrix:
-        runner: [ubuntu-latest, ubuntu-24.04-arm]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
       - run: .ci/in-debian .ci/release image
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
           name: dist-image-${{ matrix.runner }}
           path: dist
 
   chart:
     needs: image
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     env:
       KUBERNETES: /tmp/kubeconfig
     steps:
-      - uses: actions/checkout@v5
-      - uses: mamba-org/setup-micromamba@v2
-      - uses: actions/download-artifact@v4
-        with: { name: dist-image-ubuntu-latest, path: build }
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with: { name: dist-image-ubuntu-24.04, path: build }
       - name: Start a Kubernetes that has the image
         run: |
           docker tag "$(docker load --quiet --input build/image/amd64.tar | sed 's/^Loaded image: //')" ottla
           kind create cluster --kubeconfig "$KUBERNETES"
           kind load docker-image ottla
       - run: .ci/in-debian .ci/release chart
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with: { name: dist-chart, path: dist }
 
   site:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
       - run: .ci/in-debian .ci/release site
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@fc324d3547104276b827a68afc52ff2a11cc49c9 # v5.0.0
         with: { path: dist/site, retention-days: 30 }
 
   publish-image-and-chart:
     if: github.event_name == 'push'
-    needs: [ci, wheels, chart, site]
-    runs-on: ubuntu-latest
+    needs: [ci, weekly, wheels, chart, site]
+    runs-on: ubuntu-24.04
     permissions: { contents: read, packages: write }
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: { pattern: dist-*, merge-multiple: true, path: dist }
       - run: docker login "$REGISTRY" --username "$USER_NAME" --password-stdin <<<"$PASSWORD"
         env:
@@ -105,31 +116,32 @@ jobs:
 
   publish-site:
     needs: publish-image-and-chart
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     environment: github-pages
     permissions: { pages: write, id-token: write }
     steps:
-      - uses: actions/deploy-pages@v4
+      - uses: actions/deploy-pages@cd2ce8fcbc39b97be8ca5fce6e763baed58fa128 # v5.0.0
 
   # PyPI comes last, because it never accepts a version a second time.
   publish-packages:
     needs: publish-site
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     environment: pypi
     permissions: { id-token: write }
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: { pattern: "dist-{sources,wheels-*}", merge-multiple: true, path: dist }
-      - uses: pypa/gh-action-pypi-publish@release/v1
+      - uses: pypa/gh-action-pypi-publish@release/v1 # zizmor: ignore[unpinned-uses] see the owner's steps
         with: { packages-dir: dist/python }
 
   announce:
     needs: publish-packages
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions: { contents: write }
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: { pattern: "dist-{sources,wheels-*,chart}", merge-multiple: true, path: dist }
       - run: .ci/release announce
         env:

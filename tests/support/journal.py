@@ -107,6 +107,7 @@ class _Recorder:
             python=platform.python_version(),
             figures=dict(reports[-1].user_properties),
             images=os.environ.get("OTTLA_IMAGES", ""),
+            shard=self._config.getoption("--shard", None) or "",
         )
 
     def _print(self, text: str) -> None:

@@ -6,8 +6,9 @@ import sys
 from pathlib import Path
 
 import pytest
-from tools.docs.results import Change, changes_since, page, without_removed
-from tools.journal import Result, read_results
+from tools.docs.results import Change, changes_since, merge_journals, page, without_removed
+from tools.journal import Result, append_result, read_results
+from tools.shards import EVERY_NIGHT
 
 from tests.support.paths import ROOT
 
@@ -78,7 +79,7 @@ def test_a_test_that_has_passed_is_repeated_only_on_request(
         "3 passed, 3 failed, 1 skipped",
         "Start: 3 s",
         "test_is_skipped`: no engine",
-        "a file was missing\n    - `tests/test_it.py::test_is_fixed`",
+        "a file was missing (1 test)\n",
         "Failed tests\n\n- `tests/test_it.py::test_crashes`\n- `tests/test_it.py::test_fails_by_chance`",
     ],
 )
@@ -104,9 +105,9 @@ def test_the_page_of_a_run_without_containers_says_so(attempts: list[Result]) ->
     assert "**Container images:** none\n" in page([attempts[0]._replace(images="")], [])
 
 
-def test_the_page_names_a_failed_test_that_its_fix_has_renamed(attempts: list[Result]) -> None:
+def test_the_page_counts_a_failed_test_that_its_fix_has_renamed(attempts: list[Result]) -> None:
     fix = Change("1234567", "a better name", ["tests/test_it.py::test_old_name"])
-    assert "a better name\n    - `tests/test_it.py::test_old_name`" in page(attempts, [fix])
+    assert "a better name (1 test)\n" in page(attempts, [fix])
 
 
 @pytest.mark.parametrize(("fixes", "count"), [([], 1), (["removed"], 0)])
@@ -131,3 +132,14 @@ def test_tests_that_ran_at_the_same_time_share_their_minutes(attempts: list[Resu
     assert "**Duration:** 10 minutes" in text
     assert "`tests/sim` | 1 | 0 | 0 | 8.0 |" in text
     assert "`tests/cli` | 1 | 0 | 0 | 2.0 |" in text
+
+
+def test_merged_journals_add_up_and_need_every_shard(attempts: list[Result], tmp_path: Path) -> None:
+    passed = attempts[0]._replace(outcome="passed", ended_s=600, duration_s=60)
+    for shard in EVERY_NIGHT:
+        with pytest.raises(SystemExit, match=f"didn't finish: {shard}"):
+            merge_journals(tmp_path)
+        append_result(tmp_path / f"{shard}.jsonl", passed._replace(test=f"tests/{shard}::test", shard=shard))
+    text = page(merge_journals(tmp_path), [])
+    assert f"{len(EVERY_NIGHT)} passed, 0 failed" in text
+    assert f"**Duration:** {len(EVERY_NIGHT)} minutes" in text

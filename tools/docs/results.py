@@ -1,8 +1,7 @@
-"""`python -m tools.docs.results JOURNAL START`: write the page of test results.
+"""Writes the test results page. Fails if a test has failed, unless a later commit has fixed it.
 
-The page names the commits on which the run began and ended, and each failed test with its fix.
-Fails if a test has failed, unless a later commit has fixed it. START is a file that was touched when the run
-last started or continued.
+`python -m tools.docs.results JOURNAL START` reports one run. START is a file that was touched when the run
+last started or continued. `python -m tools.docs.results DIRECTORY` merges the journals of the nightly shards.
 """
 
 import os
@@ -17,6 +16,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tools.journal import Result, read_results
+from tools.shards import EVERY_NIGHT
 
 _PAGE = Path(__file__).parents[2] / "docs/test-results.md"
 _FIXES = "Fixes: "
@@ -73,16 +73,16 @@ def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
     failed = [f"`{result.test}`" for result in final if result.outcome == "failed"]
     skipped = [f"`{result.test}`: {result.skip_reason}" for result in final if result.outcome == "skipped"]
     fixed = [
-        "\n".join([f"`{change.commit}` {change.subject}", *tests])
+        f"`{change.commit}` {change.subject} ({count} {'test' if count == 1 else 'tests'})"
         for change in changes
-        if (tests := sorted(f"    - `{test}`" for test in change.fixes if test not in not_passed))
+        if (count := len(set(change.fixes) - not_passed))
     ]
     lines = [
         *_summary(attempts, final),
         *_table(final, _minutes_by_path(attempts)),
         *_section("Measurements", sorted(figures)),
         *_section("Failed tests", sorted(failed)),
-        *_section("Tests that failed, and passed after a fix", fixed),
+        *_section("Failures fixed during the run", fixed),
         *_section("Skipped tests", sorted(skipped)),
     ]
     return "\n".join(lines) + "\n"
@@ -121,6 +121,8 @@ def _summary(attempts: Sequence[Result], final: Sequence[Result]) -> Iterator[st
     )
     yield f"- **Date:** {datetime.fromtimestamp(attempts[0].ended_s, UTC):%Y-%m-%d}"
     yield f"- **Commit:** `{first}`" if first == last else f"- **Commits:** `{first}` to `{last}`"
+    if shards := sorted({result.shard for result in final if result.shard}):
+        yield f"- **Shards:** {', '.join(shards)}. The duration below is their total"
     yield f"- **Container images:** {'; '.join(images) or 'none'}"
     yield f"- **Python:** {', '.join(sorted({result.python for result in final}))}"
     yield f"- **Machine:** {platform.system()} on {platform.machine()}, {os.cpu_count()} cores"
@@ -129,13 +131,15 @@ def _summary(attempts: Sequence[Result], final: Sequence[Result]) -> Iterator[st
 
 def _minutes_by_path(attempts: Iterable[Result]) -> dict[str, float]:
     """Divide the time in which tests ran among their paths. Tests that ran together share that time."""
-    events: list[tuple[float, int, str]] = []
+    events: list[tuple[str, float, int, str]] = []
     for result in attempts:
         path = _path_of(result)
-        events += [(result.ended_s - result.duration_s, 1, path), (result.ended_s, -1, path)]
+        started_s = result.ended_s - result.duration_s
+        events += [(result.shard, started_s, 1, path), (result.shard, result.ended_s, -1, path)]
     minutes = dict.fromkeys(_SUBJECTS, 0.0)
     running = Counter[str]()
-    for (time_s, change, path), (next_s, _, _) in pairwise(sorted(events)):
+    # Sorting by shard first keeps tests on different machines from sharing their time.
+    for (_, time_s, change, path), (_, next_s, _, _) in pairwise(sorted(events)):
         running[path] += change
         sharing = list(running.elements())
         for sharer in sharing:
@@ -177,11 +181,20 @@ def changes_since(commit: str, checkout: Path) -> list[Change]:
     ]
 
 
+def merge_journals(directory: Path) -> list[Result]:
+    """Return the results of all shards, oldest first. Exits if a shard that runs every night is missing."""
+    attempts = [result for journal in directory.glob("*.jsonl") for result in read_results(journal)]
+    if missing := sorted(set(EVERY_NIGHT) - {result.shard for result in attempts}):
+        sys.exit(f"The page was not written, because these shards didn't finish: {', '.join(missing)}")
+    return sorted(attempts, key=lambda result: result.ended_s)
+
+
 def main() -> None:
-    journal, start = map(Path, sys.argv[1:])
-    attempts = read_results(journal)
+    source, *start = map(Path, sys.argv[1:])
+    attempts = read_results(source) if start else merge_journals(source)
     changes = changes_since(attempts[0].commit, _PAGE.parent)
-    attempts = without_removed(attempts, changes, start.stat().st_mtime)
+    if start:
+        attempts = without_removed(attempts, changes, start[0].stat().st_mtime)
     _PAGE.write_text(page(attempts, changes), encoding="utf-8")
     print("The results are in docs/test-results.md.")
     if failed := sum(result.outcome == "failed" for result in counted(attempts, changes)):
