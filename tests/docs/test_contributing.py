@@ -1,12 +1,15 @@
-"""CONTRIBUTING.md's commands for finding bugs run."""
+"""CONTRIBUTING.md's walk-through and its commands for finding bugs work."""
 
 import re
 import shlex
+import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
+from tests.docs.page import blocks
 from tests.support.paths import ROOT
 
 _SECTION = (ROOT / "CONTRIBUTING.md").read_text().partition("## Find bugs")[2].partition("\n## ")[0]
@@ -36,3 +39,18 @@ def test_a_command_for_finding_bugs_prints_its_result(command: str, tmp_path: Pa
     process = subprocess.run(words, cwd=ROOT, capture_output=True, text=True)
     assert result in process.stdout, process.stdout + process.stderr
     assert process.returncode == 0 or "GROWS" in process.stdout  # processes still grow in their first rounds
+
+
+def test_the_first_change_makes_its_failing_test_pass(tmp_path: Path) -> None:
+    steps = list(blocks(ROOT / "CONTRIBUTING.md"))
+    sink = Path(shutil.copy(ROOT / "src/ottla/connect/connectors/file_stream_sink.py", tmp_path))
+    tests = (ROOT / "tests/connect/connectors/test_file_stream.py").read_text()
+    tests = tests.replace("ottla.connect.connectors.file_stream_sink", "file_stream_sink")
+    (tmp_path / "test_it.py").write_text(tests + steps[0].text)
+    command = [sys.executable, "-m", "pytest", "-k", "prefix"]
+    assert subprocess.run(command, cwd=tmp_path).returncode == pytest.ExitCode.TESTS_FAILED
+    for lines in (step.text.splitlines(keepends=True) for step in steps if step.language == "diff"):
+        before = "".join(line[1:] for line in lines if not line.startswith("+"))
+        after = "".join(line[1:] for line in lines if not line.startswith("-"))
+        sink.write_text(sink.read_text().replace(before, after))
+    assert subprocess.run(command, cwd=tmp_path).returncode == pytest.ExitCode.OK
