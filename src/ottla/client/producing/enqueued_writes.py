@@ -77,7 +77,8 @@ class EnqueuedWrites:
         if producer is self._fenced_producer:
             raise RuntimeError(
                 "The handler call that started this code has failed or timed out, so the code can't write to "
-                "a transaction anymore. Start long-lived tasks outside the handler."
+                "a transaction anymore. If this task serves other records too, start it outside the handler, "
+                "or with `asyncio.create_task(..., context=contextvars.Context())`."
             )
 
     def _count_result(self) -> None:
