@@ -64,9 +64,9 @@ def shards_for_changes(paths: Iterable[str]) -> list[str]:
 def _shards_for_change(path: PurePosixPath) -> Iterable[str]:
     match path.parts:
         case ("src", "ottla", package, _, *_):
-            # Packages without a shard of their own, such as `server` and `protocol`, underlie all the others.
+            # These two shards contain the packages that all others build on, such as `protocol`.
             shard = shard_of(f"tests/{package}", INTEGRATION)
-            return INTEGRATION if shard == "server" else [shard]
+            return INTEGRATION if shard in ("server", "client") else [shard]
         case ("tests", *_, name) if name.startswith("test_"):
             return [shard_of(str(path), INTEGRATION)]
         case ("docs", *_):
@@ -79,7 +79,7 @@ def _shards_for_change(path: PurePosixPath) -> Iterable[str]:
 
 def _changed_since(commit: str) -> list[str]:
     # Without --no-renames, a moved file would only count for its new package.
-    command = ["git", "diff", "--name-only", "--no-renames", "-z", commit, "--"]
+    command = ["git", "diff", "--name-only", "--no-renames", "--merge-base", "-z", commit, "--"]
     return subprocess.check_output(command, text=True).split("\0")[:-1]
 
 

@@ -73,6 +73,16 @@ jobs:
       - name: Let the cache action read the container's files
         run: sudo chown -R "$USER" .
 
+  # The jobs above vary between pull requests, so make this one the required check.
+  passed:
+    if: always()
+    needs: debian
+    runs-on: ubuntu-24.04
+    steps:
+      - run: test "$RESULT" = success
+        env:
+          RESULT: ${{ needs.debian.result }}
+
   # These two have never run, so they don't gate a release.
   macos:
     if: github.workflow == 'CI'

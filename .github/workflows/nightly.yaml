@@ -48,6 +48,14 @@ jobs:
           name: journal-${{ matrix.shard }}
           path: build/journals
           overwrite: true
+      - name: Keep the journal of a shard that didn't finish
+        if: failure() || cancelled()
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: unfinished-${{ matrix.shard }}
+          path: build/nightly*.jsonl
+          if-no-files-found: ignore
+          overwrite: true
 
   results:
     if: ${{ !cancelled() && !inputs.shards }}
