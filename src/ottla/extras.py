@@ -51,9 +51,10 @@ def install_advice(extra: str, arguments: Sequence[str] | None = None) -> str:
     if is_checkout() or not is_in_uv_cache():
         return f"Install the extra `{extra}` with: {_install_command(extra)}"
     # uv shares its cached environments and may delete them, so ask it for another one instead.
-    requirement = f"ottla[{extra}]"
     if arguments is None:
-        return f"Add this option to `uvx` or `uv run`: {shell_command('--with', requirement)}"
+        return "Add this option to `uvx` or `uv run`: " + shell_command("--with", f"ottla[{extra}]")
+    # The new environment starts empty, and most commands need `server`.
+    requirement = "ottla[server]" if extra == "server" else f"ottla[server,{extra}]"
     if url := _source_url():
         requirement += f" @ {url}"
     command = shell_command("uvx", "--from", requirement, "ottla", *arguments)

@@ -48,6 +48,7 @@ def project(installers: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
         "PIPX_BIN_DIR": f"{tmp_path}/bin",
         "PIPX_MAN_DIR": f"{tmp_path}/man",
         "UV_CACHE_DIR": f"{tmp_path}/cache",
+        "UV_PYTHON": os.path.realpath(sys.executable),  # the wheel is compiled for this version
         "UV_TOOL_DIR": f"{tmp_path}/tools",
         "UV_TOOL_BIN_DIR": f"{tmp_path}/bin",
     }

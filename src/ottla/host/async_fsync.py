@@ -52,9 +52,8 @@ class AsyncFsync:
         addresses = (ctypes.addressof(self._requests) + index * _IOCB.size for index in range(capacity))
         self._pointers = (ctypes.c_void_p * capacity)(*addresses)
         self._context = ctypes.c_long()
-        self.eventfd = os.eventfd(
-            0, os.O_CLOEXEC | os.O_NONBLOCK
-        )  # equal to the EFD_ flags, which macOS lacks
+        # These equal the EFD_ flags, which mypy doesn't know on macOS.
+        self.eventfd = os.eventfd(0, os.O_CLOEXEC | os.O_NONBLOCK)
         """A descriptor that becomes readable when an fsync has ended."""
         try:
             self._call(numbers.io_setup, capacity, ctypes.addressof(self._context))
