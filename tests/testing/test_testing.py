@@ -181,3 +181,11 @@ def test_a_broker_with_many_partitions_keeps_few_files_open() -> None:
         before = len(list(Path("/dev/fd").iterdir()))
         kafka.produce(kafka.topic(partitions=100), b"72", partition=99)
         assert len(list(Path("/dev/fd").iterdir())) < before + 150
+
+
+def test_read_keeps_records_that_arrive_together_with_the_metadata(
+    kafka: Kafka, kafka_topic: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("ottla.testing.kafka._POLL_MS", 20_000)  # long enough for one poll to fetch both
+    kafka.produce(kafka_topic, b"72")
+    assert [record.value for record in kafka.read(kafka_topic)] == [b"72"]

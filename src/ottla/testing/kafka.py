@@ -155,7 +155,7 @@ async def _read_to_end(
     """Add all records that are committed now."""
     cluster = cluster_of(consumer)
     while not (numbers := cluster.view.partitions_of(topic)):
-        await consumer.poll(timeout_ms=_POLL_MS)
+        records += await consumer.poll(timeout_ms=_POLL_MS)
     partitions = [TopicPartition(topic, number) for number in numbers]
     starts = await find_offsets(cluster, dict.fromkeys(partitions, EARLIEST))
     ends = await find_offsets(cluster, dict.fromkeys(partitions, LATEST), read_committed=True)
