@@ -75,7 +75,7 @@ def test_a_stuck_member_is_shown_and_explained(page: Page, url: str, kafka: Kafk
     ) as member:
         next(member)
         page.goto(f"{url}/groups/{group}")
-        expect(page.get_by_text(f"{SCRIPT} on 127.0.0.1 has {topic}-2")).to_be_visible(timeout=90_000)
+        expect(page.get_by_text(f"{SCRIPT} on 127.0.0.1 owns {topic}-2")).to_be_visible(timeout=90_000)
         expect(page.get_by_role("img", name="From 210 to 210")).to_be_visible()
         check_page(page, "group-stuck")
         page.get_by_role("link", name="Members").click()
