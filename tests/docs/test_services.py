@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -39,6 +40,10 @@ class Service(NamedTuple):
     port: int
     group: str
     ready_text: str
+
+    def is_listening(self) -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.port)) == 0
 
 
 def fastapi(directory: Path, port: int) -> Service:
@@ -136,6 +141,7 @@ def test_the_services_write_a_key_to_one_partition_and_their_groups_read_only_co
         for service in services:
             process = stack.enter_context(running(service, project, node.bootstrap))
             wait_for_output(process, project / service.group, service.ready_text, timeout_s=180)
+            wait_until(service.is_listening)  # NestJS logs its start before it opens the port
             for patient in PATIENTS:
                 url = f"http://127.0.0.1:{service.port}/admissions/{quote(patient)}"
                 urlopen(url, data=b"", timeout=60).close()
