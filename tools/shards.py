@@ -29,6 +29,7 @@ INTEGRATION: Shards = {
     "docs": ["tests/docs"],
     "kafka": ["tests/system/differential", "tests/system/interchange"],
     "server": ["tests"],
+    "simulation": ["tests/sim"],
     "streams": ["tests/streams"],
 }
 """Each shard should take less than ten minutes on two cores, including its set-up."""
@@ -64,9 +65,9 @@ def shards_for_changes(paths: Iterable[str]) -> list[str]:
 def _shards_for_change(path: PurePosixPath) -> Iterable[str]:
     match path.parts:
         case ("src", "ottla", package, _, *_):
-            # These two shards contain the packages that all others build on, such as `protocol`.
+            # These shards contain the packages that other tests build on, such as `protocol`.
             shard = shard_of(f"tests/{package}", INTEGRATION)
-            return INTEGRATION if shard in ("server", "client") else [shard]
+            return INTEGRATION if shard in ("client", "server", "simulation") else [shard]
         case ("tests", *_, name) if name.startswith("test_"):
             return [shard_of(str(path), INTEGRATION)]
         case ("docs", *_):
