@@ -61,20 +61,11 @@ def test_state_is_in_a_private_directory_of_the_home_directory_by_default(home: 
 @pytest.mark.integration
 def test_the_state_of_a_users_test_is_not_in_the_home_directory(home: Path) -> None:
     test = home.parent / "test_ward.py"
-    test.write_text(f"from {__name__} import default_directory\ndef test(): default_directory()")
-    command = [
-        sys.executable,
-        "-m",
-        "pytest",
-        "-p",
-        "ottla.testing.plugin",
-        "--basetemp",
-        "temporary",
-        test.name,
-    ]
+    check = "assert default_directory().match('ottla-state-*/1/ward') and default_directory().is_dir()"
+    test.write_text(f"from {__name__} import default_directory\ndef test(): {check}")
+    command = [sys.executable, "-m", "pytest", "-p", "ottla.testing.plugin", test.name]
     environment = {**os.environ, "PYTHONPATH": f"{ROOT}:{ROOT}/src", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     subprocess.run(command, cwd=home.parent, env=environment, capture_output=True, check=True)
-    assert (home.parent / "temporary/ottla-state/1/ward").exists()
     assert not home.exists()
 
 
