@@ -24,7 +24,8 @@ INTEGRATION: Shards = {
     ],
     "cluster": ["tests/system"],
     "commands": ["tests/cli", "tests/operations", "tests/system/e2e/commands", "tests/system/e2e/operations"],
-    "connect": ["tests/connect", "tests/system/connect", "tests/system/connectors"],
+    "connect": ["tests/connect", "tests/system/connect"],
+    "connectors": ["tests/system/connectors"],
     "console": ["tests/console", "tests/overview", "tests/system/console", "tests/system/hospital"],
     "docs": ["tests/docs"],
     "kafka": ["tests/system/differential", "tests/system/interchange"],
@@ -35,7 +36,7 @@ INTEGRATION: Shards = {
 """Each shard should take less than ten minutes on two cores, including its set-up."""
 
 NIGHTLY: Shards = {
-    "connect": INTEGRATION["connect"],
+    "connect": INTEGRATION["connect"] + INTEGRATION["connectors"],
     "docs": ["tests/docs"],
     "packages": ["tests"],
     "simulation": ["tests/sim"],
@@ -64,6 +65,8 @@ def shards_for_changes(paths: Iterable[str]) -> list[str]:
 
 def _shards_for_change(path: PurePosixPath) -> Iterable[str]:
     match path.parts:
+        case ("src", "ottla", "connect", *_):
+            return ["connect", "connectors"]
         case ("src", "ottla", package, _, *_):
             # These shards contain the packages that other tests build on, such as `protocol`.
             shard = shard_of(f"tests/{package}", INTEGRATION)

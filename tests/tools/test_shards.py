@@ -60,7 +60,8 @@ def test_the_nightly_workflow_runs_every_shard() -> None:
     [
         (["src/ottla/streams/app.py", "CHANGELOG.md"], ["docs", "streams"]),
         (["src/ottla/cli/main.py", "docs/images/board.png"], ["commands", "docs"]),
-        (["tests/system/connectors/test_mqtt.py"], ["connect"]),
+        (["tests/system/connectors/test_mqtt.py"], ["connectors"]),
+        (["src/ottla/connect/connectors/file_stream_sink.py"], ["connect", "connectors"]),
         ([], []),
     ],
 )
