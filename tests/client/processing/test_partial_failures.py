@@ -1,6 +1,7 @@
 """A call that hangs or a write that fails shows in the health, and holds up as little as possible."""
 
 import asyncio
+import contextvars
 import threading
 from collections import Counter
 from collections.abc import Sequence
@@ -338,5 +339,41 @@ def test_code_that_outlives_a_failed_call_cannot_write_to_a_later_transaction(
             consumer.stop()
         assert sorted(pulse for _, pulse in await node.read(results)) == [72, 80]
         assert await node.read(Topic("failed", key=str, value=int)) == [("ana", -1)]
+
+    with_a_node(check)
+
+
+def test_a_shared_task_with_its_own_context_can_write_after_the_call_that_started_it_fails() -> None:
+    async def check(node: SimulatedNode) -> None:
+        results = Topic("results", value=int)
+        pulses: asyncio.Queue[int] = asyncio.Queue()
+
+        async def write_one_result() -> None:
+            await producer.send(results, await pulses.get())
+            pulses.task_done()
+
+        async def handle(record: Any) -> None:
+            if record.value < 0:
+                tasks.create_task(write_one_result(), context=contextvars.Context())
+                raise ValueError
+            pulses.put_nowait(record.value)
+            await pulses.join()
+
+        await node.create(PULSES.name, results.name, "failed")
+        async with (
+            Consumer(PULSES, **MEMBER) as consumer,
+            Producer(bootstrap_servers=SERVERS, transactional_id="ward") as producer,
+            asyncio.TaskGroup() as tasks,
+        ):
+            tasks.create_task(
+                consumer.process_in_transactions(
+                    handle, producer, retry_delays_ms=[], dead_letter_topic="failed"
+                )
+            )
+            for pulse in (-1, 80):
+                await node.send(PULSES, ana=pulse)
+                await asyncio.sleep(10)
+            consumer.stop()
+        assert [pulse for _, pulse in await node.read(results)] == [80]
 
     with_a_node(check)
