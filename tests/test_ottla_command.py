@@ -78,6 +78,15 @@ def test_advice_under_uvx_works_outside_its_temporary_environment(
     assert output(installed, "-c", f"import sys; sys.prefix = {prefix!r}; {code}").endswith(f"{ending}\n")
 
 
+def test_a_suggested_command_does_not_name_the_interpreter_that_uv_run_deletes(
+    installed: Path, tmp_path: Path
+) -> None:
+    (tmp_path / "CACHEDIR.TAG").touch()
+    prefix = str(tmp_path / "builds-v0/.tmpabc")
+    code = "from ottla.ottla_command import *; print(ottla_command('status'))"
+    assert output(installed, "-c", f"import sys; sys.prefix = {prefix!r}; {code}") == "ottla status\n"
+
+
 @pytest.mark.parametrize("name", ["a\nb", "\x1b[2J'\\n$HOME", "é\x85\u202e1"])
 def test_a_word_with_control_characters_is_printable_and_arrives_unchanged(name: str) -> None:
     line = ottla_command(name)

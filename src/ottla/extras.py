@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from importlib.util import find_spec
 from typing import Final
 
-from ottla.ottla_command import is_checkout, is_in_uv_cache, shell_command
+from ottla.ottla_command import is_checkout, shell_command, uv_cache_bucket
 
 _CHECKOUT: Final = os.path.abspath(f"{__file__}/../../..")
 _INSTALLED_BY_MAKE: Final = ("streams", "connect", "server", "schemas")
@@ -48,7 +48,7 @@ def install_advice(extra: str, arguments: Sequence[str] | None = None) -> str:
         arguments: The arguments of the `ottla` command that needs the extra. They may contain secrets, so
             only pass them for a message to the user who typed them.
     """
-    if is_checkout() or not is_in_uv_cache():
+    if is_checkout() or uv_cache_bucket() is None:
         return f"Install the extra `{extra}` with: {_install_command(extra)}"
     # uv shares its cached environments and may delete them, so ask it for another one instead.
     if arguments is None:

@@ -48,7 +48,8 @@ def launcher() -> tuple[str, ...]:
     on_path = which("ottla")
     if not is_checkout():
         # uvx adds its environment to the PATH of this process, but not to that of the user's shell.
-        return ("ottla",) if on_path and not is_in_uv_cache() else (sys.executable, "-m", "ottla")
+        is_uvx = uv_cache_bucket() == "archive"
+        return ("ottla",) if on_path and not is_uvx else (sys.executable, "-m", "ottla")
     is_found = on_path is not None and os.path.samefile(on_path, _LAUNCHER)
     return ("ottla",) if is_found else (_LAUNCHER,)
 
@@ -58,10 +59,15 @@ def is_checkout() -> bool:
     return sys.platform != "win32" and os.path.exists(_LAUNCHER)
 
 
-def is_in_uv_cache() -> bool:
-    """Return whether `uvx` or `uv run --with` created this environment, as in `CACHE/archive-v0/ID`."""
-    cache, bucket = os.path.split(os.path.dirname(os.path.realpath(sys.prefix)))
-    return bool(re.fullmatch(r"\w+-v\d+", bucket)) and os.path.exists(f"{cache}/CACHEDIR.TAG")
+def uv_cache_bucket() -> str | None:
+    """Return the part of uv's cache that contains this environment, or None if it is outside the cache.
+
+    `uvx` keeps its environments in `CACHE/archive-v0/ID`. `uv run --with` creates one in
+    `CACHE/builds-v0/ID`, and deletes it on exit. uv doesn't document this layout, so only use it for advice.
+    """
+    cache, directory = os.path.split(os.path.dirname(os.path.realpath(sys.prefix)))
+    bucket = re.fullmatch(r"(\w+)-v\d+", directory)
+    return bucket[1] if bucket and os.path.exists(f"{cache}/CACHEDIR.TAG") else None
 
 
 def _quoted(word: str) -> str:
