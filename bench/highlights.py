@@ -18,7 +18,7 @@ class Language(NamedTuple):
 
 ENGLISH = Language(
     what="What",
-    no_ratio="A ratio is left out if Apache Kafka never got warm, fell behind, or saturated the machine.",
+    no_ratio="A ratio is omitted if Apache Kafka never warmed up, fell behind, or saturated the machine.",
     readme=(
         "A node starts in {} and uses {}. Apache Kafka needs {} and {}\n"
         "(`{command}`, [{date}](docs/performance.md#startup-and-idle))."

@@ -58,7 +58,7 @@ def test_a_peer_that_fell_behind_gets_no_ratio_and_the_pages_say_why(tmp_path: P
     pages = written(results_of(hospital(SMALL, 30, 20, "it fell behind")), tmp_path)
     assert not any("1.50" in page or "1,50" in page for page in pages.values())
     assert f"- {SMALL}, Apache Kafka: it fell behind\n" in pages["docs/performance.md"]
-    assert "A ratio is left out if" in pages["docs/index.md"]
+    assert "A ratio is omitted if" in pages["docs/index.md"]
 
 
 def test_the_hospital_has_the_range_of_its_starts(tmp_path: Path) -> None:
