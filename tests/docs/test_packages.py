@@ -191,6 +191,11 @@ def test_schemas_alone_compares_json_schemas_unless_it_must_match_a_pattern(with
     assert advice("server").search(failure(".venv/bin/python versions.py pattern", directory)[-1])
 
 
+def test_schemas_alone_does_not_start_a_test_broker_that_only_half_works(with_extra: Environments) -> None:
+    code = "from ottla.testing import broker"
+    assert advice("server").search(failure(f".venv/bin/python -c '{code}'", with_extra("schemas"))[-1])
+
+
 def test_connect_alone_runs_the_worker_and_the_commands_of_the_readme(
     with_extra: Environments, node: Kafka
 ) -> None:

@@ -9,10 +9,11 @@ import threading
 from collections.abc import Callable, Coroutine, Iterator, Mapping
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from contextlib import closing, contextmanager
+from importlib.util import find_spec
 from tempfile import TemporaryDirectory
 from typing import IO, Any
 
-from ottla.extras import check_server_is_installed
+from ottla.extras import MissingExtra, check_server_is_installed
 from ottla.host.entropy import SystemEntropy
 from ottla.host.windows import require_unix
 from ottla.ottla_command import ottla_command
@@ -33,6 +34,10 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.testing.kafka import Kafka
 from ottla.testing.loop_thread import LoopThread
 from ottla.testing.settings import Setting, properties
+
+# A node imports this package lazily, so without it, a broker would start but fail on some requests.
+if find_spec("re2") is None:
+    raise MissingExtra("re2", "server")
 
 _SMALL: Mapping[str, Setting] = {
     # The first group and the first transaction create topics, with 50 partitions each by default.
