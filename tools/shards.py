@@ -84,7 +84,10 @@ def _shards_for_change(path: PurePosixPath) -> Iterable[str]:
 def _changed_since(commit: str) -> list[str]:
     # Without --no-renames, a moved file would only count for its new package.
     command = ["git", "diff", "--name-only", "--no-renames", "--merge-base", "-z", commit, "--"]
-    return subprocess.check_output(command, text=True).split("\0")[:-1]
+    diff = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
+    if diff.returncode:
+        raise SystemExit(f"Can't list the changes since {commit}. Pass an existing branch or commit.")
+    return diff.stdout.split("\0")[:-1]
 
 
 def main() -> None:

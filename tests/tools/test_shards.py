@@ -76,3 +76,12 @@ def test_a_pull_request_runs_the_shards_of_the_packages_it_changes(
 )
 def test_a_change_to_a_shared_file_runs_every_shard(path: str) -> None:
     assert shards_for_changes([path]) == sorted(INTEGRATION)
+
+
+@pytest.mark.integration
+def test_an_unknown_base_commit_fails_without_a_traceback() -> None:
+    command = [sys.executable, "-m", "tools.shards", "no-such-branch"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+    assert (done.returncode, done.stdout) == (1, "")
+    assert "Pass an existing branch" in done.stderr
+    assert "Traceback" not in done.stderr
