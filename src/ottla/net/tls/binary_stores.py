@@ -15,8 +15,9 @@ from ottla.net.tls.pkcs12_trust import trusted_certificates
 _JKS_HEAD = Struct(">iii")
 _JKS_MAGIC = b"\xfe\xed\xfe\xed"
 _JKS_KEY = 1
-_JKS_ENCRYPTION = bytes.fromhex("300e060a2b060104012a021101010500")
-"""The algorithm identifier of JKS key encryption. The encrypted key follows as an octet string."""
+_JKS_ENCRYPTION = bytes.fromhex("060a2b060104012a02110101")
+"""The object identifier of JKS key encryption. Optional parameters follow, and then the encrypted key."""
+_DER_NULL = b"\x05\x00"
 _SHA1_BYTES = 20
 
 
@@ -120,6 +121,7 @@ def _decrypt_jks_key(data: bytes, password: str) -> bytes:
     _, encryption, rest = data.partition(_JKS_ENCRYPTION)
     if not encryption:
         raise ValueError("The private key has an unknown encryption")
+    rest = rest.removeprefix(_DER_NULL)  # older Java releases write NULL parameters, and newer ones omit them
     # The octet string begins with its type and its length, which has 1 to 5 bytes.
     at = 2 + (rest[1] & 0x7F if rest[1] & 0x80 else 0)
     block = rest[at : at + _SHA1_BYTES]
