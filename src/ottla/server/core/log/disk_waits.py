@@ -1,7 +1,7 @@
 """Lets a computation wait for the disk without blocking the event loop.
 
 The computation is a generator. It yields a `DiskWait`, and the runtime resumes it when the wait is over. Any
-state may change during a wait.
+state may change during a wait. A long computation also yields `PAUSE` between its steps.
 """
 
 from collections.abc import Callable, Generator
@@ -39,6 +39,10 @@ class DiskWait(Job[None]):
 
 DiskSteps = Generator[DiskWait, None, T]
 """A computation that pauses whenever it must wait for the disk."""
+
+PAUSE = DiskWait()
+"""A wait for nothing. The runtime serves other requests for one loop iteration, and then resumes."""
+PAUSE.finish(None)
 
 
 def wait_for(start: Callable[[Done], None]) -> DiskSteps[None]:

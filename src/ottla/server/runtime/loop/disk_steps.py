@@ -4,12 +4,16 @@ import asyncio
 from collections.abc import Iterable
 from typing import TypeVar
 
-from ottla.server.core.log.disk_waits import DiskSteps, DiskWait
+from ottla.server.core.log.disk_waits import PAUSE, DiskSteps, DiskWait
 
 T = TypeVar("T")
 
 
 async def end_of(wait: DiskWait) -> None:
+    if wait is PAUSE:
+        await asyncio.sleep(0)
+        return
+
     is_over = asyncio.Event()
     wait.then(is_over.set)
     await is_over.wait()
@@ -28,7 +32,17 @@ async def complete(steps: DiskSteps[T]) -> T:
 
 async def complete_all(computations: Iterable[DiskSteps[None]]) -> None:
     """Complete computations side by side, without the cost of a task for each."""
-    while waits := {steps: wait for steps in computations if (wait := next(steps, None)) is not None}:
+    while True:
+        waits: dict[DiskSteps[None], DiskWait] = {}
+        for steps in computations:
+            if (wait := next(steps, None)) is not None:
+                waits[steps] = wait
+            if wait is PAUSE:  # pause now, or the steps of all computations would add up to one long step
+                await end_of(wait)
+        if not waits:
+            return
+
         for wait in waits.values():
-            await end_of(wait)
+            if not wait.is_over:
+                await end_of(wait)
         computations = waits
