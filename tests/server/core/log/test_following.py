@@ -124,3 +124,15 @@ def test_a_follower_that_becomes_leader_appends_after_the_copied_records() -> No
     put(log, a_batch(b"b"), epoch=2)
     assert log.epochs.entries() == [(1, 0), (2, 1)]
     assert values(log) == [b"a", b"b"]
+
+
+def test_a_follower_reports_every_abort_of_a_response_with_several_transactions() -> None:
+    leader, follower = a_log(), a_log()
+    for sequence in range(2):
+        put(leader, a_transactional_batch(b"aborted", producer=1, sequence=sequence))
+        put_marker(leader, producer=1, committed=False)
+    put(leader, a_transactional_batch(b"open", producer=2))
+
+    follow(follower, read_all(leader))
+
+    assert follower.aborted_transactions(Offset(0), Offset(4)) == [(1, 0), (1, 2)]

@@ -67,6 +67,7 @@ class ProducerState:
         self.snapshot = SnapshotContent()
         """Has the same entries as `producers`."""
         self._ongoing: dict[int, int] = {}
+        """Producer ids by the first offset of their transaction, in ascending order."""
         self._unreplicated: dict[int, int] = {}
         self._first_attempts: dict[int, _Attempt] = {}
         self._idle_since: dict[int, tuple[ProducerEntry, int]] = {}
@@ -141,8 +142,10 @@ class ProducerState:
 
     def stable_offset_after(self, completed: CompletedTransaction) -> int:
         """Return the last stable offset after `completed` is replicated, for the transaction index."""
-        others = (start for start, producer in self._ongoing.items() if producer != completed.producer_id)
-        return min(others, default=completed.last_offset + 1)
+        # One append can contain transactions that start after this marker, and those don't count yet.
+        end = completed.last_offset + 1
+        others = (start for start in self._ongoing if start != completed.first_offset)
+        return min(next(others, end), end)
 
     @property
     def first_unstable_offset(self) -> int | None:
@@ -168,6 +171,7 @@ class ProducerState:
         for entry in self.producers.values():
             if entry.transaction_start != NO_OFFSET:
                 self._ongoing[entry.transaction_start] = entry.producer_id
+        self._ongoing = dict(sorted(self._ongoing.items()))
 
     def adopt(self, entries: Iterable[ProducerEntry]) -> None:
         """Use the entries of another log with the same records. The open transactions stay as they are."""
