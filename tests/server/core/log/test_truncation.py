@@ -8,6 +8,7 @@ from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record
 from ottla.server.core.log.assigned_offsets import UnexpectedOffset
+from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS
 from tests.server.core.log.a_log import (
     FOLDER,
     a_batch,
@@ -205,3 +206,22 @@ def test_truncation_removes_later_producer_snapshots() -> None:
     again.truncate_to(Offset(2), at())
     (producer,) = again.producers()
     assert producer.last_sequence == 1
+
+
+@pytest.mark.parametrize(("rolls", "offset", "stable"), [(True, 2, 2), (True, 1, 0), (False, 1, 0)])
+def test_an_expired_producer_s_transaction_reopens_only_if_its_marker_is_truncated(
+    rolls: bool, offset: int, stable: int
+) -> None:
+    log = a_log()
+    put(log, a_transactional_batch(b"a", producer=1))
+    if rolls:
+        log.roll(at())
+    put_marker(log, producer=1, committed=True)
+    assert log.last_stable_offset(Offset(2)) == 2
+    log.remove_expired_producers(at())
+    log.remove_expired_producers(at(PRODUCER_EXPIRATION_MS))
+    put(log, a_batch(b"unreplicated"))
+
+    log.truncate_to(Offset(offset), at(PRODUCER_EXPIRATION_MS))
+
+    assert log.last_stable_offset(Offset(offset)) == stable

@@ -95,10 +95,8 @@ class ProducerLog:
         Batches before `log_start` count too, so that a restart does not change the state. But damage in a
         segment with only such batches must not prevent startup.
         """
-        was_empty = not self.state.producers and self.state.first_unstable_offset is None
-        nothing_to_do = was_empty and self.end_offset >= end
         self._load_snapshot(segments, end, now_ms)
-        if end > self.end_offset and not nothing_to_do:
+        if end > self.end_offset:
             for segment in segments.between(self.end_offset, end):
                 try:
                     yield from self._read(segment, max(segment.base_offset, self.end_offset), end)

@@ -49,13 +49,11 @@ def read_by_truncation(
     snapshot = max((taken for taken in producers.snapshots.offsets if taken <= offset), default=0)
     if partition_dir.disk.exists(path := partition_dir.file(snapshot, SNAPSHOT)):
         yield _whole(partition_dir.disk.file(path))
-    must_replay = bool(producers.state.producers) or producers.state.first_unstable_offset is not None
-    for segment in segments.between(snapshot if must_replay else offset, offset + 1):
+    for segment in segments.between(snapshot, offset + 1):
         yield _whole(segment.index.file)
         yield _whole(segment.time_index.file)
         yield FileRange(segment.file, 0, min(HEADER_SIZE, segment.size))
-        start = 0 if must_replay else segment.index.lookup(segment.time_index.offset_before(offset))
-        yield FileRange(segment.file, start, segment.size)
+        yield FileRange(segment.file, 0, segment.size)
 
 
 def _whole(file: File) -> FileRange:
