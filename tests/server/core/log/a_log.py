@@ -54,6 +54,7 @@ def opened(
     *,
     clean: bool = False,
     recovery_point: int = 0,
+    high_watermark: int = 0,
     log_start: int = 0,
     has_gaps: bool = True,
     now: Now | None = None,
@@ -71,6 +72,7 @@ def opened(
             clean=clean,
             log_start_offset=log_start,
             recovery_point=recovery_point,
+            high_watermark=high_watermark,
             has_gaps=has_gaps,
         )
     )

@@ -40,6 +40,7 @@ from ottla.server.core.state_machine.now import Now
 
 _HEADERS_PER_STEP = 1000
 _EPOCH_MAX = 2**31 - 1
+_OFFSET_MAX = 2**63 - 1
 
 
 class RecoveringSegment(NamedTuple):
@@ -91,13 +92,14 @@ def open_log(
     clean: bool,
     log_start_offset: int = 0,
     recovery_point: int = 0,
+    high_watermark: int = 0,
     has_gaps: bool = True,
     producer_expiration_ms: int = PRODUCER_EXPIRATION_MS,
 ) -> LoadingSteps:
     """Open the log in `directory`, in short steps that yield a LoadingStep or None, and return it.
 
-    `clean` says that the log directory was closed by a clean shutdown. `log_start_offset` and
-    `recovery_point` are the checkpointed ones. `has_gaps` says that compaction may have left gaps in the
+    `clean` says that the log directory was closed by a clean shutdown. `log_start_offset`, `recovery_point`
+    and `high_watermark` are the checkpointed ones. `has_gaps` says that compaction may have left gaps in the
     offsets; if it is False, recovery ends the log at the first gap. Raises SegmentOverflow, CorruptBatch and
     OSError.
     """
@@ -114,6 +116,7 @@ def open_log(
         clean=clean,
         log_start=log_start_offset,
         recovery_point=recovery_point,
+        high_watermark=high_watermark,
         has_gaps=has_gaps,
         expiration_ms=producer_expiration_ms,
     )
@@ -134,6 +137,7 @@ class _LogLoader:
         clean: bool,
         log_start: int,
         recovery_point: int,
+        high_watermark: int,
         has_gaps: bool,
         expiration_ms: int,
     ) -> None:
@@ -153,7 +157,9 @@ class _LogLoader:
         self._segments = Segments()
         self._epochs = LeaderEpochs(partition_dir.disk, f"{partition_dir.path}/{EPOCHS_FILE}")
         self._snapshots = ProducerSnapshots(partition_dir)
-        self._producers = ProducerLog(ProducerState(partition), self._snapshots, expiration_ms)
+        self._producers = ProducerLog(
+            ProducerState(partition, high_watermark), self._snapshots, expiration_ms
+        )
         """The producers in the part of the log that was read so far.
 
         Recovery keeps the last five batches of each producer, but a snapshot stores only the last batch. So
@@ -180,10 +186,11 @@ class _LogLoader:
         yield from self._read_epochs(start, end)
         self._epochs.settle(start, end)
         self._remove_stray_snapshots()
+        yield from self._load_producers(start, end)
+        self._producers.state.unreplicated.truncate_to(end)  # a power cut can remove committed records
         for segment in self._segments:
             if segment is not active:
                 segment.index.release()
-        yield from self._load_producers(start, end)
         assert self._first_gap is None or start <= self._first_gap < end, "records follow a gap"
         return PartitionLog(
             self._partition_dir,
@@ -239,7 +246,9 @@ class _LogLoader:
         # This producer state is only for rebuilding indexes. Later snapshots stay, because they include
         # batches that compaction has removed.
         producers = ProducerLog(
-            ProducerState(self._partition), self._snapshots, self._producers.expiration_ms
+            ProducerState(self._partition, high_watermark=_OFFSET_MAX),
+            self._snapshots,
+            self._producers.expiration_ms,
         )
         for name in self._names:
             base = offset_of(name)

@@ -462,8 +462,12 @@ class PartitionLog(ReadableLog):
         assert offset <= self.log_end_offset, "a log starts before it ends"
         self.log_start_offset = offset
         self.epochs.truncate_from_start(offset)
-        self._state.replicated_to(offset)  # producers stay known
+        self.replicated_to(offset)  # producers stay known
         return True
+
+    def replicated_to(self, high_watermark: Offset) -> None:
+        """Forget the transactions whose markers are committed. Every writer must call this regularly."""
+        self._state.unreplicated.replicated_to(min(high_watermark, self.log_end_offset))
 
     def delete_expired(self, now: Now, high_watermark: Offset) -> list[Deletion]:
         """Delete the segments that retention allows, and return them with the reason."""
@@ -530,6 +534,7 @@ class PartitionLog(ReadableLog):
         if self.first_gap is not None and offset <= self.first_gap:
             self.first_gap = None
         self.truncations += 1
+        self._state.unreplicated.truncate_to(offset)
         self._flusher.truncated(offset)
 
     # Compaction

@@ -77,7 +77,8 @@ class ProducerLog:
     def snapshot_at(self, segments: Segments, offset: int, now_ms: int) -> bytes:
         """Return the snapshot at the start of a segment. Raises ColdRead, CorruptBatch and OSError."""
         if offset not in self.snapshots.offsets:  # someone has deleted the file
-            earlier = ProducerLog(ProducerState(self.state.partition), self.snapshots, self.expiration_ms)
+            state = ProducerState(self.state.partition, high_watermark=offset)
+            earlier = ProducerLog(state, self.snapshots, self.expiration_ms)
             deque(earlier.replay(segments, segments.first.base_offset, offset, now_ms), maxlen=0)
             self.snapshots.write(offset, earlier.state.snapshot)
         return self.snapshots.content(offset)

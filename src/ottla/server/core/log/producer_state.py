@@ -33,6 +33,7 @@ from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.producer_entry import NO_OFFSET, BatchMetadata, ProducerEntry
 from ottla.server.core.log.producer_rules import CompletedTransaction, after_data, after_marker
 from ottla.server.core.log.producer_snapshots import SnapshotContent
+from ottla.server.core.log.unreplicated_transactions import UnreplicatedTransactions
 
 
 class Staged:
@@ -61,14 +62,14 @@ class ProducerState:
     has passed the marker, and consumers with `read_committed` can read on.
     """
 
-    def __init__(self, partition: TopicPartition) -> None:
+    def __init__(self, partition: TopicPartition, high_watermark: int = 0) -> None:
         self.partition = partition
         self.producers: dict[int, ProducerEntry] = {}
         self.snapshot = SnapshotContent()
         """Has the same entries as `producers`."""
         self._ongoing: dict[int, int] = {}
         """Producer ids by the first offset of their transaction, in ascending order."""
-        self._unreplicated: dict[int, int] = {}
+        self.unreplicated = UnreplicatedTransactions(high_watermark)
         self._first_attempts: dict[int, _Attempt] = {}
         self._idle_since: dict[int, tuple[ProducerEntry, int]] = {}
         """The entry of each producer at the last check for expiry, and when a check first saw that entry."""
@@ -138,7 +139,7 @@ class ProducerState:
         """End a transaction after its marker and the transaction index are written."""
         assert completed.first_offset in self._ongoing, "a transaction that ends has begun"
         del self._ongoing[completed.first_offset]
-        self._unreplicated[completed.first_offset] = completed.last_offset
+        self.unreplicated.add(completed)
 
     def stable_offset_after(self, completed: CompletedTransaction) -> int:
         """Return the last stable offset after `completed` is replicated, for the transaction index."""
@@ -150,19 +151,12 @@ class ProducerState:
     @property
     def first_unstable_offset(self) -> int | None:
         """Start of the oldest transaction that is ongoing or unreplicated, or None."""
-        if not self._ongoing and not self._unreplicated:
-            return None
-        return min((*self._ongoing, *self._unreplicated))
+        ongoing = next(iter(self._ongoing)) if self._ongoing else None
+        if not self.unreplicated.transactions:
+            return ongoing
 
-    def replicated_to(self, high_watermark: int) -> None:
-        """Remove transactions whose markers are below the high watermark."""
-        if self._unreplicated:
-            self._unreplicated = {
-                first: last for first, last in self._unreplicated.items() if last >= high_watermark
-            }
-            assert self._ongoing.keys().isdisjoint(self._unreplicated.keys()), (
-                "a transaction with a marker is not ongoing"
-            )
+        unreplicated = self.unreplicated.transactions[0].first_offset
+        return unreplicated if ongoing is None else min(ongoing, unreplicated)
 
     def load(self, entries: Iterable[ProducerEntry]) -> None:
         """Load the entries of a snapshot."""
@@ -186,7 +180,7 @@ class ProducerState:
         self._first_attempts.clear()
         self._idle_since.clear()
         self._ongoing.clear()
-        self._unreplicated.clear()
+        self.unreplicated.transactions.clear()
         assert self.first_unstable_offset is None, "without producers, no transaction holds back consumers"
 
     def remove_expired(self, now_ms: int, expiration_ms: int) -> None:

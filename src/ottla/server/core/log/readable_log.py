@@ -100,7 +100,7 @@ class ReadableLog(ABC):
         """Return the offset up to which all transactions are complete and replicated."""
         if self._state.first_unstable_offset is None:
             return high_watermark
-        self._state.replicated_to(high_watermark)
+        self._state.unreplicated.replicated_to(min(high_watermark, self.log_end_offset))
         unstable = self.first_unstable_offset
         return high_watermark if unstable is None else min(unstable, high_watermark)
 

@@ -155,6 +155,7 @@ class LogDirectory:
                 clean=clean,
                 log_start_offset=starts.get(partition, 0),
                 recovery_point=recovery_points.get(partition, 0),
+                high_watermark=high_watermarks.get(partition, 0),
                 producer_expiration_ms=self._producer_expiration_ms,
             )
             self._logs[partition] = yield from _log_steps(partition, loading)

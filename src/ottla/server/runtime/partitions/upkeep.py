@@ -102,10 +102,11 @@ class Upkeep:
         partitions = list(self._partitions)
         for start in range(0, len(partitions), _HIGH_WATERMARKS_PER_STEP):
             step = partitions[start : start + _HIGH_WATERMARKS_PER_STEP]
+            offsets = [(partition.log, partition.replica.high_watermark) for partition in step]
+            for log, high_watermark in offsets:
+                log.replicated_to(high_watermark)
             for directory in self._directories.all():
-                directory.update_high_watermarks(
-                    (partition.log, partition.replica.high_watermark) for partition in step
-                )
+                directory.update_high_watermarks(offsets)
             await asyncio.sleep(0)
         for directory in self._directories.all():
             directory.checkpoint_high_watermarks()
