@@ -21,7 +21,7 @@ def _unfinished_copies_count() -> Plant:
 
 
 def _remote_aborts_are_ignored() -> Plant:
-    return instead(RemoteSegment, "aborted", lambda _: [])
+    return instead(RemoteSegment, "aborted", lambda *_: [])
 
 
 def _copies_are_forgotten_first() -> Plant:

@@ -39,7 +39,7 @@ def write_no_snapshots(patch: pytest.MonkeyPatch) -> None:
 
 
 def trust_damaged_transaction_indexes(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(transaction_index, "read_aborted", lambda file: [])
+    patch.setattr(transaction_index, "read_aborted", lambda *arguments: [])
 
 
 def ignore_the_epochs_of_batches(patch: pytest.MonkeyPatch) -> None:

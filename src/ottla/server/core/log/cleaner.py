@@ -42,6 +42,8 @@ from ottla.server.core.state_machine.now import Now
 T = TypeVar("T")
 _CHUNK_BYTES = 256 * 1024
 _STEP_RECORDS = 2000
+_ABORTS_AHEAD_OFFSETS = 4000
+"""How far ahead aborted transactions are looked up. A whole segment can have too many for one step."""
 
 
 class Cleaned(NamedTuple):
@@ -140,7 +142,6 @@ class _Round:
         end = self._cleanable.first_uncleanable_offset
         self._offsets.advance_to(start - 1)
         transactions = CleanedTransactions()
-        transactions.add_aborted(self._log.segments.aborted_transactions(start, end))
         for segment in self._log.segments.between(start, end):
             following = self._log.segments.higher(segment.base_offset)
             bound = end if following is None else min(end, following.base_offset)
@@ -156,7 +157,7 @@ class _Round:
         self, segment: Segment, start: int, transactions: CleanedTransactions
     ) -> Iterator[Pause]:
         position = yield from self._when_cached([segment], partial(segment.index.lookup, start))
-        for batch in self._batches(segment, position):
+        for batch in self._batches(segment, position, transactions):
             if isinstance(batch, DiskWait):
                 yield batch
                 continue
@@ -206,11 +207,9 @@ class _Round:
         self._check_unchanged([])
 
     def _copy_segment(self, segment: Segment, cleaned: Segment) -> Iterator[Pause]:
-        end = self._end_of(segment)
-        self._transactions.add_aborted(self._log.segments.aborted_transactions(segment.base_offset, end))
         chunk = bytearray()
         summaries = list[BatchSummary]()
-        for batch in self._batches(segment, 0):
+        for batch in self._batches(segment, 0, self._transactions):
             if isinstance(batch, DiskWait):
                 yield batch
                 continue
@@ -271,11 +270,15 @@ class _Round:
             raise CleaningAborted(f"The segments of {log.partition} changed during compaction")
 
     def _batches(
-        self, segment: Segment, position: int
+        self, segment: Segment, position: int, transactions: CleanedTransactions
     ) -> Iterator[tuple[memoryview, BatchHeader] | DiskWait]:
-        """Yield each batch after checking it, because a damaged batch must not get a new checksum."""
+        """Yield each batch after checking it, because a damaged batch must not get a new checksum.
+
+        Each aborted transaction is added to `transactions` before its first batch is yielded.
+        """
         size = LOG_OVERHEAD
         next_offset = segment.base_offset
+        aborts_end = segment.base_offset
         end = self._end_of(segment)
         while position < segment.size:
             block = yield from self._when_cached([segment], partial(self._read, segment, position, size))
@@ -288,6 +291,12 @@ class _Round:
                         f"The batch at position {position + at} of {segment.file.path} has the invalid "
                         f"offset {header.base_offset}"
                     )
+
+                if header.last_offset >= aborts_end:
+                    aborts_end = min(header.last_offset + _ABORTS_AHEAD_OFFSETS, end)
+                    aborted = partial(self._log.segments.aborted_transactions, header.base_offset, aborts_end)
+                    transactions.add_aborted((yield from self._when_cached([segment], aborted)))
+
                 self._allowance.steps -= 1  # a batch costs a step even if its records are not read
                 yield data, header
                 read = at + header.size

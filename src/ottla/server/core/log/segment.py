@@ -310,6 +310,8 @@ class Segment:
         self.file = self.file.pinned()
         self.index.file = self.index.file.pinned()
         self.time_index.file = self.time_index.file.pinned()
+        if self.transactions.file is not None:
+            self.transactions.file = self.transactions.file.pinned()
 
     def reopen_files(self) -> None:
         """Use the files at `paths`, after `directory` or `suffix` has changed."""
@@ -326,9 +328,9 @@ class Segment:
         """Return the size of the batches that the next segment lacks. Only remote segments overlap."""
         return self.size
 
-    def aborted(self) -> list[AbortedTransaction]:
-        """Return the aborted transactions whose markers are in this segment."""
-        return self.transactions.entries
+    def aborted(self, start: int) -> Iterable[AbortedTransaction]:
+        """Return the aborted transactions whose markers are in this segment, from the offset `start` on."""
+        return self.transactions.entries_from(start)
 
     def batch_at(self, position: int) -> BatchAt | None:
         """Return the batch at `position`, or None at the end of the segment."""
@@ -417,5 +419,5 @@ class Segment:
         except CorruptBatch:
             return False
         indexed = [self.index.last[0], self.time_index.last.offset]
-        indexed += [aborted.last_offset for aborted in self.transactions.entries[-1:]]
+        indexed += [aborted.last_offset for aborted in self.aborted(next_offset)]
         return end == self.size and max(indexed) < max(next_offset, self.base_offset + 1)

@@ -79,7 +79,7 @@ class Segments:
         found: list[AbortedTransaction] = []
         segment: Segment | None = self.floor(start) or self.first
         while segment is not None:
-            aborted, complete = collect_aborted(segment.aborted(), start, end)
+            aborted, complete = collect_aborted(segment.aborted(start), start, end)
             found += aborted
             segment = None if complete else self.higher(segment.base_offset)
         return found

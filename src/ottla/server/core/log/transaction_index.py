@@ -3,9 +3,13 @@
 Consumers with `read_committed` get the entries for the records that they read, and skip the aborted ones. An
 entry has 34 bytes: version, producer id, first and last offset, and the last stable offset after the marker.
 The file exists only if it has entries. Aborts are rare, so each entry is written immediately.
+
+Entries aren't kept in memory. A reader finds its first entry with a binary search in the file, so it can get
+a ColdRead. Readers that are past the last abort don't read the file at all.
 """
 
-from collections.abc import Iterable
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator
 from struct import Struct
 from typing import NamedTuple
 
@@ -14,6 +18,7 @@ from ottla.host.ports import Disk, File
 _ENTRY = Struct(">hqqqq")
 ENTRY_SIZE = _ENTRY.size
 _VERSION = 0
+_READ_BYTES = 128 * ENTRY_SIZE
 
 
 class IndexDamaged(Exception):
@@ -32,7 +37,7 @@ class AbortedTransaction(NamedTuple):
 class TransactionIndex:
     """Entries in ascending order of last offsets."""
 
-    __slots__ = ("_disk", "_entries", "base_offset", "file", "path")
+    __slots__ = ("_disk", "_offset_max", "base_offset", "file", "path", "size")
 
     def __init__(self, disk: Disk, path: str, base_offset: int, *, new: bool = False) -> None:
         """Open the index. `new` means that its file does not exist yet."""
@@ -40,52 +45,84 @@ class TransactionIndex:
         self.path = path
         self.base_offset = base_offset
         self.file: File | None = disk.open(path) if not new and disk.exists(path) else None
-        self._entries: list[AbortedTransaction] | None = None if self.file is not None else []
+        self.size = 0 if self.file is None else self.file.size()
+        """The number of bytes in use. During a truncation, the file is longer."""
+        self._offset_max: int | None = None
+        """No marker has a higher offset. None if that is unknown."""
 
     @property
     def entries(self) -> list[AbortedTransaction]:
-        """The aborted transactions, read from the file at first use. Raises IndexDamaged."""
-        if self._entries is None:
-            assert self.file is not None, "entries that are not in memory are in a file"
-            self._entries = read_aborted(self.file)
-        return self._entries
+        """All entries, read from the file. Raises IndexDamaged."""
+        return list(self.entries_from(0))
+
+    def entries_from(self, offset: int) -> Iterable[AbortedTransaction]:
+        """Return the entries with markers from `offset` on, which are read lazily. Raises IndexDamaged."""
+        if self.file is None or (self._offset_max is not None and offset > self._offset_max):
+            return ()
+        return read_aborted(self.file, find_position(self.file, self.size, offset), self.size)
 
     def append(self, aborted: AbortedTransaction) -> None:
-        entries = self.entries
-        assert not entries or aborted.last_offset > entries[-1].last_offset, "index entries ascend"
+        assert self._offset_max is None or aborted.last_offset > self._offset_max, "index entries ascend"
         if self.file is None:
             self.file = self._disk.open(self.path)
-        self.file.write(ENTRY_SIZE * len(entries), _ENTRY.pack(_VERSION, *aborted))
-        entries.append(aborted)
+        self.file.write(self.size, _ENTRY.pack(_VERSION, *aborted))
+        self.size += ENTRY_SIZE
+        self._offset_max = aborted.last_offset
 
     def truncate_to(self, offset: int) -> None:
-        """Keep the entries with markers below `offset`. The caller must shorten the file."""
-        self._entries = [entry for entry in self.entries if entry.last_offset < offset]
+        """Keep the entries with markers below `offset`. The caller must shorten the file to `size`."""
+        if self.file is not None and (self._offset_max is None or offset <= self._offset_max):
+            self.size = find_position(self.file, self.size, offset)
+            self._offset_max = offset - 1
 
     def clear(self) -> None:
-        self._entries = []
+        self.size = 0
+        self._offset_max = None
         if self.file is not None:
             self.file.truncate(0)
             assert self.file.size() == 0, "the next entry is written at the start of the file"
 
     def check(self) -> None:
         """Raise IndexDamaged if entries can't be right, like Kafka's sanity check."""
-        for entry in self.entries:
+        if self.file is None:
+            return
+        for entry in read_aborted(self.file, 0, self.size):
             if entry.last_offset < self.base_offset:
                 raise IndexDamaged(
                     f"Last offset of aborted transaction {entry} in index {self.path} is less than "
                     f"start offset {self.base_offset}"
                 )
+            self._offset_max = entry.last_offset
 
 
-def read_aborted(file: File) -> list[AbortedTransaction]:
-    """Return the entries of an index. Raises IndexDamaged."""
-    data = file.read(0, file.size())
-    if len(data) % ENTRY_SIZE:
-        raise IndexDamaged(f"{file.path} has {len(data)} bytes, no multiple of {ENTRY_SIZE}")
-    if any(version > _VERSION for version, *_ in _ENTRY.iter_unpack(data)):
-        raise IndexDamaged(f"Unexpected aborted transaction version in transaction index {file.path}")
-    return [AbortedTransaction(*fields[1:]) for fields in _ENTRY.iter_unpack(data)]
+def find_position(file: File, size: int, offset: int) -> int:
+    """Return the position after the entries with markers below `offset`, in an index of `size` bytes."""
+
+    def marker_offset(slot: int) -> int:
+        _, _, _, last_offset, _ = _ENTRY.unpack(_read_exactly(file, ENTRY_SIZE * slot, ENTRY_SIZE))
+        return int(last_offset)
+
+    return ENTRY_SIZE * bisect_left(range(size // ENTRY_SIZE), offset, key=marker_offset)
+
+
+def read_aborted(file: File, start: int, size: int) -> Iterator[AbortedTransaction]:
+    """Yield the entries from the position `start` on, in an index of `size` bytes. Raises IndexDamaged."""
+    if size % ENTRY_SIZE:
+        raise IndexDamaged(f"{file.path} has {size} bytes, no multiple of {ENTRY_SIZE}")
+
+    for position in range(start, size, _READ_BYTES):
+        block = _read_exactly(file, position, min(_READ_BYTES, size - position))
+        for version, *fields in _ENTRY.iter_unpack(block):
+            if version > _VERSION:
+                raise IndexDamaged(f"Unexpected aborted transaction version in transaction index {file.path}")
+            yield AbortedTransaction(*fields)
+
+
+def _read_exactly(file: File, position: int, size: int) -> bytes:
+    data = file.read(position, size)
+    if len(data) < size:
+        raise IndexDamaged(f"{file.path} ends before position {position + size}")
+    return data
 
 
 def collect_aborted(

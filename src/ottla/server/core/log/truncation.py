@@ -29,7 +29,6 @@ from ottla.server.core.log.producer_log import ProducerLog
 from ottla.server.core.log.segment import Segment
 from ottla.server.core.log.segment_files import DELETED, SNAPSHOT
 from ottla.server.core.log.segments import Segments
-from ottla.server.core.log.transaction_index import ENTRY_SIZE
 
 _COPY_BYTES = 1 << 20
 
@@ -52,6 +51,8 @@ def read_by_truncation(
     for segment in segments.between(snapshot, offset + 1):
         yield _whole(segment.index.file)
         yield _whole(segment.time_index.file)
+        if segment.transactions.file is not None:
+            yield _whole(segment.transactions.file)
         yield FileRange(segment.file, 0, min(HEADER_SIZE, segment.size))
         yield FileRange(segment.file, 0, segment.size)
 
@@ -87,7 +88,7 @@ def shortening_of(segment: Segment) -> Callable[[Disk], None]:
     """
     log_path, *_, aborted_path = segment.paths
     size = segment.size
-    aborted_size = ENTRY_SIZE * len(segment.transactions.entries)
+    aborted_size = segment.transactions.size
     is_lent = segment.lent_end > size
     segment.lent_end = min(segment.lent_end, size)
 

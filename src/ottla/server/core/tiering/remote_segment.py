@@ -5,7 +5,8 @@ which keeps the bytes that it has used. So a `Slice` stays readable even if the 
 """
 
 from bisect import bisect_right
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
+from itertools import takewhile
 from struct import Struct
 from typing import Final, NamedTuple, Protocol, cast
 
@@ -13,7 +14,7 @@ from ottla.host.ports import File
 from ottla.server.core.log.offset_index import OffsetIndex
 from ottla.server.core.log.segment import Segment
 from ottla.server.core.log.time_index import TimeIndex
-from ottla.server.core.log.transaction_index import AbortedTransaction, read_aborted
+from ottla.server.core.log.transaction_index import AbortedTransaction, find_position, read_aborted
 from ottla.server.core.tiering.layout import BLOCK_BYTES, LOG, Indexes, RemoteDamage, object_key
 from ottla.server.core.tiering.records import SegmentCopy
 
@@ -69,9 +70,11 @@ class RemoteSegment(Segment):
         overlaps = following.base_offset < self._copy.end_offset
         return self.position_of(following.base_offset) if overlaps else self.size
 
-    def aborted(self) -> list[AbortedTransaction]:
-        entries = read_aborted(cast("File", self._aborts)) if self._copy.has_aborts else []
-        return [entry for entry in entries if entry.last_offset < self._end_offset]
+    def aborted(self, start: int) -> Iterable[AbortedTransaction]:
+        file = cast("File", self._aborts)
+        size = file.size() if self._copy.has_aborts else 0
+        entries = read_aborted(file, find_position(file, size, start), size)
+        return takewhile(lambda entry: entry.last_offset < self._end_offset, entries)
 
 
 class MissingSegment(Segment):

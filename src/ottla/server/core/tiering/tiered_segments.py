@@ -44,7 +44,7 @@ class TieredSegments:
     def aborted_transactions(self, start: int, end: int) -> list[AbortedTransaction]:
         found: list[AbortedTransaction] = []
         for span in self._spans_from(start, with_aborts=True):
-            aborted, is_complete = collect_aborted(self._segment(span).aborted(), start, end)
+            aborted, is_complete = collect_aborted(self._segment(span).aborted(start), start, end)
             found += aborted
             if is_complete:
                 break

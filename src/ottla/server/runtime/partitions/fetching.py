@@ -276,8 +276,8 @@ class PendingFetch:
         try:
             with log.cache_only:
                 found = log.read(offset, max_bytes, end_offset=end, min_one_message=is_first)
-            if self._params.read_committed:
-                result.aborted = log.aborted_transactions(offset, found.next_offset)
+                if self._params.read_committed:
+                    result.aborted = log.aborted_transactions(offset, found.next_offset)
             if found.length:
                 found.segment.file.require_cached(found.position, found.length)
                 result.slice = found
