@@ -1,0 +1,7 @@
+"""Generates the logs that a production cluster has after days of traffic, in seconds.
+
+Create the topics, stop the nodes cleanly, replace their logs, and start them again:
+
+    age_partition([node.directory / "data/bills-0"], shapes.transactions(), 100_000_000)
+    age_metadata([node.directory / "data"], days=7)
+"""
