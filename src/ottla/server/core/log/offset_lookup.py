@@ -9,6 +9,9 @@ from ottla.server.core.log.leader_epochs import UNDEFINED_EPOCH, LeaderEpochs
 from ottla.server.core.log.segments import ReadableSegments
 
 _SCAN_BYTES_MAX = 1024 * 1024
+_SCAN_BATCHES_MAX = 1000
+_STEPS_PER_HEADER = 10
+"""What a scanned header costs in an `Allowance`. A request scans for about 10 ms before it must pause."""
 
 
 class FoundOffset(NamedTuple):
@@ -40,11 +43,14 @@ class CandidateBatch(NamedTuple):
 
     header: BatchHeader
     data: bytes
+    skipped: int
+    """The number of headers that were scanned before this one."""
 
     def find(self, timestamp: int, start: int, allowance: Allowance) -> FoundOffset | None:
         """Return the first record at or after offset `start` whose timestamp is at least `timestamp`."""
+        allowance.spend(self.skipped * _STEPS_PER_HEADER)  # one request can search many partitions
         header = self.header
-        if header.record_count == 0:
+        if header.record_count == 0 or header.max_timestamp < timestamp:
             return None
         is_stamped = header.timestamp_type == LOG_APPEND_TIME
         for span in spans(record_bytes(self.data, 0, header, allowance), header.record_count):
@@ -56,24 +62,34 @@ class CandidateBatch(NamedTuple):
 
 
 def newest_batch(segments: ReadableSegments) -> CandidateBatch | None:
-    """Return the first batch with the largest timestamp."""
+    """Return the first batch with the largest timestamp.
+
+    The time index has its offset, so the scan is short. It gives up if the index turns out to be wrong.
+    """
     segment = segments.newest()
     timestamp, offset = segment.largest
-    for position, header in segment.batches_from(segment.index.lookup(offset)):
+    for skipped, (position, header) in enumerate(segment.batches_from(segment.index.lookup(offset))):
         if header.max_timestamp == timestamp:
-            return CandidateBatch(header, segment.file.read(position, header.size))
+            return CandidateBatch(header, segment.file.read(position, header.size), skipped)
+        if header.base_offset > offset and skipped >= _SCAN_BATCHES_MAX:
+            break
     return None
 
 
 def first_batch(segments: ReadableSegments, timestamp: int, start: int) -> CandidateBatch | None:
     """Return the first batch that reaches both the offset `start` and `timestamp`.
 
-    A long scan ends at an earlier batch, so that it never needs more bytes than a cache can keep.
+    Records that are older than their predecessors have no entries in the time index, so a scan can be long.
+    It then ends at an earlier batch, to limit both its duration and the bytes that must be cached.
     """
+    skipped = 0
     for segment in segments.reaching(timestamp, start):
         begin = segment.index.lookup(max(segment.time_index.lookup(timestamp).offset, start))
         for position, header in segment.batches_from(begin):
-            is_last = header.max_timestamp >= timestamp or position - begin > _SCAN_BYTES_MAX
-            if is_last and header.last_offset >= start:
-                return CandidateBatch(header, segment.file.read(position, header.size))
+            if header.last_offset < start:
+                continue
+            is_step_over = skipped >= _SCAN_BATCHES_MAX or position - begin > _SCAN_BYTES_MAX
+            if header.max_timestamp >= timestamp or is_step_over:
+                return CandidateBatch(header, segment.file.read(position, header.size), skipped)
+            skipped += 1
     return None

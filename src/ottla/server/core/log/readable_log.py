@@ -15,7 +15,7 @@ from ottla.protocol.records.invalid_record import (
 )
 from ottla.protocol.records.work import Allowance, WithJobs, within
 from ottla.server.core.log import offset_lookup
-from ottla.server.core.log.disk_waits import DiskSteps, when_cached
+from ottla.server.core.log.disk_waits import PAUSE, DiskSteps, when_cached
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.offset_lookup import FoundOffset, LogGone
 from ottla.server.core.log.producer_entry import ProducerEntry
@@ -31,6 +31,8 @@ UNREADABLE = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedCompression)
 
 class ReadableLog(ABC):
     """The methods of `PartitionLog` that do not write."""
+
+    truncations: int
 
     def __init__(
         self,
@@ -141,20 +143,30 @@ class ReadableLog(ABC):
         return (yield from within(allowance, partial(batch.find, batch.header.max_timestamp, 0)))
 
     def offset_for_timestamp(self, timestamp: int, allowance: Allowance) -> WithJobs[FoundOffset | None]:
-        """Return the first record with this timestamp or a later one, or None. Raises LogGone."""
+        """Return the first record with this timestamp or a later one, or None. Scans in short steps.
+
+        Raises LogGone if the log is deleted or truncated meanwhile.
+        """
+        truncations = self.truncations
         start: int = self.log_start_offset
 
         def first_batch() -> offset_lookup.CandidateBatch | None:
+            if self.truncations != truncations:  # other records may have replaced the scanned ones
+                raise LogGone
             return offset_lookup.first_batch(self.readable, timestamp, max(start, self.log_start_offset))
 
-        # The segments can change while a job runs, so each batch is searched anew.
+        # The segments can change during a job or a pause, so each step finds its position by offset.
         while batch := (yield from self.when_cached(first_batch)):
+            start = max(start, self.log_start_offset)
             found = yield from within(allowance, partial(batch.find, timestamp, start))
-            if self.is_deleted:
+            if self.is_deleted or self.truncations != truncations:
                 raise LogGone
             if found is not None:
                 return found
+
             start = batch.header.last_offset + 1
+            yield PAUSE
+            allowance.renew()
         return None
 
     def producer(self, producer_id: int) -> ProducerEntry | None:

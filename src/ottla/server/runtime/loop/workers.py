@@ -6,9 +6,10 @@ from functools import partial
 from typing import TypeVar
 
 from ottla.protocol.records.work import WithJobs
-from ottla.server.core.log.disk_waits import DiskWait
+from ottla.server.core.log.disk_waits import PAUSE, DiskWait
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.runtime.loop.disk_steps import end_of
+from ottla.server.runtime.loop.step_queue import StepQueue
 from ottla.server.runtime.loop.tasks import Tasks
 
 T = TypeVar("T")
@@ -23,6 +24,7 @@ class Workers:
         self._tasks = tasks
         self._threads = asyncio.Semaphore(_THREADS_MAX)
         self._running: dict[asyncio.Task[None], None] = {}
+        self._steps = StepQueue()
         self._is_stopped = False
 
     def run(self, work: Callable[[], None], is_abandoned: Callable[[], bool]) -> Deferred[None]:
@@ -41,7 +43,8 @@ class Workers:
     def run_jobs(self, computation: WithJobs[T], is_abandoned: Callable[[], bool]) -> Deferred[T]:
         """Return the result of `computation`, whose jobs run in threads.
 
-        If there are no jobs, the result is available immediately.
+        If there are no jobs, the result is available immediately. A computation that was abandoned is
+        dropped at its next `PAUSE`.
         """
         result: Deferred[T] = Deferred()
 
@@ -51,6 +54,10 @@ class Workers:
             except StopIteration as end:
                 result.settle(end.value)
             else:
+                if job is PAUSE:
+                    if is_abandoned():
+                        return
+                    job = self._steps.pause()
                 if isinstance(job, DiskWait):
                     done = self._start(partial(_settle_after, job))
                 else:

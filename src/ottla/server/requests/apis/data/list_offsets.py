@@ -119,6 +119,7 @@ def _find_offset(
     )
     if partition is None:
         return _error_result(requested, error)
+    was_leader = partition.leader is not None
     try:
         steps = _look_up(
             partition, requested.timestamp, _last_fetchable(partition, request), limits.allowance
@@ -135,6 +136,8 @@ def _find_offset(
     except UNREADABLE as damage:
         _log.error("Error while responding to offset request for %s: %s", partition.topic_partition, damage)
         return _error_result(requested, ErrorCode.CORRUPT_MESSAGE)
+    if was_leader and partition.leader is None:  # the role changed during a long lookup
+        return _error_result(requested, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     if (requested.timestamp == LATEST or found.offset < 0) and _end_is_unknown(partition, request):
         known = context.version >= _NOT_AVAILABLE_FROM
         return _error_result(
