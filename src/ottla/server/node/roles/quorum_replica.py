@@ -150,7 +150,11 @@ def _failure_text(error: Exception) -> str:
 
 
 def _open(resources: Resources, directory: str) -> PartitionLog:
-    """Open and recover the metadata log. It is small, and recovered even after a clean shutdown."""
+    """Open and recover the metadata log. Its checksums are verified even after a clean shutdown.
+
+    Recovery can't start at the latest snapshot, which doesn't prove that the batches before it are intact on
+    this disk. Other replicas may still fetch them.
+    """
     platform = resources.platform
     platform.disk.make_dir(directory)
     loading = open_log(

@@ -57,7 +57,8 @@ class MetadataLog:
         latest = max(self.snapshots.found(), default=None)
         first = b"" if latest is None else self.snapshots.read_all(latest)
         header = next((bytes(batch.data) for batch in read_batches(first)), b"")
-        batches = self.batches(self.start_offset, self.end_offset)
+        start = self.start_offset if latest is None else latest.offset
+        batches = self.batches(start, self.end_offset)
         return recover_voters(static, latest, header, batches)
 
     def recover(self) -> None:
