@@ -3,11 +3,13 @@
 import asyncio
 import logging
 from collections.abc import Iterator
+from functools import partial
 from typing import Any, Generic, TypeVar
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import LeaderEpoch, Ticket, epoch_of_restore
 from ottla.server.core.log.disk_waits import DiskWait
+from ottla.server.core.log.read_plan import OffsetOutOfRange
 from ottla.server.core.state_machine.decision import Command, Event
 from ottla.server.core.state_machine.deferred import Deferred, settled
 from ottla.server.runtime.coordinators.coordinator_log import CoordinatorLog
@@ -15,6 +17,7 @@ from ottla.server.runtime.coordinators.coordinator_type import CoordinatorMachin
 from ottla.server.runtime.coordinators.loader import BAD_LOG, CoordinatorLoader
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.loop.step_queue import StepQueue
 from ottla.server.runtime.machine_runner import MachineRunner
 from ottla.server.runtime.partitions.partition import Partition
 
@@ -57,7 +60,10 @@ class Coordinator(Generic[State, SoftState, Record]):
         leader_epoch: LeaderEpoch,
         clock: Clock,
         deadlines: Deadlines,
+        load_steps: StepQueue,
     ) -> None:
+        """`load_steps` is shared, because a broker takes over many partitions at once in a failover."""
+        self._load_steps = load_steps
         self._type = type_
         self._machine = machine
         self.partition = partition
@@ -112,13 +118,13 @@ class Coordinator(Generic[State, SoftState, Record]):
     # --- loading --------------------------------------------------------------------------------
 
     def _load(self) -> None:
-        """Start to replay the partition in the next event-loop iteration."""
+        """Start to replay the partition in a later event-loop iteration."""
         _log.info(
             "Loading of metadata from %s with epoch %d.", self.partition.topic_partition, self.leader_epoch
         )
         self.error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
         self._loader = CoordinatorLoader(self._machine, self.partition, self._type.load_buffer_size)
-        asyncio.get_running_loop().call_soon(self._load_step, self._loader, self._loader.steps())
+        self._load_steps.submit(partial(self._load_step, self._loader, self._loader.steps()))
 
     def _load_step(self, loader: CoordinatorLoader[State], steps: Iterator[DiskWait | None]) -> None:
         if loader is not self._loader:
@@ -135,6 +141,9 @@ class Coordinator(Generic[State, SoftState, Record]):
             if self.runner is None and self._type.accepts_old_state is not None:
                 state = loader.committed_state
                 self._committed = state, self._machine.start(state, self._clock.now()).soft
+        except OffsetOutOfRange:
+            # Unread records were deleted. Start over, because they may have superseded those that were read.
+            self._load()
         except OSError as error:
             self.error = ErrorCode.NOT_COORDINATOR
             self.partition.disk_failed("reading records of", error)
@@ -143,8 +152,11 @@ class Coordinator(Generic[State, SoftState, Record]):
             self.error = ErrorCode.NOT_COORDINATOR
             _log.exception("Failed to load metadata from %s", self.partition.topic_partition)
         else:
-            schedule = asyncio.get_running_loop().call_soon if wait is None else wait.then
-            schedule(lambda: self._load_step(loader, steps))
+            next_step = partial(self._load_step, loader, steps)
+            if wait is None:
+                self._load_steps.submit(next_step)
+            else:
+                wait.then(partial(self._load_steps.submit, next_step))
 
     def _on_commit(self) -> None:
         if self.runner is not None:

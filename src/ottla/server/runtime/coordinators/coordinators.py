@@ -13,6 +13,7 @@ from ottla.server.core.state_machine.deferred import Deferred, all_of, settled
 from ottla.server.runtime.coordinators.coordinator_type import CoordinatorType
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
+from ottla.server.runtime.loop.step_queue import StepQueue
 from ottla.server.runtime.machine_runner import MachineRunner
 from ottla.server.runtime.partitions.partition import Partition
 
@@ -37,6 +38,7 @@ class Coordinators(Generic[Config]):
         self._type = type_
         self._clock = clock
         self._deadlines = deadlines
+        self._load_steps = StepQueue()
         self._image = EMPTY
         self._partition_count = 0
         self._coordinators: dict[int, Coordinator[Any, Any, Any]] = {}
@@ -68,6 +70,7 @@ class Coordinators(Generic[Config]):
             leader_epoch,
             self._clock,
             self._deadlines,
+            self._load_steps,
         )
 
     def resign(self, partition_index: int) -> None:

@@ -30,10 +30,10 @@ BAD_LOG = (
     UnsupportedCompression,
 )
 """Errors of a log that can't be replayed. Loading it again would fail, too."""
-RECORDS_PER_STEP = 500
-"""Records to replay in one step: about ten milliseconds of work."""
-_READ_BYTES_MAX = 128 * 1024
-"""Bytes to read in one step: about 2,000 records."""
+RECORDS_PER_STEP = 250
+"""Records to replay in one step: about five milliseconds of work."""
+_READ_BYTES_MAX = 48 * 1024
+"""Bytes to read in one step: at most 800 batches, which take a few milliseconds."""
 
 
 class CoordinatorLoader(Generic[State]):
@@ -62,7 +62,7 @@ class CoordinatorLoader(Generic[State]):
     def steps(self) -> Iterator[DiskWait | None]:
         """Yield after each step. `state` is complete at the end.
 
-        Raises OSError and the errors in `BAD_LOG`.
+        Raises OSError, the errors in `BAD_LOG`, and OffsetOutOfRange if unread records are deleted meanwhile.
         """
         committed_end = self._partition.high_watermark
         queue = LogReplayQueue(self._machine.overwriting_types, committed_end)
