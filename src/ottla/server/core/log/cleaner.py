@@ -42,6 +42,9 @@ from ottla.server.core.state_machine.now import Now
 T = TypeVar("T")
 _CHUNK_BYTES = 256 * 1024
 _STEP_RECORDS = 2000
+"""The work of one step, which takes a few milliseconds. Batches and bytes are converted to records."""
+_RECORDS_PER_BATCH = 16
+_BYTES_PER_RECORD = 1024
 _ABORTS_AHEAD_OFFSETS = 4000
 """How far ahead aborted transactions are looked up. A whole segment can have too many for one step."""
 
@@ -297,7 +300,8 @@ class _Round:
                     aborted = partial(self._log.segments.aborted_transactions, header.base_offset, aborts_end)
                     transactions.add_aborted((yield from self._when_cached([segment], aborted)))
 
-                self._allowance.steps -= 1  # a batch costs a step even if its records are not read
+                # Reading and checking a batch takes time even if its records are skipped.
+                self._allowance.steps -= _RECORDS_PER_BATCH + header.size // _BYTES_PER_RECORD
                 yield data, header
                 read = at + header.size
                 next_offset = header.last_offset + 1

@@ -24,7 +24,6 @@ from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.partitions.partitions import Partitions
 
 _log = logging.getLogger("kafka.log.LogCleaner")
-_SLICE_MS = 10
 _THROTTLE_PAUSE_S = 0.1
 _NO_ROOM_PAUSE_MS = 60_000
 
@@ -179,7 +178,6 @@ class Cleaner:
             await asyncio.sleep(_THROTTLE_PAUSE_S)
 
     async def _drive(self, found: Cleanable, steps: Cleaning) -> Cleaned:
-        began_ms = self._clock.mono_ms()
         while True:
             await self._throttle()
             if self._is_moving(found.log):
@@ -197,9 +195,8 @@ class Cleaner:
                 sync = partial(self._disk.sync_later, pause, directories=[found.log.directory])
                 await complete(wait_for(sync))
                 await self._measure_room(found.log)
-            elif self._clock.mono_ms() - began_ms >= _SLICE_MS:
+            else:
                 await asyncio.sleep(0)
-                began_ms = self._clock.mono_ms()
 
     def _is_moving(self, log: PartitionLog) -> bool:
         """Return whether the log is being copied to another directory, or was replaced by its copy."""

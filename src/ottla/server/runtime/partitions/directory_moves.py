@@ -5,7 +5,7 @@ is not compacted during the move, because otherwise the copy could get an old va
 that deletes it. When the copy has caught up, the *switch* follows, during which appends continue:
 
 1. The copy gets the name of the partition.
-2. The copy gets the last batches and replaces the log, within one event-loop iteration.
+2. The copy catches up again. It gets the last batches and replaces the log within one event-loop iteration.
 3. The copy is flushed, and then the old log is deleted.
 
 Truncations and changes of the partition's role wait for the end of a switch. So a crash leaves two logs of
@@ -17,6 +17,7 @@ import errno
 import logging
 from collections.abc import Callable
 from contextlib import suppress
+from itertools import islice
 from typing import NamedTuple
 
 from ottla.protocol.disk_reserve import writable_bytes
@@ -27,6 +28,7 @@ from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.throttle import Throttle
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.disk_steps import complete, end_of
+from ottla.server.runtime.loop.step_queue import StepQueue
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.partitions.copying import UNSOUND, append_copied
 from ottla.server.runtime.partitions.log_directories import LogDirectories
@@ -36,6 +38,7 @@ from ottla.server.runtime.partitions.partitions import Partitions
 
 _log = logging.getLogger("kafka.server.ReplicaAlterLogDirsThread")
 _SLICE_BYTES = 1 << 20
+_SLICE_BATCHES = 100
 _THROTTLED_S = 0.1
 _NO_SPACE = (errno.ENOSPC, errno.EDQUOT)
 """Errors that removing the copy cures, so that its directory can stay online."""
@@ -67,6 +70,9 @@ class DirectoryMoves:
         self._tasks = tasks
         self._on_moved = on_moved
         self._running: dict[TopicPartition, _Move] = {}
+        self._copy_steps = StepQueue()
+        self._switch_steps = StepQueue()
+        """Switches don't queue behind the other moves, because role changes wait for them."""
 
     def start(self, partition: Partition, target: LogDirectory) -> None:
         """Move the partition to `target`. If it is there already, only cancel the move in progress."""
@@ -144,8 +150,7 @@ class DirectoryMoves:
         assert source is not None, "only an existing log is replaced by a copy"
         log = target.futures[topic_partition]
         yield from log.rename(f"{target.path}/{topic_partition}")
-        while (yield from copy.extend()):
-            pass
+        yield from self._copy_backlog(copy)
         if self._is_moot(partition, target):
             return
         log.update_config(partition.log.config)
@@ -168,6 +173,15 @@ class DirectoryMoves:
         self._on_moved(partition)
         _log.info("Partition %s has moved to %s", topic_partition, target.path)
 
+    def _copy_backlog(self, copy: "_Copy") -> DiskSteps[None]:
+        """Copy what was appended during the flush and the rename. Doesn't pause after the last batch."""
+        lag_at_pause = copy.lag
+        while (yield from copy.extend()):
+            # Pause only after gaining on the producers, or they could keep the switch from ever ending.
+            if 0 < copy.lag < lag_at_pause:
+                lag_at_pause = copy.lag
+                yield self._switch_steps.pause()
+
     def _fail(self, topic_partition: TopicPartition, target: LogDirectory, error: OSError) -> None:
         if error.errno in _NO_SPACE and topic_partition not in target:
             _log.error("Partition %s can't be moved to %s: %s", topic_partition, target.path, error.strerror)
@@ -181,16 +195,19 @@ class DirectoryMoves:
         return is_deleted or partition.is_offline or target.offline
 
     async def _catch_up(self, partition: Partition, target: LogDirectory, copy: "_Copy") -> None:
-        while not self._is_moot(partition, target):
+        while True:
+            await end_of(self._copy_steps.pause())
+            if self._is_moot(partition, target):
+                return
             if self._throttle.is_exceeded(self._clock.mono_ms()):
                 await asyncio.sleep(_THROTTLED_S)
                 continue
             _check_space(target, copy.remaining_bytes)
             size = await complete(copy.extend())
-            if not size:
-                return
             self._throttle.record(size, self._clock.mono_ms())
-            await asyncio.sleep(0)
+            # A busy log grows during every pause, so don't wait for a step that finds nothing.
+            if not size or not (copy.lag or self._throttle.is_exceeded(self._clock.mono_ms())):
+                return
 
 
 def _check_space(target: LogDirectory, remaining_bytes: int) -> None:
@@ -214,6 +231,11 @@ class _Copy:
     @property
     def remaining_bytes(self) -> int:
         return self._partition.log.size - self._future.size
+
+    @property
+    def lag(self) -> int:
+        """The number of offsets that the copy is behind the log."""
+        return self._partition.log.log_end_offset - self._future.log_end_offset
 
     @property
     def is_prefix(self) -> bool:
@@ -245,6 +267,7 @@ class _Copy:
             yield from self._restart(log)
         epoch = partition.replica.epoch
         yield from append_copied(self._future, records, epoch, self._clock.now(), restart_at=self._restart_at)
+        self._future.replicated_to(partition.high_watermark)
         return len(records)
 
     def _read_next(self) -> bytes | None:
@@ -255,7 +278,13 @@ class _Copy:
             return b""
         if not self.is_prefix or start < log.local_start_offset:
             return None
-        return log.read(start, _SLICE_BYTES, end_offset=log.log_end_offset, min_one_message=True).read()
+
+        found = log.read(start, _SLICE_BYTES, end_offset=log.log_end_offset, min_one_message=True)
+        batches = found.segment.batches_from(found.position, found.position + found.length)
+        first_omitted = next(islice(batches, _SLICE_BATCHES, None), None)
+        if first_omitted is None:
+            return found.read()
+        return found.file.read(found.position, first_omitted.position - found.position)
 
     def _restart(self, log: PartitionLog) -> DiskSteps[None]:
         """Empty the copy, and let it continue at the first local record of `log`."""
