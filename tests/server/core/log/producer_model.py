@@ -169,6 +169,7 @@ class History:
             self._disk,
             clean=is_clean,
             recovery_point=self._log.recovery_point,
+            high_watermark=self._random.randint(0, self._high_watermark),
             now=at(self._ms),
             index_interval_bytes=_INDEX_INTERVAL_BYTES,
         )

@@ -69,6 +69,12 @@ class OffsetIndex:
         slot = bisect_right(self._positions, position)
         return self._positions[slot - 1] if slot else 0
 
+    def position_above(self, position: int) -> int | None:
+        """Return the first indexed position after `position`, or None if there is none."""
+        self._loaded()
+        slot = bisect_right(self._positions, position)
+        return self._positions[slot] if slot < len(self._positions) else None
+
     def truncate_to(self, offset: int) -> None:
         """Keep the entries below `offset`."""
         offsets = self._loaded()

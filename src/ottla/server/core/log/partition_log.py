@@ -19,6 +19,7 @@ from ottla.protocol.records.batch import (
     set_max_timestamp,
     set_offset_and_epoch,
 )
+from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.work import Allowance, TooMuchWork, unlimited
 from ottla.protocol.transaction_version import TV_0
 from ottla.server.core.log.append_refused import AppendRefused
@@ -35,6 +36,7 @@ from ottla.server.core.log.producer_entry import BatchMetadata
 from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS, ProducerLog
 from ottla.server.core.log.producer_snapshots import ProducerSnapshots
 from ottla.server.core.log.producer_state import ProducerState, Staged
+from ottla.server.core.log.read_ahead import read_ahead
 from ottla.server.core.log.read_plan import OffsetOutOfRange, Slice
 from ottla.server.core.log.readable_log import ReadableLog
 from ottla.server.core.log.remote_prefix import RemotePrefix
@@ -42,7 +44,7 @@ from ottla.server.core.log.retention import Deletion, Reason, before_start, loca
 from ottla.server.core.log.segment import RELATIVE_OFFSET_MAX, BatchAt, BatchSummary, Segment, summary_of
 from ottla.server.core.log.segment_files import CLEANED
 from ottla.server.core.log.segments import Segments
-from ottla.server.core.log.truncation import FileRange, load_ranges, read_by_truncation, shortening_of
+from ottla.server.core.log.truncation import Truncation, shortening_of
 from ottla.server.core.state_machine.now import Now
 
 __all__ = ["Appended", "OffsetOutOfRange", "Origin", "PartitionLog", "Slice"]
@@ -387,25 +389,46 @@ class PartitionLog(ReadableLog):
         self._flusher.flush(base)
         return segment
 
-    def prepare_truncation(self, offset: Offset) -> DiskSteps[None]:
-        """Load everything that `truncate_to` will read into the page cache. Raises OSError."""
+    def prepare_truncation(
+        self, offset: Offset, now: Now, *, has_producers: bool = True
+    ) -> DiskSteps[Truncation]:
+        """Do the slow part of a truncation in steps, without changing the log (`truncation.py`).
 
-        def ranges() -> Iterable[FileRange]:
-            if self.is_deleted or offset >= self.log_end_offset:
-                return ()
-            return read_by_truncation(self._partition_dir, self.segments, self._producers, offset)
+        The caller must stop if the log is deleted or appended to, and pass the result to `truncate` without
+        a pause. Raises CorruptBatch and OSError.
+        """
+        while True:
+            truncation = Truncation(self.segments, self._producers, offset, has_producers=has_producers)
+            for wait in read_ahead(truncation.steps(now.wall_ms)):
+                yield wait
+                if truncation.is_stale:
+                    break
+            else:
+                return truncation
 
-        return load_ranges(ranges)
-
-    def truncate_to(self, offset: Offset, now: Now) -> bool:
-        """Remove all records from `offset` on. Return whether there were any.
+    def truncate(self, truncation: Truncation, now: Now) -> bool:
+        """Remove all records from the prepared offset on. Return whether there were any.
 
         The caller must append nothing while `changes.is_truncating` is true.
         """
+        assert not truncation.is_stale, "the producers were replayed from the current segments"
         with self.changes.truncation():
-            return self._truncate_to(offset, now)
+            return self._truncate_to(Offset(truncation.offset), truncation.producers, now)
 
-    def _truncate_to(self, offset: Offset, now: Now) -> bool:
+    def truncate_to(self, offset: Offset, now: Now) -> bool:
+        """Prepare and `truncate` in one blocking call, for a log that doesn't serve requests.
+
+        Raises OSError, and CorruptBatch if the remaining records are damaged.
+        """
+        truncation = Truncation(self.segments, self._producers, offset, has_producers=True)
+        deque(truncation.steps(now.wall_ms), maxlen=0)
+
+        has_removed = self.truncate(truncation, now)
+        if (damage := truncation.producers.damage) is not None:
+            raise CorruptBatch(damage)
+        return has_removed
+
+    def _truncate_to(self, offset: Offset, producers: ProducerLog, now: Now) -> bool:
         assert offset >= 0, "offsets are not negative"
         if offset >= self.log_end_offset:
             # An epoch may have been assigned without any record.
@@ -423,7 +446,7 @@ class PartitionLog(ReadableLog):
         self._truncated_to(offset)
         self.epochs.truncate_from_end(offset)
         self.log_start_offset = min(offset, self.log_start_offset)
-        exhaust(self._producers.rebuild(self.segments, self.log_start_offset, offset, now.wall_ms))
+        self._producers.roll_back_to(producers)
         return True
 
     def truncate_fully_and_start_at(self, offset: Offset, now: Now) -> None:
@@ -682,8 +705,3 @@ class PartitionLog(ReadableLog):
         self._flusher.abandon()
         self._partition_dir.rename_for_deletion(self.partition)
         return self._partition_dir.path
-
-
-def exhaust(steps: Iterable[object]) -> None:
-    """Run all steps of a generator."""
-    deque(steps, maxlen=0)

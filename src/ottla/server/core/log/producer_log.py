@@ -1,21 +1,27 @@
-"""The producers of a log and their snapshots: updated by appends, rebuilt from the log at startup."""
+"""The producers of a log and their snapshots: updated by appends, and rebuilt by replaying the log."""
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache
+from itertools import islice
 
-from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
+from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
 from ottla.server.core.log.producer_snapshots import ProducerSnapshots, SnapshotDamaged, decode
 from ottla.server.core.log.producer_state import ProducerState, Staged
-from ottla.server.core.log.segment import Segment
+from ottla.server.core.log.read_ahead import FileRange, ReadSteps
+from ottla.server.core.log.segment import SCAN_BYTES, Segment
 from ottla.server.core.log.segments import Segments
 from ottla.server.core.log.transaction_index import AbortedTransaction
 
 PRODUCER_EXPIRATION_MS = 24 * 60 * 60 * 1000
 """Kafka's default of `producer.id.expiration.ms`."""
-_BATCHES_PER_STEP = 1000
+_BATCHES_PER_STEP = 250
+_PRODUCERS_PER_STEP = 1000
+_READ_AHEAD_BYTES = 1 << 20
+_OFFSET_MAX = 2**63 - 1
 
 
 class ProducerLog:
@@ -27,6 +33,13 @@ class ProducerLog:
         self.expiration_ms = expiration_ms
         self.end_offset = 0
         self.snapshot_offset = 0
+        self.damage: str | None = None
+        """Describes the last corrupt batch that a replay has skipped."""
+
+    def scratch(self) -> "ProducerLog":
+        """Return an empty state for a separate replay. It doesn't track unreplicated transactions."""
+        state = ProducerState(self.state.partition, high_watermark=_OFFSET_MAX)
+        return ProducerLog(state, self.snapshots, self.expiration_ms)
 
     def appended(self, staged: Staged, segment: Segment) -> None:
         """Apply `staged` after a write to `segment`, and add aborted transactions to its index."""
@@ -77,70 +90,133 @@ class ProducerLog:
     def snapshot_at(self, segments: Segments, offset: int, now_ms: int) -> bytes:
         """Return the snapshot at the start of a segment. Raises ColdRead, CorruptBatch and OSError."""
         if offset not in self.snapshots.offsets:  # someone has deleted the file
-            state = ProducerState(self.state.partition, high_watermark=offset)
-            earlier = ProducerLog(state, self.snapshots, self.expiration_ms)
+            earlier = self.scratch()
             deque(earlier.replay(segments, segments.first.base_offset, offset, now_ms), maxlen=0)
             self.snapshots.write(offset, earlier.state.snapshot)
         return self.snapshots.content(offset)
 
     def rebuild(self, segments: Segments, log_start: int, end: int, now_ms: int) -> Iterator[None]:
         """Call `replay`, then replace the snapshots after `end` by a snapshot of the new state."""
-        for offset in [offset for offset in self.snapshots.offsets if offset > end]:
-            self.snapshots.remove(offset)
-        yield from self.replay(segments, log_start, end, now_ms)
+        self._remove_snapshots_after(end)
+        for _ in self.replay(segments, log_start, end, now_ms):
+            yield
         self.take_snapshot()
 
-    def replay(self, segments: Segments, log_start: int, end: int, now_ms: int) -> Iterator[None]:
-        """Rebuild the state at the offset `end` from a snapshot and the batches after it, in short steps.
+    def roll_back_to(self, earlier: "ProducerLog") -> None:
+        """Take over the result of a separate replay, because the log was truncated to its end offset."""
+        self.end_offset = earlier.end_offset
+        if earlier.damage is not None:  # the replay has dropped all transactions from before the damage
+            earlier.state.reopen_transactions(self.state, self.end_offset)
+        self.state.roll_back_to(earlier.state)
 
-        Batches before `log_start` count too, so that a restart does not change the state. But damage in a
-        segment with only such batches must not prevent startup.
+        self._remove_snapshots_after(self.end_offset)
+        self.snapshot_offset = self.snapshots.latest or 0
+        self.take_snapshot()
+
+    def _remove_snapshots_after(self, end: int) -> None:
+        for offset in [offset for offset in self.snapshots.offsets if offset > end]:
+            self.snapshots.remove(offset)
+
+    def replay(self, segments: Segments, log_start: int, end: int, now_ms: int) -> ReadSteps:
+        """Rebuild the state at the offset `end` from a snapshot and the batches after it.
+
+        Batches before `log_start` count too, so that a restart does not change the state. Damage in a
+        segment with only such batches is skipped. Any other damage raises CorruptBatch.
         """
-        self._load_snapshot(segments, end, now_ms)
+        yield from self._load_snapshot(segments, end, now_ms)
+
         if end > self.end_offset:
+            must_be_intact = segments.between(log_start, end) if end > log_start else []
             for segment in segments.between(self.end_offset, end):
-                try:
-                    yield from self._read(segment, max(segment.base_offset, self.end_offset), end)
-                except CorruptBatch:
-                    if end > log_start and segment in segments.between(log_start, end):
-                        raise
-                    self.state.clear()  # the damage may hide the markers of open transactions
+                yield from self._replay_segment(segment, end, skips_damage=segment not in must_be_intact)
+
         assert self.end_offset <= end, "the state of producers contains no truncated records"
         self.end_offset = end
 
-    def _load_snapshot(self, segments: Segments, end: int, now_ms: int) -> None:
+    def load(
+        self,
+        offset: int,
+        entries: Iterable[ProducerEntry],
+        keeps: Callable[[ProducerEntry], bool] | None = None,
+    ) -> ReadSteps:
+        """Fill the empty state with the producers at `offset`, optionally only those that `keeps` accepts."""
+        remaining = iter(entries)
+        while part := list(islice(remaining, _PRODUCERS_PER_STEP)):
+            self.state.load(filter(keeps, part))
+            yield None
+        self.end_offset = offset
+
+    def _load_snapshot(self, segments: Segments, end: int, now_ms: int) -> ReadSteps:
         """Load the latest snapshot of `segments` up to `end`, unless the current state is as recent."""
         begin = segments.first.base_offset if len(segments) else end
         usable = [offset for offset in self.snapshots.offsets if begin <= offset <= end]
         if max(usable, default=begin) <= self.end_offset <= end:
             return
+
         self.state.clear()
         self.end_offset = self.snapshot_offset = begin
         for offset in reversed(usable):
+            if (file := self.snapshots.file(offset)) is not None:
+                yield FileRange.whole(file)
             try:
                 entries = self.snapshots.read(offset)
             except SnapshotDamaged:
                 self.snapshots.remove(offset)
                 continue
-            self.state.load(_active_after(now_ms - self.expiration_ms, entries, segments))
-            self.end_offset = self.snapshot_offset = offset
+
+            yield from self.load(offset, entries, _is_active_after(now_ms - self.expiration_ms, segments))
+            self.snapshot_offset = offset
             return
 
-    def _read(self, segment: Segment, start: int, end: int) -> Iterator[None]:
-        """Apply the batches of `segment` between the offsets. Does not change its indexes."""
-        position = segment.position_of(start)
-        limit = segment.position_of(end)
+    def _replay_segment(self, segment: Segment, end: int, *, skips_damage: bool) -> ReadSteps:
+        """Apply the segment's batches from `end_offset` up to `end`. Does not change its indexes."""
+        yield FileRange.whole(segment.index.file)
+
+        position: int | None = segment.index.lookup(self.end_offset)
+        while position is not None:
+            try:
+                yield from self._replay_batches(segment, position, end)
+                return
+            except (AppendRefused, CorruptBatch, InvalidRecord, UnsupportedCompression) as damage:
+                if not skips_damage:
+                    raise
+                self.damage = str(damage)
+
+            # The damage may hide markers, and a transaction that stayed open would block consumers forever.
+            self.state.clear()
+            position = segment.index.position_above(max(position, segment.index.lookup(self.end_offset - 1)))
+            yield None
+
+    def _replay_batches(self, segment: Segment, start_position: int, end: int) -> ReadSteps:
+        loaded = _range_from(segment, start_position)
+        yield loaded
+
         staged = Staged()
-        for count, (at, header) in enumerate(segment.batches_from(position, limit), 1):
-            if header.producer_id >= 0:
-                data = segment.file.read(at, header.size) if header.is_control else b""
-                self.state.stage(staged, data, 0, header, header.base_offset, Origin.REPLICATION)
+        for count, (position, header) in enumerate(segment.batches_from(start_position), 1):
+            next_offset = header.last_offset + 1
+            next_position = position + header.size
+            if next_offset > end:
+                break
+
+            if next_offset > self.end_offset:
+                self.end_offset = next_offset
+                if header.producer_id >= 0:
+                    data = segment.file.read(position, header.size) if header.is_control else b""
+                    self.state.stage(staged, data, 0, header, header.base_offset, Origin.REPLICATION)
+
+            if next_offset == end:  # stop without reading the next batch, which may be damaged
+                segment.cache_position(end, next_position)
+                break
             if count % _BATCHES_PER_STEP == 0:
                 self._apply(staged)
                 staged = Staged()
-                yield
+                yield None
+            if loaded.end < min(next_position + SCAN_BYTES, segment.size):
+                loaded = _range_from(segment, next_position)
+                yield loaded
+
         self._apply(staged)
-        yield
+        yield None
 
     def _apply(self, staged: Staged) -> None:
         self.state.commit(staged)
@@ -148,8 +224,12 @@ class ProducerLog:
             self.state.complete(completed)
 
 
-def _active_after(limit_ms: int, entries: list[ProducerEntry], segments: Segments) -> Iterator[ProducerEntry]:
-    """Yield the producers of a snapshot that have an open transaction, or may have written after `limit_ms`.
+def _range_from(segment: Segment, position: int) -> FileRange:
+    return FileRange(segment.file, position, min(position + _READ_AHEAD_BYTES, segment.size))
+
+
+def _is_active_after(limit_ms: int, segments: Segments) -> Callable[[ProducerEntry], bool]:
+    """Return a test for producers that have an open transaction, or may have written after `limit_ms`.
 
     A snapshot has only the timestamps of records, which can be much older than their append. The
     modification time of the segment is never older.
@@ -159,11 +239,12 @@ def _active_after(limit_ms: int, entries: list[ProducerEntry], segments: Segment
     def is_recent(segment: Segment) -> bool:
         return (segment.file.modified_ms() or limit_ms) > limit_ms
 
-    for entry in entries:
+    def is_active(entry: ProducerEntry) -> bool:
         offset = entry.last_data_offset
-        if (
+        return (
             entry.transaction_start != NO_OFFSET
             or entry.last_timestamp > limit_ms
             or any(map(is_recent, segments.between(offset, offset + 1)))
-        ):
-            yield entry
+        )
+
+    return is_active

@@ -5,26 +5,23 @@ snapshot is damaged, the previous snapshot is used.
 """
 
 from bisect import insort
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from struct import Struct
 
 from ottla.host.ports import File
 from ottla.protocol.records.batch import NO_SEQUENCE, NO_TIMESTAMP
 from ottla.protocol.records.crc32c import crc32c
-from ottla.protocol.wire.messages.producer_snapshot import ProducerEntry as Entry
-from ottla.protocol.wire.messages.producer_snapshot import ProducerSnapshot
-from ottla.protocol.wire.primitives import ProtocolError, Reader, UnsupportedVersion
 from ottla.server.core.log.partition_directory import PartitionDirectory
 from ottla.server.core.log.producer_entry import NO_OFFSET, BatchMetadata, ProducerEntry
 from ottla.server.core.log.segment_files import SNAPSHOT, offset_of
 
 _VERSION = 1
 _PREFIX = Struct(">hI")  # version and checksum, which covers what follows it
+_ENTRIES_AT = _PREFIX.size + 4  # after the number of entries
 _ENTRY = Struct(">qhiqiqiq")
 """A `ProducerEntry` of the file. The generated class takes five times as long to write one."""
 _UNENCODED_MAX = 500
 _NO_BATCH = BatchMetadata(NO_SEQUENCE, NO_OFFSET, 0, NO_TIMESTAMP)
-_PRODUCERS_MAX = 100_000_000
 
 
 class SnapshotDamaged(Exception):
@@ -71,10 +68,16 @@ class ProducerSnapshots:
         file = self._partition_dir.disk.file(self._partition_dir.file(offset, SNAPSHOT))
         return file.read(0, file.size())
 
-    def read(self, offset: int) -> list[ProducerEntry]:
-        """Read a snapshot. Raises SnapshotDamaged."""
+    def file(self, offset: int) -> File | None:
+        """Return the file of a snapshot, or None if it is missing."""
+        disk = self._partition_dir.disk
+        path = self._partition_dir.file(offset, SNAPSHOT)
+        return disk.file(path) if disk.exists(path) else None
+
+    def read(self, offset: int) -> Iterator[ProducerEntry]:
+        """Validate a snapshot, and return an iterator that decodes its entries. Raises SnapshotDamaged."""
         try:
-            return decode(self._partition_dir.disk.read_all(self._partition_dir.file(offset, SNAPSHOT)))
+            return _entries_in(self._partition_dir.disk.read_all(self._partition_dir.file(offset, SNAPSHOT)))
         except FileNotFoundError:
             raise SnapshotDamaged(f"there is no snapshot at offset {offset}") from None
 
@@ -134,6 +137,10 @@ class SnapshotContent:
 
 def decode(data: bytes) -> list[ProducerEntry]:
     """Parse a snapshot. Raises SnapshotDamaged."""
+    return list(_entries_in(data))
+
+
+def _entries_in(data: bytes) -> Iterator[ProducerEntry]:
     if len(data) < _PREFIX.size:
         raise SnapshotDamaged("Snapshot failed schema validation: it is truncated")
     version, checksum = _PREFIX.unpack_from(data)
@@ -144,24 +151,20 @@ def decode(data: bytes) -> list[ProducerEntry]:
         raise SnapshotDamaged(
             f"Snapshot is corrupt (CRC is no longer valid). Stored crc: {checksum}. Computed crc: {computed}"
         )
-    try:
-        snapshot = ProducerSnapshot.read(Reader(data, 2, elements_max=_PRODUCERS_MAX), version)
-    except (ProtocolError, UnsupportedVersion) as damage:
-        raise SnapshotDamaged(f"Snapshot failed schema validation: {damage}") from damage
-    return [_producer(entry) for entry in snapshot.producer_entries]
+
+    end = _ENTRIES_AT + _ENTRY.size * int.from_bytes(data[_PREFIX.size : _ENTRIES_AT], "big")
+    if len(data) < end:
+        raise SnapshotDamaged("Snapshot failed schema validation: it is truncated")
+    return map(_producer, _ENTRY.iter_unpack(memoryview(data)[_ENTRIES_AT:end]))
 
 
-def _producer(entry: Entry) -> ProducerEntry:
-    batches: tuple[BatchMetadata, ...] = ()
-    if entry.last_offset >= 0:
-        batches = (
-            BatchMetadata(entry.last_sequence, entry.last_offset, entry.offset_delta, entry.timestamp),
-        )
+def _producer(fields: tuple[int, ...]) -> ProducerEntry:
+    producer_id, epoch, sequence, offset, delta, timestamp, coordinator_epoch, transaction_start = fields
     return ProducerEntry(
-        producer_id=entry.producer_id,
-        epoch=entry.epoch,
-        coordinator_epoch=entry.coordinator_epoch,
-        last_timestamp=entry.timestamp,
-        transaction_start=entry.current_txn_first_offset,
-        batches=batches,
+        producer_id=producer_id,
+        epoch=epoch,
+        coordinator_epoch=coordinator_epoch,
+        last_timestamp=timestamp,
+        transaction_start=transaction_start,
+        batches=(BatchMetadata(sequence, offset, delta, timestamp),) if offset >= 0 else (),
     )

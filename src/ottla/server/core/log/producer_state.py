@@ -67,7 +67,7 @@ class ProducerState:
         self.producers: dict[int, ProducerEntry] = {}
         self.snapshot = SnapshotContent()
         """Has the same entries as `producers`."""
-        self._ongoing: dict[int, int] = {}
+        self.ongoing: dict[int, int] = {}
         """Producer ids by the first offset of their transaction, in ascending order."""
         self.unreplicated = UnreplicatedTransactions(high_watermark)
         self._first_attempts: dict[int, _Attempt] = {}
@@ -131,27 +131,27 @@ class ProducerState:
 
     def commit(self, staged: Staged) -> None:
         """Apply `staged` after the write."""
-        assert self._ongoing.keys().isdisjoint(staged.started), "each transaction starts at its own offset"
+        assert self.ongoing.keys().isdisjoint(staged.started), "each transaction starts at its own offset"
         self._update(staged.entries)
-        self._ongoing.update(staged.started)
+        self.ongoing.update(staged.started)
 
     def complete(self, completed: CompletedTransaction) -> None:
         """End a transaction after its marker and the transaction index are written."""
-        assert completed.first_offset in self._ongoing, "a transaction that ends has begun"
-        del self._ongoing[completed.first_offset]
+        assert completed.first_offset in self.ongoing, "a transaction that ends has begun"
+        del self.ongoing[completed.first_offset]
         self.unreplicated.add(completed)
 
     def stable_offset_after(self, completed: CompletedTransaction) -> int:
         """Return the last stable offset after `completed` is replicated, for the transaction index."""
         # One append can contain transactions that start after this marker, and those don't count yet.
         end = completed.last_offset + 1
-        others = (start for start in self._ongoing if start != completed.first_offset)
+        others = (start for start in self.ongoing if start != completed.first_offset)
         return min(next(others, end), end)
 
     @property
     def first_unstable_offset(self) -> int | None:
         """Start of the oldest transaction that is ongoing or unreplicated, or None."""
-        ongoing = next(iter(self._ongoing)) if self._ongoing else None
+        ongoing = next(iter(self.ongoing)) if self.ongoing else None
         if not self.unreplicated.transactions:
             return ongoing
 
@@ -159,13 +159,30 @@ class ProducerState:
         return unreplicated if ongoing is None else min(ongoing, unreplicated)
 
     def load(self, entries: Iterable[ProducerEntry]) -> None:
-        """Load the entries of a snapshot."""
-        assert not self.producers, "state is loaded into an empty one"
-        self._update({entry.producer_id: entry for entry in entries})
-        for entry in self.producers.values():
+        """Add entries from a snapshot, which may be loaded in several parts."""
+        loaded = {entry.producer_id: entry for entry in entries}
+        assert self.producers.keys().isdisjoint(loaded), "a snapshot has one entry for each producer"
+        self._update(loaded)
+
+        for entry in loaded.values():
             if entry.transaction_start != NO_OFFSET:
-                self._ongoing[entry.transaction_start] = entry.producer_id
-        self._ongoing = dict(sorted(self._ongoing.items()))
+                self.ongoing[entry.transaction_start] = entry.producer_id
+        self.ongoing = dict(sorted(self.ongoing.items()))
+
+    def roll_back_to(self, earlier: "ProducerState") -> None:
+        """Take over the producers and open transactions of `earlier`, which must not be used afterwards."""
+        self.producers = earlier.producers
+        self.snapshot = earlier.snapshot
+        self.ongoing = earlier.ongoing
+        self._first_attempts.clear()
+
+    def reopen_transactions(self, later: "ProducerState", offset: int) -> None:
+        """Add the transactions that started before `offset`, and are still open in the `later` state."""
+        for start, producer_id in later.ongoing.items():
+            if start < offset:
+                entry = self.producers.pop(producer_id, ProducerEntry(producer_id))
+                self.ongoing.pop(entry.transaction_start, None)
+                self.load([entry._replace(transaction_start=start)])
 
     def adopt(self, entries: Iterable[ProducerEntry]) -> None:
         """Use the entries of another log with the same records. The open transactions stay as they are."""
@@ -179,7 +196,7 @@ class ProducerState:
         self.snapshot = SnapshotContent()
         self._first_attempts.clear()
         self._idle_since.clear()
-        self._ongoing.clear()
+        self.ongoing.clear()
         self.unreplicated.transactions.clear()
         assert self.first_unstable_offset is None, "without producers, no transaction holds back consumers"
 
@@ -194,6 +211,9 @@ class ProducerState:
             for producer_id, attempt in self._first_attempts.items()
             if producer_id not in self.producers and now_ms - attempt.sent_at_ms < expiration_ms
         }
+        for producer_id in self._idle_since.keys() - self.producers.keys():  # removed by a truncation
+            del self._idle_since[producer_id]
+
         for producer_id, entry in list(self.producers.items()):
             seen, since_ms = self._idle_since.get(producer_id, (None, now_ms))
             if seen is not entry:
@@ -201,7 +221,7 @@ class ProducerState:
             elif entry.transaction_start == NO_OFFSET and now_ms - since_ms >= expiration_ms:
                 del self.producers[producer_id], self._idle_since[producer_id]
                 self.snapshot.remove(producer_id)
-        assert len(self._ongoing) <= len(self.producers), "producers with an open transaction don't expire"
+        assert len(self.ongoing) <= len(self.producers), "producers with an open transaction don't expire"
 
     def _update(self, entries: dict[int, ProducerEntry]) -> None:
         self.producers.update(entries)

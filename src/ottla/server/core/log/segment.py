@@ -1,6 +1,7 @@
 """One segment of a log: a file of batches and its indexes (`LogSegment`)."""
 
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from ottla.host.ports import Disk, File
@@ -34,7 +35,8 @@ from ottla.server.core.log.transaction_index import AbortedTransaction, Transact
 
 RELATIVE_OFFSET_MAX = 0x7FFFFFFF
 _POSITIONS_KEPT = 64
-_SCAN_BYTES = 16 * 1024
+SCAN_BYTES = 16 * 1024
+"""How far `batches_from` reads ahead of the batch that it yields."""
 
 
 BatchSummary = tuple[int, int, int]
@@ -281,11 +283,13 @@ class Segment:
         self.read_timestamps()
 
     def _find_largest(self) -> TimestampOffset:
-        """Return the largest timestamp of the last index entry and the batches after it."""
+        """Return the largest timestamp. The time index covers all batches up to the last offset entry."""
         largest = self.time_index.last
-        for _, header in self.batches_from(self.index.lookup(largest.offset)):
-            if header.max_timestamp > largest.timestamp:
-                largest = TimestampOffset(header.max_timestamp, header.last_offset)
+        _, indexed_position = self.index.last
+        with suppress(CorruptBatch):  # reads report the damage
+            for _, header in self.batches_from(indexed_position):
+                if header.max_timestamp > largest.timestamp:
+                    largest = TimestampOffset(header.max_timestamp, header.last_offset)
         return largest
 
     def clear_indexes(self) -> None:
@@ -345,7 +349,7 @@ class Segment:
         start = position
         while position < end:
             if position + HEADER_SIZE > start + len(block):
-                block = self.file.read(position, min(_SCAN_BYTES, end - position))
+                block = self.file.read(position, min(SCAN_BYTES, end - position))
                 start = position
             header = self._header_at(position, block, position - start)
             if header is None:

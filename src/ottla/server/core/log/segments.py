@@ -26,12 +26,14 @@ class ReadableSegments(Protocol):
 class Segments:
     """The segments of one log. The last one is active. An open log has at least one."""
 
-    __slots__ = ("_bases", "_by_base", "active")
+    __slots__ = ("_bases", "_by_base", "active", "version")
     active: Segment
 
     def __init__(self) -> None:
         self._bases: list[int] = []
         self._by_base: dict[int, Segment] = {}
+        self.version = 0
+        """Increases whenever a segment is added or removed."""
 
     def __len__(self) -> int:
         return len(self._bases)
@@ -47,12 +49,14 @@ class Segments:
         if segment.base_offset not in self._by_base:
             insort(self._bases, segment.base_offset)
         self._by_base[segment.base_offset] = segment
+        self.version += 1
         self.active = self._by_base[self._bases[-1]]
         assert len(self._bases) == len(self._by_base), "each segment has its own base offset"
 
     def remove(self, segment: Segment) -> None:
         """Remove a segment, unless another one has replaced it."""
         if self._by_base.get(segment.base_offset) is segment:
+            self.version += 1
             del self._by_base[segment.base_offset]
             del self._bases[bisect_left(self._bases, segment.base_offset)]
             assert len(self._bases) == len(self._by_base), "a removed segment can't be found any more"

@@ -72,17 +72,9 @@ class TimeIndex:
         slot = bisect_right(range(len(self)), timestamp, key=lambda slot: self[slot].timestamp)
         return self[slot - 1] if slot else TimestampOffset(NO_TIMESTAMP, self.base_offset)
 
-    def offset_before(self, offset: int) -> int:
-        """Return the offset of the last entry below `offset`, or the base offset if there is none."""
-        count = self._count_below(offset)
-        return self[count - 1].offset if count else self.base_offset
-
-    def _count_below(self, offset: int) -> int:
-        return bisect_left(range(len(self)), offset, key=lambda slot: self[slot].offset)
-
     def truncate_to(self, offset: int) -> None:
         """Keep the entries below `offset`."""
-        kept = self._count_below(offset)
+        kept = bisect_left(range(len(self)), offset, key=lambda slot: self[slot].offset)
         written = self._in_file()
         del self._new[max(kept - written, 0) :]
         self._written = min(written, kept)

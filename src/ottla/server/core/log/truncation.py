@@ -1,11 +1,15 @@
-"""The disk work behind a truncation: preloads the data that it will read, and shortens the files.
+"""The work behind a truncation: rebuilds the producer state at the new log end, and shortens the files.
 
-Truncating a log takes more than shortening a file. It reads indexes, and may replay batches to rebuild the
-producer state. Meanwhile, `sendfile` may still be sending the removed records: the socket borrows their pages
-from the page cache instead of copying them.
+Truncating a log takes more than shortening a file. The producer state can't be undone, so it is replayed
+from an earlier offset, which can mean millions of batches. Meanwhile, `sendfile` may still be sending the
+removed records: the socket borrows their pages from the page cache instead of copying them.
 
 Invariants:
 
+- The replay runs in steps, into a separate state. The log doesn't change until the last step, which swaps
+  that state in and removes the records. A truncation can therefore be abandoned at any time.
+- The replay starts again if segments were replaced or deleted, because it could otherwise see the start of a
+  transaction but miss its marker.
 - Everything that the truncation reads is loaded by a worker first, so a slow disk doesn't block the event
   loop.
 - Bytes that were lent to a socket are never truncated in place.
@@ -18,66 +22,70 @@ Always truncating in place would be cheaper, but the kernel would write zeros in
 being sent. A consumer that doesn't verify checksums would accept them as data.
 """
 
-from collections.abc import Callable, Iterable, Iterator
-from typing import NamedTuple
+from collections.abc import Callable
 
-from ottla.host.ports import ColdRead, Disk, File
+from ottla.host.ports import Disk
 from ottla.protocol.records.batch import HEADER_SIZE
-from ottla.server.core.log.disk_waits import DiskSteps, wait_for
-from ottla.server.core.log.partition_directory import PartitionDirectory
 from ottla.server.core.log.producer_log import ProducerLog
-from ottla.server.core.log.segment import Segment
-from ottla.server.core.log.segment_files import DELETED, SNAPSHOT
+from ottla.server.core.log.read_ahead import FileRange, ReadSteps
+from ottla.server.core.log.segment import SCAN_BYTES, Segment
+from ottla.server.core.log.segment_files import DELETED
 from ottla.server.core.log.segments import Segments
 
 _COPY_BYTES = 1 << 20
 
 
-class FileRange(NamedTuple):
-    """The bytes of a file from `start` up to `end`."""
+class Truncation:
+    """The preparation for removing all records from `offset` on.
 
-    file: File
-    start: int
-    end: int
-
-
-def read_by_truncation(
-    partition_dir: PartitionDirectory, segments: Segments, producers: ProducerLog, offset: int
-) -> Iterator[FileRange]:
-    """Yield what a truncation to `offset` reads. Each index is yielded before this function reads it."""
-    snapshot = max((taken for taken in producers.snapshots.offsets if taken <= offset), default=0)
-    if partition_dir.disk.exists(path := partition_dir.file(snapshot, SNAPSHOT)):
-        yield _whole(partition_dir.disk.file(path))
-    for segment in segments.between(snapshot, offset + 1):
-        yield _whole(segment.index.file)
-        yield _whole(segment.time_index.file)
-        if segment.transactions.file is not None:
-            yield _whole(segment.transactions.file)
-        yield FileRange(segment.file, 0, min(HEADER_SIZE, segment.size))
-        yield FileRange(segment.file, 0, segment.size)
-
-
-def _whole(file: File) -> FileRange:
-    return FileRange(file, 0, file.size())
-
-
-def load_ranges(ranges: Callable[[], Iterable[FileRange]]) -> DiskSteps[None]:
-    """Load ranges into the page cache. Raises OSError.
-
-    `ranges` is called again after each wait. A range is loaded only once, because it may not fit the cache.
+    Pass `has_producers=False` for a log that never contains producer ids, which then needs no replay.
     """
-    seen: set[tuple[str, int, int]] = set()
-    while True:
-        for file, start, end in ranges():
-            try:
-                if (file.path, start, end) not in seen:
-                    file.require_cached(start, end - start)
-            except ColdRead as cold:
-                seen.add((file.path, start, end))
-                yield from wait_for(cold.load)
-                break
-        else:
-            return
+
+    def __init__(
+        self, segments: Segments, producers: ProducerLog, offset: int, *, has_producers: bool
+    ) -> None:
+        self._segments = segments
+        self._version = segments.version
+        self._current = producers
+        self._has_producers = has_producers
+        self.offset = offset
+        self.producers = producers.scratch()
+        """The state at `offset`, once `steps` has finished."""
+
+    @property
+    def is_stale(self) -> bool:
+        """Whether the segments have changed, so that neither `steps` nor the result may be used."""
+        return self._segments.version != self._version
+
+    def steps(self, now_ms: int) -> ReadSteps:
+        """Replay the producers, and find the new end of the file.
+
+        Raises OSError, and CorruptBatch if damage just before the offset makes its position unknown.
+        """
+        offset = self.offset
+        segment = self._segments.floor(offset)
+        if segment is None or offset >= self._current.end_offset:
+            return  # the truncation removes everything or nothing
+
+        if self._has_producers:
+            yield from self.producers.replay(self._segments, log_start=offset, end=offset, now_ms=now_ms)
+        self.producers.end_offset = offset
+
+        yield from _read_by_truncation(segment, offset)
+        segment.position_of(offset)  # fail now, rather than halfway through the truncation
+
+
+def _read_by_truncation(segment: Segment, offset: int) -> ReadSteps:
+    """Yield what `Segment.truncate_to` reads: the indexes, the first header and the batches near `offset`."""
+    yield FileRange.whole(segment.index.file)
+    yield FileRange.whole(segment.time_index.file)
+    if segment.transactions.file is not None:
+        yield FileRange.whole(segment.transactions.file)
+    yield FileRange(segment.file, 0, min(HEADER_SIZE, segment.size))
+
+    start = segment.index.lookup(offset - 1)
+    end = segment.index.position_above(start) or segment.size
+    yield FileRange(segment.file, start, min(end + SCAN_BYTES, segment.size))
 
 
 def shortening_of(segment: Segment) -> Callable[[Disk], None]:

@@ -1,5 +1,6 @@
 """One partition on this broker: its log, its replica state, and the requests that wait for it."""
 
+import logging
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -16,6 +17,7 @@ from ottla.server.core.log.disk_waits import DiskSteps, DiskWait, wait_for
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import Appended, Origin, PartitionLog
 from ottla.server.core.log.remote_prefix import RemotePrefix
+from ottla.server.core.log.truncation import Truncation
 from ottla.server.core.replication.ack_waiters import AckWaiters, Committed, Deposed, Respond, Ticked, Wait
 from ottla.server.core.replication.disk_space import DiskSpace
 from ottla.server.core.replication.fetch_plan import epoch_error
@@ -28,6 +30,7 @@ from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.core.state_machine.now import Now
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 
+_log = logging.getLogger("kafka.cluster.Partition")
 ALL_IN_SYNC = -1
 """`acks=all`: all in-sync replicas must acknowledge the records."""
 Watcher = Callable[[], None]
@@ -426,17 +429,34 @@ class Partition:
     def truncate_to(self, offset: Offset, *, fully: bool = False) -> DiskSteps[None]:
         """Remove all records from `offset` on, or `fully` and start at `offset`. Pause until that is on disk.
 
-        Raises OSError, and LogGone if the partition gets another role meanwhile.
+        Raises CorruptBatch, OSError, and LogGone if the partition gets another role meanwhile.
         """
         replica = self.replica
-        if not fully:
-            yield from self.log.prepare_truncation(offset)
         yield from self._settled_as(replica)
+
         if fully:
             self.log.truncate_fully_and_start_at(offset, self._host.now())
-        if fully or self.log.truncate_to(offset, self._host.now()):
             self._host.log_truncated(self)
+        else:
+            truncation = yield from self._prepare_truncation(offset)
+            if (damage := truncation.producers.damage) is not None:
+                _log.error("Skipped a corrupt batch while truncating %s: %s", self.topic_partition, damage)
+            if self.log.truncate(truncation, self._host.now()):
+                self._host.log_truncated(self)
+
         yield from self._settled_as(replica)
+
+    def _prepare_truncation(self, offset: Offset) -> DiskSteps[Truncation]:
+        """Run the log's preparation, and check after each step that the truncation is still wanted."""
+        replica = self.replica
+        steps = self.log.prepare_truncation(offset, self._host.now())
+        while True:
+            try:
+                yield next(steps)
+            except StopIteration as end:
+                truncation: Truncation = end.value
+                return truncation
+            yield from self._settled_as(replica)
 
     def restart_after(self, replica: FollowerReplica, prefix: RemotePrefix) -> DiskSteps[None]:
         """Remove all local records, and continue after `prefix`. Raises LogGone if the role has changed."""

@@ -92,8 +92,8 @@ class MetadataLog:
         self._log.sync_later(done)
 
     def truncate_to(self, offset: int) -> DiskSteps[None]:
-        yield from self._log.prepare_truncation(Offset(offset))
-        self._log.truncate_to(Offset(offset), self._now())
+        truncation = yield from self._log.prepare_truncation(Offset(offset), self._now(), has_producers=False)
+        self._log.truncate(truncation, self._now())
         yield from self._log.changes.finished()
 
     def restart_at(self, snapshot: EpochAndOffset, older: tuple[EpochAndOffset, ...]) -> DiskSteps[None]:
