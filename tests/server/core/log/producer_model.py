@@ -10,6 +10,11 @@ from ottla.protocol.records.control import build_end_transaction
 from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS
 from tests.server.core.log.a_log import START_MS, a_batch, a_log, an_idempotent_batch, at, opened
 from tests.server.core.log.memory_disk import MemoryDisk
+from tests.support.seeded import must
+
+PRODUCERS = "producers match the replay, and only idle ones without a transaction may be missing"
+STABLE_OFFSET = "the last stable offset matches the replay"
+ABORTS = "a fetch gets the aborted transactions of the replay"
 
 _NONE = -1
 _TRANSACTIONAL_PRODUCERS = (1, 2)
@@ -104,11 +109,13 @@ class History:
         """The log end at the last restart. As in Kafka, snapshots lack the unreplicated transactions."""
 
     def run(self, events: int = 60) -> None:
-        """Apply random events. Raises AssertionError if the log differs from the replay."""
+        """Apply random events. Raises Violation if the log differs from the replay."""
         weights = {
             self._append: 8,
             self._truncate: 3,
             self._replicate: 3,
+            self._checkpoint: 3,
+            self._start_over: 0.2,
             self._roll: 1,
             self._restart: 1,
             self._expire_producers: 2,
@@ -148,7 +155,13 @@ class History:
         is_unclean = self._random.random() < 0.2
         offset = self._random.randint(0 if is_unclean else self._high_watermark, len(self._batches))
         self._log.truncate_to(Offset(offset), at(self._ms))
+        self._drop_batches(offset)
 
+    def _start_over(self) -> None:
+        self._log.truncate_fully_and_start_at(Offset(0), at(self._ms))
+        self._drop_batches(0)
+
+    def _drop_batches(self, offset: int) -> None:
         del self._batches[offset:]
         self._high_watermark = min(self._high_watermark, offset)
         self._expired_end = min(self._expired_end, offset)
@@ -156,6 +169,9 @@ class History:
 
     def _replicate(self) -> None:
         self._high_watermark = self._random.randint(self._high_watermark, len(self._batches))
+
+    def _checkpoint(self) -> None:
+        self._log.checkpoint_producers(Offset(self._high_watermark))
 
     def _roll(self) -> None:
         self._log.roll(at(self._ms))
@@ -192,13 +208,14 @@ class History:
             for producer_id, producer in replay.producers.items()
             if producer_id in actual or producer_id in recent or producer.transaction_start != _NONE
         }
-        assert actual == expected, "only idle producers without a transaction may be missing"
+        must(actual == expected, PRODUCERS, actual, expected)
 
     def _check_last_stable_offset(self, replay: _Replay) -> None:
         committed = self._high_watermark
         exact = min([committed, *replay.unstable_offsets(committed)])
         highest = min([committed, *replay.unstable_offsets(max(committed, self._restarted_end))])
-        assert exact <= self._log.last_stable_offset(Offset(committed)) <= highest, "the last stable offset"
+        actual = self._log.last_stable_offset(Offset(committed))
+        must(exact <= actual <= highest, STABLE_OFFSET, actual, exact)
 
     def _check_aborted_transactions(self, replay: _Replay) -> None:
         start = self._random.randint(0, len(self._batches))
@@ -208,4 +225,5 @@ class History:
             for done in replay.completed
             if done.is_aborted and done.marker >= start and done.start < end
         ]
-        assert self._log.aborted_transactions(Offset(start), Offset(end)) == expected, "aborted transactions"
+        actual = self._log.aborted_transactions(Offset(start), Offset(end))
+        must(actual == expected, ABORTS, actual, expected)

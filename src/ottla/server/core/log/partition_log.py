@@ -492,6 +492,11 @@ class PartitionLog(ReadableLog):
         """Forget the transactions whose markers are committed. Every writer must call this regularly."""
         self._state.unreplicated.replicated_to(min(high_watermark, self.log_end_offset))
 
+    def checkpoint_producers(self, high_watermark: Offset) -> None:
+        """Call `replicated_to`, and copy the producer state in memory, which shortens later truncations."""
+        self.replicated_to(high_watermark)
+        self._producers.take_copy()
+
     def delete_expired(self, now: Now, high_watermark: Offset) -> list[Deletion]:
         """Delete the segments that retention allows, and return them with the reason."""
         if self.changes.is_truncating:

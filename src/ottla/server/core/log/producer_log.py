@@ -8,6 +8,7 @@ from itertools import islice
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.producer_copies import ProducerCopies, ProducerCopy
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
 from ottla.server.core.log.producer_snapshots import ProducerSnapshots, SnapshotDamaged, decode
 from ottla.server.core.log.producer_state import ProducerState, Staged
@@ -30,6 +31,7 @@ class ProducerLog:
     def __init__(self, state: ProducerState, snapshots: ProducerSnapshots, expiration_ms: int) -> None:
         self.state = state
         self.snapshots = snapshots
+        self.copies = ProducerCopies()
         self.expiration_ms = expiration_ms
         self.end_offset = 0
         self.snapshot_offset = 0
@@ -65,9 +67,14 @@ class ProducerLog:
             assert self.snapshots.latest == self.end_offset, "no snapshot contains truncated records"
             self.snapshot_offset = self.end_offset
 
+    def take_copy(self) -> None:
+        """Keep a copy of the state for later truncations, if one is due (`producer_copies.py`)."""
+        self.copies.update(self.state.producers, self.end_offset, self.state.unreplicated.high_watermark)
+
     def restart_at(self, offset: int) -> None:
         """Remove all state, because the log starts again at `offset`."""
         self.state.clear()
+        self.copies.clear()
         self.snapshots.remove_all()
         self.snapshot_offset = 0
         self.end_offset = offset
@@ -83,6 +90,7 @@ class ProducerLog:
     def forget_all(self) -> None:
         """Remove all producers, and store that in the snapshot at the end. Earlier snapshots stay."""
         self.state.clear()
+        self.copies.clear()
         self.snapshots.remove(self.end_offset)
         self.snapshots.adopt(self.end_offset, bytes(self.state.snapshot.encode()))
         self.snapshot_offset = self.end_offset
@@ -109,6 +117,7 @@ class ProducerLog:
             earlier.state.reopen_transactions(self.state, self.end_offset)
         self.state.roll_back_to(earlier.state)
 
+        self.copies.truncate_to(self.end_offset)
         self._remove_snapshots_after(self.end_offset)
         self.snapshot_offset = self.snapshots.latest or 0
         self.take_snapshot()
@@ -133,7 +142,14 @@ class ProducerLog:
         assert self.end_offset <= end, "the state of producers contains no truncated records"
         self.end_offset = end
 
-    def load(
+    def replay_from_copy(self, copy: ProducerCopy, segment: Segment, end: int) -> ReadSteps:
+        """Rebuild the state at `end` from an earlier copy in the same segment. Damage is skipped."""
+        yield from self._load(copy.offset, copy.entries)
+        if end > copy.offset:
+            yield from self._replay_segment(segment, end, skips_damage=True)
+        self.end_offset = end
+
+    def _load(
         self,
         offset: int,
         entries: Iterable[ProducerEntry],
@@ -164,7 +180,7 @@ class ProducerLog:
                 self.snapshots.remove(offset)
                 continue
 
-            yield from self.load(offset, entries, _is_active_after(now_ms - self.expiration_ms, segments))
+            yield from self._load(offset, entries, _is_active_after(now_ms - self.expiration_ms, segments))
             self.snapshot_offset = offset
             return
 

@@ -78,6 +78,8 @@ def recover_segment(
         epoch = header.leader_epoch
         if epoch >= 0:
             epochs.observe(epoch, header.base_offset, run.last_offset)
+        if next_offset <= producers.state.unreplicated.high_watermark <= run.last_offset:
+            producers.take_copy()  # a killed leader usually has to truncate its last records
         for at in run.producer_batches:
             _update_producer(producers, segment, data[at:])
         next_offset = producers.end_offset = run.last_offset + 1

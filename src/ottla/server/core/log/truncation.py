@@ -67,9 +67,14 @@ class Truncation:
         if segment is None or offset >= self._current.end_offset:
             return  # the truncation removes everything or nothing
 
-        if self._has_producers:
+        # A copy from an earlier segment is older than the snapshot at the start of this one.
+        copy = self._current.copies.latest_between(segment.base_offset, offset)
+        if not self._has_producers:
+            self.producers.end_offset = offset
+        elif copy is not None:
+            yield from self.producers.replay_from_copy(copy, segment, offset)
+        else:
             yield from self.producers.replay(self._segments, log_start=offset, end=offset, now_ms=now_ms)
-        self.producers.end_offset = offset
 
         yield from _read_by_truncation(segment, offset)
         segment.position_of(offset)  # fail now, rather than halfway through the truncation

@@ -104,7 +104,7 @@ class Upkeep:
             step = partitions[start : start + _HIGH_WATERMARKS_PER_STEP]
             offsets = [(partition.log, partition.replica.high_watermark) for partition in step]
             for log, high_watermark in offsets:
-                log.replicated_to(high_watermark)
+                log.checkpoint_producers(high_watermark)
             for directory in self._directories.all():
                 directory.update_high_watermarks(offsets)
             await asyncio.sleep(0)

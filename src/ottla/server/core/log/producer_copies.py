@@ -1,0 +1,67 @@
+"""Recent copies of a log's producer state, which make the usual truncation quick.
+
+A truncation replays the producer state from the last snapshot, which is normally a whole segment back. Until
+that ends, the follower can't acknowledge anything. However, a clean election never truncates below the high
+watermark, so a copy from just below it leaves only a few seconds of traffic to replay. Apache Kafka has no
+equivalent.
+
+Invariants:
+
+- A copy contains exactly the batches below its offset. It is dropped when any of them is truncated, and when
+  the log restarts or forgets its producers.
+- A copy is replaced only when the high watermark has reached its successor, so there are at most two.
+- Copies are only a shortcut. Without a suitable one, the truncation starts from a snapshot.
+
+For example, a leader copies its state at offset 1,000. Five seconds later, the log ends at 1,500 and the high
+watermark is 1,490, so it adds a copy at 1,500. If an election then truncates the log to 1,495, the replay
+starts at 1,000.
+
+Keeping only the newest copy wouldn't work, because a leader that has lost its followers goes on copying
+states that are all about to be truncated. Frequent snapshot files wouldn't either: they store only one of a
+producer's last five batches, so the log would no longer recognize retries of the other four.
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from ottla.server.core.log.producer_entry import ProducerEntry
+
+
+class ProducerCopy(NamedTuple):
+    """The producers when the log ended at `offset`. Entries are immutable, so the live state shares them."""
+
+    offset: int
+    entries: tuple[ProducerEntry, ...]
+
+
+class ProducerCopies:
+    """The copies of one log, oldest first."""
+
+    __slots__ = ("_copies",)
+
+    def __init__(self) -> None:
+        self._copies: list[ProducerCopy] = []
+
+    def update(self, producers: Mapping[int, ProducerEntry], end_offset: int, high_watermark: int) -> None:
+        """Copy the state at `end_offset`, unless the previous copy is still unreplicated or up to date."""
+        if self._copies:
+            previous = self._copies[-1]
+            if previous.offset > high_watermark:
+                return
+
+            del self._copies[:-1]
+            # Without an append, only expiry changes the state.
+            if previous.offset == end_offset and len(previous.entries) == len(producers):
+                return
+
+        self._copies.append(ProducerCopy(end_offset, tuple(producers.values())))
+
+    def latest_between(self, start: int, end: int) -> ProducerCopy | None:
+        """Return the latest copy whose offset is between `start` and `end`, inclusive."""
+        return next((copy for copy in reversed(self._copies) if start <= copy.offset <= end), None)
+
+    def truncate_to(self, offset: int) -> None:
+        self._copies = [copy for copy in self._copies if copy.offset <= offset]
+
+    def clear(self) -> None:
+        self._copies.clear()

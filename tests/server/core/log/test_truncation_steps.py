@@ -1,0 +1,144 @@
+"""A truncation replays the producers in short steps, and only as far back as it must."""
+
+import pytest
+
+from ottla.protocol.ids import Offset
+from ottla.protocol.records.batch import MAGIC_AT
+from ottla.protocol.records.invalid_record import CorruptBatch
+from ottla.server.core.log.partition_log import PartitionLog
+from tests.server.core.log.a_log import (
+    START_MS,
+    a_log,
+    a_transactional_batch,
+    an_idempotent_batch,
+    at,
+    opened,
+    put,
+    put_marker,
+    run,
+)
+from tests.server.core.log.memory_disk import MemoryDisk
+
+_BATCHES = 2000
+_SHALLOW_STEPS = 2
+
+
+def fill(log: PartitionLog, count: int = _BATCHES) -> PartitionLog:
+    """Append batches whose sequence numbers equal their offsets."""
+    for _ in range(count):
+        put(log, an_idempotent_batch(b"x", sequence=log.log_end_offset))
+    return log
+
+
+def truncate(log: PartitionLog, offset: int) -> int:
+    """Truncate the log as a broker does, and return the number of pauses."""
+    truncation, pauses = run(log.prepare_truncation(Offset(offset), at()))
+    log.truncate(truncation, at())
+    return len(pauses)
+
+
+def last_sequence(log: PartitionLog) -> int:
+    entry = log.producer(1)
+    assert entry is not None
+    return entry.last_sequence
+
+
+def corrupt(log: PartitionLog, offset: int) -> None:
+    segment = log.segments.active
+    position = next(position for position, header in segment.batches_from(0) if header.base_offset == offset)
+    segment.file.write(position + MAGIC_AT, b"\x09")
+
+
+def test_a_deep_truncation_pauses_every_few_hundred_batches() -> None:
+    log = fill(a_log())
+
+    assert truncate(log, _BATCHES - 1) >= _BATCHES // 300
+    assert last_sequence(log) == _BATCHES - 2
+
+
+def test_the_log_does_not_change_while_a_truncation_is_prepared() -> None:
+    log = fill(a_log())
+
+    for _ in log.prepare_truncation(Offset(_BATCHES // 2), at()):
+        assert (log.log_end_offset, last_sequence(log)) == (_BATCHES, _BATCHES - 1)
+
+
+def test_a_truncation_to_the_high_watermark_stays_shallow_while_nothing_is_replicated() -> None:
+    log = fill(a_log())
+    log.checkpoint_producers(Offset(_BATCHES - 3))
+    for _ in range(5):
+        fill(log, 10).checkpoint_producers(Offset(_BATCHES + 1))
+
+    assert truncate(log, _BATCHES + 1) <= _SHALLOW_STEPS
+    assert last_sequence(log) == _BATCHES
+
+
+def test_five_retries_are_still_recognized_after_repeated_truncations() -> None:
+    log = fill(a_log(), 20)
+    log.checkpoint_producers(Offset(20))
+    truncate(fill(log, 5), 21)
+    truncate(fill(log, 5), 22)
+
+    assert all(put(log, an_idempotent_batch(b"x", sequence=sequence)).duplicate for sequence in range(17, 22))
+
+
+def test_a_recovered_log_is_not_replayed_again_for_a_truncation() -> None:
+    log = fill(a_log(disk := MemoryDisk()))
+    for sequence in range(_BATCHES, _BATCHES + 3):
+        put(log, an_idempotent_batch(b"x", sequence=sequence), epoch=1)
+    log, _ = opened(disk, high_watermark=_BATCHES)
+
+    assert truncate(log, _BATCHES + 1) <= _SHALLOW_STEPS
+    assert last_sequence(log) == _BATCHES
+
+
+def test_a_truncation_does_not_bring_back_forgotten_producers() -> None:
+    log = fill(a_log(), 5)
+    log.checkpoint_producers(Offset(5))
+    log.forget_producers(at())
+
+    truncate(fill(log, 1), 5)
+
+    assert log.producers() == []
+
+
+def test_damage_neither_prevents_a_truncation_nor_changes_which_transactions_are_open() -> None:
+    log = a_log(index_interval_bytes=200)
+    put(log, a_transactional_batch(b"committed", producer=2))
+    put(log, a_transactional_batch(b"open", producer=3))
+    marker = put_marker(log, producer=2, committed=True)
+    corrupt(fill(log, 30), marker.first_offset)
+
+    truncate(log, 30)
+
+    assert (log.log_end_offset, last_sequence(log)) == (30, 29)
+    assert log.last_stable_offset(Offset(30)) == 1
+
+
+def test_a_truncation_removes_a_corrupt_batch_at_its_offset() -> None:
+    corrupt(log := fill(a_log(), 10), 7)
+
+    truncate(log, 7)
+
+    assert (log.log_end_offset, last_sequence(log)) == (7, 6)
+
+
+def test_a_truncation_changes_nothing_if_damage_hides_its_position() -> None:
+    corrupt(log := fill(a_log(), 10), 5)
+    log.roll(at())
+
+    with pytest.raises(CorruptBatch):
+        truncate(fill(log, 1), 7)
+
+    assert (log.log_end_offset, len(log.segments), last_sequence(log)) == (11, 2, 10)
+
+
+def test_a_future_timestamp_stays_the_largest_without_a_scan_of_later_batches() -> None:
+    log = a_log(index_interval_bytes=200)
+    put(log, an_idempotent_batch(b"x", sequence=0, ms=60_000))
+    corrupt(fill(log, 30), 10)
+    log.checkpoint_producers(log.log_end_offset)
+
+    fill(log, 2).truncate_to(Offset(32), at())
+
+    assert log.segments.active.largest == (START_MS + 60_000, 0)
