@@ -48,11 +48,14 @@ class Codec(IntEnum):
 DEFAULT_LEVELS = {Codec.GZIP: -1, Codec.LZ4: 9, Codec.ZSTD: 3}
 
 
+_CODECS = {int(codec): codec for codec in Codec}  # a lookup is several times faster than `Codec(…)`
+
+
 def codec_of(attributes: int) -> Codec:
     """Return the compression type in the batch attributes. Raises UnsupportedCompression for unknown ids."""
     try:
-        return Codec(attributes & 7)
-    except ValueError:
+        return _CODECS[attributes & 7]
+    except KeyError:
         raise UnsupportedCompression(f"Unknown compression type id: {attributes & 7}") from None
 
 

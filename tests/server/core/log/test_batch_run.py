@@ -17,14 +17,15 @@ def _state(log: PartitionLog) -> object:
 
 
 @pytest.mark.parametrize("index_interval", [0, 70, 140, 1000, 4096])
-def test_a_recovered_log_equals_the_log_that_was_written(index_interval: int) -> None:
+@pytest.mark.parametrize("marker_rate", [0.03, 0.9])
+def test_a_recovered_log_equals_the_log_that_was_written(index_interval: int, marker_rate: float) -> None:
     random = Random(index_interval)
     log = a_log(disk := MemoryDisk(), index_interval_bytes=index_interval)
     sequences = [0] * 4
     for number in range(600):
         producer = random.randrange(4)
         is_transactional = producer < 2
-        if is_transactional and random.random() < 0.03:
+        if is_transactional and random.random() < marker_rate:
             put_marker(log, producer=producer, committed=random.random() < 0.5, leader_epoch=number // 250)
         batch = an_idempotent_batch(
             b"xy",

@@ -1,7 +1,8 @@
 """Checks and indexes a run of consecutive batches of one leader epoch, for recovery.
 
 A gigabyte can hold 15 million batches, and few of them leave a trace: the indexes have an entry for every
-4 KiB, and the state of a producer has its last five batches. So only these batches cost more than a checksum.
+4 KiB, and the state of a producer has its last five batches. So only these batches, and those that start or
+end a transaction, cost more than a checksum.
 """
 
 from collections import defaultdict
@@ -41,7 +42,7 @@ def index_run(
     """Add the valid batch `first` and the batches that follow it to the indexes of `segment`.
 
     `data` has the bytes of the segment from `position` on, where `first` is. The run ends before a batch that
-    the caller must examine: one that is invalid, incomplete, a marker, or of another epoch or format.
+    the caller must examine: one that is invalid, incomplete, or of another epoch or format.
     """
     at = indexed = first.size
     last_offset = first.last_offset
@@ -50,7 +51,9 @@ def index_run(
     next_entry = at + segment.bytes_until_index_entry
     newest = newest_offset = NO_TIMESTAMP
     by_producer = defaultdict[int, list[int]](list)
-    transaction_starts: dict[int, int] = {}
+    in_transaction: set[int] = set()
+    decisive = {0} if first.has_producer else set()
+
     size = len(data)
     while (header_end := at + HEADER_SIZE) <= size:
         base, length, epoch, magic, crc, attributes, delta, timestamp, producer = _read_fields(data, at)
@@ -60,10 +63,10 @@ def index_run(
             and epoch == run_epoch
             and header_end <= end <= size
             and last_offset < base <= base + delta <= offset_max
-            and not attributes & CONTROL_FLAG
             and crc == crc32c(data[at + ATTRIBUTES_AT : end])
         ):
             break
+
         last_offset = base + delta
         if at > next_entry:
             if indexed < at:  # the batches between two entries count as one batch
@@ -74,13 +77,19 @@ def index_run(
         elif timestamp > newest:
             newest = timestamp
             newest_offset = last_offset
+
         if producer >= 0:
-            by_producer[producer].append(at)
-            if attributes & TRANSACTIONAL_FLAG:
-                transaction_starts.setdefault(producer, at)
+            if attributes & CONTROL_FLAG:
+                in_transaction.discard(producer)
+                decisive.add(at)
+            else:
+                by_producer[producer].append(at)
+                if attributes & TRANSACTIONAL_FLAG and producer not in in_transaction:
+                    in_transaction.add(producer)
+                    decisive.add(at)
         at = end
+
     if indexed < at:
         segment.update_indexes(position + indexed, at - indexed, newest_offset, newest)
-    decisive = {0} if first.has_producer else set()
-    decisive.update(transaction_starts.values(), *(found[-BATCHES_KEPT:] for found in by_producer.values()))
+    decisive.update(*(found[-BATCHES_KEPT:] for found in by_producer.values()))
     return BatchRun(at, last_offset, sorted(decisive))

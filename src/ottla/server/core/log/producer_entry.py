@@ -12,6 +12,7 @@ BATCHES_KEPT = 5
 """Batches remembered per producer. A client has at most five in flight, so every retry is detected."""
 NO_OFFSET = -1
 _SEQUENCES = 1 << 31
+_new = tuple.__new__  # takes half the time of `ProducerEntry(…)`
 
 
 class BatchMetadata(NamedTuple):
@@ -64,16 +65,11 @@ class ProducerEntry(NamedTuple):
     def with_batch(self, epoch: int, batch: BatchMetadata, transaction_start: int) -> "ProducerEntry":
         """Return the entry after `batch`. Batches of older epochs are removed."""
         before = self.batches[1 - BATCHES_KEPT :] if epoch == self.epoch else ()
-        return ProducerEntry(
-            self.producer_id,
-            epoch,
-            self.coordinator_epoch,
-            batch.timestamp,
-            transaction_start,
-            (*before, batch),
-        )
+        batches = (*before, batch)
+        fields = self.producer_id, epoch, self.coordinator_epoch, batch.timestamp, transaction_start, batches
+        return _new(ProducerEntry, fields)
 
     def with_marker(self, epoch: int, coordinator_epoch: int, timestamp: int) -> "ProducerEntry":
         """Return the entry after a transaction marker."""
         before = self.batches if epoch == self.epoch else ()
-        return ProducerEntry(self.producer_id, epoch, coordinator_epoch, timestamp, NO_OFFSET, before)
+        return _new(ProducerEntry, (self.producer_id, epoch, coordinator_epoch, timestamp, NO_OFFSET, before))

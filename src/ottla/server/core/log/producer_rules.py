@@ -17,6 +17,7 @@ from ottla.server.core.log.producer_entry import NO_OFFSET, BatchMetadata, Produ
 
 _EPOCH_MAX = 0x7FFF
 _SEQUENCE_MAX = 0x7FFFFFFF
+_new = tuple.__new__  # takes half the time of calling a named tuple's class
 
 
 class CompletedTransaction(NamedTuple):
@@ -45,7 +46,7 @@ def after_data(
             f"(offset={offset}, segment=[-1:-1]) in partition {partition}",
         )
     delta = header.last_offset_delta
-    batch = BatchMetadata(header.last_sequence, offset + delta, delta, header.max_timestamp)
+    batch = _new(BatchMetadata, (header.last_sequence, offset + delta, delta, header.max_timestamp))
     return entry.with_batch(header.producer_epoch, batch, start)
 
 
@@ -71,8 +72,9 @@ def after_marker(
         )
     completed = None
     if entry.transaction_start != NO_OFFSET:
-        completed = CompletedTransaction(
-            entry.producer_id, entry.transaction_start, offset, not marker.committed
+        is_aborted = not marker.committed
+        completed = _new(
+            CompletedTransaction, (entry.producer_id, entry.transaction_start, offset, is_aborted)
         )
     ended = entry.with_marker(header.producer_epoch, marker.coordinator_epoch, header.max_timestamp)
     return ended, completed

@@ -39,7 +39,7 @@ from ottla.server.core.log.producer_state import Staged
 from ottla.server.core.log.segment import Segment
 
 _BLOCK_BYTES = 1024 * 1024
-_STEP_BYTES = 256 * 1024
+_STEP_BYTES = 128 * 1024
 
 
 class SegmentOverflow(Exception):
@@ -80,8 +80,7 @@ def recover_segment(
             epochs.observe(epoch, header.base_offset, run.last_offset)
         if next_offset <= producers.state.unreplicated.high_watermark <= run.last_offset:
             producers.take_copy()  # a killed leader usually has to truncate its last records
-        for at in run.producer_batches:
-            _update_producer(producers, segment, data[at:])
+        _update_producers(producers, segment, data, run.producer_batches)
         next_offset = producers.end_offset = run.last_offset + 1
         position += run.size
         if position % _STEP_BYTES < run.size:
@@ -92,10 +91,14 @@ def recover_segment(
     return lost
 
 
-def _update_producer(producers: ProducerLog, segment: Segment, batch: memoryview) -> None:
-    header = read_header(batch)
+def _update_producers(
+    producers: ProducerLog, segment: Segment, data: memoryview, positions: list[int]
+) -> None:
     staged = Staged()
-    producers.state.stage(staged, batch, 0, header, header.base_offset, Origin.REPLICATION)
+    origin = Origin.REPLICATION
+    for position in positions:
+        header = read_header(data, position)
+        producers.state.stage(staged, data, position, header, header.base_offset, origin)
     producers.appended(staged, segment)
 
 
