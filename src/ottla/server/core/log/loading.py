@@ -190,7 +190,7 @@ class _LogLoader:
         self._producers.state.unreplicated.truncate_to(end)  # a power cut can remove committed records
         for segment in self._segments:
             if segment is not active:
-                segment.index.release()
+                segment.release_indexes()
         assert self._first_gap is None or start <= self._first_gap < end, "records follow a gap"
         return PartitionLog(
             self._partition_dir,
@@ -296,6 +296,7 @@ class _LogLoader:
         if lost := (yield from recover_segment(segment, producers, self._epochs)):
             yield TruncatedSegment(base, lost, segment.next_offset())
         segment.become_inactive()
+        segment.release_indexes()
         self._sync(segment)
         disk.remove(mark)
         return segment
@@ -324,6 +325,7 @@ class _LogLoader:
                 assert self._segments.active is segment, "the log ends where its first damage was"
                 return
             segment.become_inactive()
+            segment.release_indexes()
             if is_before_gap and self._first_gap is None and later[0].base_offset > self._log_start:
                 self._first_gap = Offset(max(end, self._log_start))
 

@@ -3,7 +3,7 @@
 An entry has 8 bytes: the last offset of a batch relative to the segment's base offset, and the position of
 the batch, both as big-endian int32. New entries stay in memory until `write`. If a crash loses them, recovery
 rebuilds them, because the segment is above the recovery point. The index of an inactive segment is read on
-first use.
+first use, and released at the next retention check.
 """
 
 import sys

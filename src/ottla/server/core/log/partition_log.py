@@ -389,6 +389,13 @@ class PartitionLog(ReadableLog):
         self._flusher.flush(base)
         return segment
 
+    def release_indexes(self) -> None:
+        """Free the indexes of the inactive segments, unless a worker may be changing their files."""
+        if not self.changes.is_busy:
+            for segment in self.segments:
+                if segment is not self.segments.active:
+                    segment.release_indexes()
+
     def prepare_truncation(
         self, offset: Offset, now: Now, *, has_producers: bool = True
     ) -> DiskSteps[Truncation]:

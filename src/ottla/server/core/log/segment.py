@@ -265,6 +265,11 @@ class Segment:
         if file_size != self.size:
             self.file.truncate(self.size)
 
+    def release_indexes(self) -> None:
+        """Free the memory that reads of an inactive segment have used. The next read loads the index again."""
+        self.index.release()
+        self._positions = {}
+
     def truncate_to(self, offset: int, now_ms: int) -> None:
         """Remove all batches from `offset` on. The caller must shorten the files before the next append."""
         position = self.position_of(offset)

@@ -32,12 +32,13 @@ class TimeIndex:
         self.file = file
         self.base_offset = base_offset
         self.max_entries = max_bytes // ENTRY_SIZE
-        self._new: list[TimestampOffset] = []
+        self._new = bytearray()
+        """The unwritten entries, encoded as in the file."""
         self._written: int | None = 0 if empty else None
         self._last: TimestampOffset | None = TimestampOffset(NO_TIMESTAMP, base_offset) if empty else None
 
     def __len__(self) -> int:
-        return self._in_file() + len(self._new)
+        return self._in_file() + len(self._new) // ENTRY_SIZE
 
     @property
     def room(self) -> int:
@@ -56,8 +57,9 @@ class TimeIndex:
     def __getitem__(self, slot: int) -> TimestampOffset:
         written = self._in_file()
         if slot >= written:
-            return self._new[slot - written]
-        timestamp, relative = _ENTRY.unpack(self.file.read(ENTRY_SIZE * slot, ENTRY_SIZE))
+            timestamp, relative = _ENTRY.unpack_from(self._new, ENTRY_SIZE * (slot - written))
+        else:
+            timestamp, relative = _ENTRY.unpack(self.file.read(ENTRY_SIZE * slot, ENTRY_SIZE))
         return TimestampOffset(timestamp, self.base_offset + relative)
 
     def append(self, timestamp: int, offset: int) -> None:
@@ -65,7 +67,7 @@ class TimeIndex:
         if timestamp > self.last.timestamp:
             assert offset >= self.last.offset or not len(self), "index entries ascend"
             self._last = TimestampOffset(timestamp, offset)
-            self._new.append(self._last)
+            self._new += _ENTRY.pack(timestamp, offset - self.base_offset)
 
     def lookup(self, timestamp: int) -> TimestampOffset:
         """Return the last entry up to `timestamp`."""
@@ -76,13 +78,13 @@ class TimeIndex:
         """Keep the entries below `offset`."""
         kept = bisect_left(range(len(self)), offset, key=lambda slot: self[slot].offset)
         written = self._in_file()
-        del self._new[max(kept - written, 0) :]
+        del self._new[ENTRY_SIZE * max(kept - written, 0) :]
         self._written = min(written, kept)
         self._last = None
         assert not len(self) or self.last.offset < offset, "no entry points to truncated records"
 
     def clear(self) -> None:
-        self._new = []
+        self._new = bytearray()
         self._written = 0
         self._last = None
         assert not len(self), "a cleared index does not load the old entries of its file"
@@ -91,11 +93,9 @@ class TimeIndex:
         """Write new entries to the file and set its exact size."""
         written = self._in_file()
         if self._new:
-            base = self.base_offset
-            entries = b"".join([_ENTRY.pack(timestamp, offset - base) for timestamp, offset in self._new])
-            self.file.write(ENTRY_SIZE * written, entries)
-            written = self._written = written + len(self._new)
-            self._new = []
+            self.file.write(ENTRY_SIZE * written, self._new)
+            written = self._written = len(self)
+            self._new = bytearray()
         file_size = self.file.size()
         assert file_size >= ENTRY_SIZE * written, "every written entry is in the file"
         if file_size != ENTRY_SIZE * written:

@@ -128,7 +128,9 @@ class Upkeep:
         await complete(partition.preload(lambda log: [segment.largest for segment in log.segments]))
         if partition.is_offline or partition.log.is_deleted:
             return
+
         log = partition.log
+        log.release_indexes()
         for deletion in log.delete_expired(self._clock.now(), partition.high_watermark):
             _log.info(
                 "[UnifiedLog partition=%s, dir=%s] Deleting segments due to %s: %s",
