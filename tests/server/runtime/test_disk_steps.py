@@ -10,10 +10,11 @@ def test_other_work_runs_between_the_steps_of_concurrent_computations() -> None:
     events: list[str] = []
 
     def compute(name: str) -> DiskSteps[None]:
-        for _ in range(2):
+        for step in range(2):
+            if step:
+                yield PAUSE
             events.append(name)
             asyncio.get_running_loop().call_soon(events.append, "other")
-            yield PAUSE
 
     asyncio.run(complete_all(map(compute, "ab")))
 

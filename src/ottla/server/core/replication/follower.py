@@ -130,7 +130,7 @@ Effect = Append | TruncateTo | TruncateFullyAndStartAt | AdvanceLogStart | Locat
 
 
 class FollowerReplica:
-    """The state of the follower. Each leader epoch has its own object. Effects are applied immediately."""
+    """The state of the follower. Each leader epoch has its own object."""
 
     __slots__ = (
         "_backoff_ms",
@@ -140,6 +140,7 @@ class FollowerReplica:
         "_log",
         "_not_before_ms",
         "epoch",
+        "is_truncating",
         "leader",
     )
 
@@ -163,6 +164,8 @@ class FollowerReplica:
         self._not_before_ms = 0
         self._is_locating = False
         self._is_stopped = False
+        self.is_truncating = False
+        """Set by the runtime while it truncates in the background. Nothing is fetched meanwhile."""
 
     @property
     def high_watermark(self) -> Offset:
@@ -176,14 +179,14 @@ class FollowerReplica:
 
     def position(self, now: Now) -> Position | None:
         """Return what to fetch, or None if the follower must wait."""
-        if self._is_stopped or self._is_locating or now.mono_ms < self._not_before_ms:
+        if self._is_stopped or self._is_locating or self.is_truncating or now.mono_ms < self._not_before_ms:
             return None
         log = self._log
         return Position(log.log_end_offset, log.latest_epoch, log.log_start_offset)
 
     def next_deadline(self) -> int | None:
         """Return the monotonic time after which the partition can be fetched. It may be in the past."""
-        return None if self._is_stopped or self._is_locating else self._not_before_ms
+        return None if self._is_stopped or self._is_locating or self.is_truncating else self._not_before_ms
 
     def skip_to(self, offset: Offset) -> None:
         """Note that the log now continues after remote records, which are all committed."""

@@ -31,18 +31,19 @@ async def complete(steps: DiskSteps[T]) -> T:
 
 
 async def complete_all(computations: Iterable[DiskSteps[None]]) -> None:
-    """Complete computations side by side, without the cost of a task for each."""
-    while True:
-        waits: dict[DiskSteps[None], DiskWait] = {}
-        for steps in computations:
-            if (wait := next(steps, None)) is not None:
-                waits[steps] = wait
-            if wait is PAUSE:  # pause now, or the steps of all computations would add up to one long step
-                await end_of(wait)
-        if not waits:
-            return
+    """Complete computations side by side, without the cost of a task for each.
 
-        for wait in waits.values():
-            if not wait.is_over:
+    Other work runs both after the step before a `PAUSE` and before the step after it. Otherwise, the first or
+    the last steps of all computations would add up to one long step.
+    """
+    waits: dict[DiskSteps[None], DiskWait | None] = dict.fromkeys(computations)
+    while waits:
+        for steps, previous in list(waits.items()):
+            if previous is not None:
+                await end_of(previous)
+
+            wait = waits[steps] = next(steps, None)
+            if wait is None:
+                del waits[steps]
+            elif wait is PAUSE:
                 await end_of(wait)
-        computations = waits

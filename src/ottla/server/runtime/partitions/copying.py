@@ -7,10 +7,11 @@ from functools import partial
 from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.assigned_offsets import OffsetsOutOfOrder, UnexpectedOffset
-from ottla.server.core.log.disk_waits import DiskSteps
+from ottla.server.core.log.disk_waits import PAUSE, DiskSteps
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.readable_log import UNREADABLE
+from ottla.server.core.replication.append_steps import AppendSteps
 from ottla.server.core.replication.follower import (
     AdvanceLogStart,
     Append,
@@ -31,17 +32,25 @@ UNSOUND = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, UnexpectedOffset)
 
 
 def carry_out(
-    partition: Partition, replica: FollowerReplica, effects: Iterable[Effect], now: Now
+    partition: Partition,
+    replica: FollowerReplica,
+    effects: Iterable[Effect],
+    now: Now,
+    steps: AppendSteps | None = None,
 ) -> DiskSteps[Locate | None]:
     """Apply `effects` up to the first effect that needs a request to the leader, and return that effect.
 
     Readers are woken even without effects, because the follower may have learned a new high watermark.
+    Partitions from the same response share their `steps`.
     """
     try:
         for effect in effects:
             if isinstance(effect, Locate):
                 return effect
-            yield from _change(partition, replica, effect, now)
+            if isinstance(effect, Append):
+                yield from _append(partition, replica, effect.records, now, steps or AppendSteps())
+            else:
+                yield from _remove_records(partition, effect)
     except LogGone:
         return None
     except UNSOUND as error:
@@ -55,12 +64,27 @@ def carry_out(
     return None
 
 
-def _change(partition: Partition, replica: FollowerReplica, effect: Effect, now: Now) -> DiskSteps[None]:
+def _append(
+    partition: Partition, replica: FollowerReplica, records: Records, now: Now, steps: AppendSteps
+) -> DiskSteps[None]:
+    """Append in parts that each fit into a segment. Raises LogGone if the role changes in between."""
+    log = partition.log
+    restart = partial(partition.truncate_to, fully=True)
+
+    for part in steps.split(records, log.config.segment_bytes):
+        if part.must_pause_first:
+            log.replicated_to(replica.high_watermark)  # catching up completes many transactions per second
+            yield PAUSE
+            partition.require_role(replica)
+
+        yield from append_copied(log, part.records, replica.epoch, now, restart_at=restart)
+        if log.log_end_offset <= part.last_batch_offset:
+            return  # the log stopped at a batch from a later epoch, so the next part would leave a gap
+
+
+def _remove_records(partition: Partition, effect: Effect) -> DiskSteps[None]:
     log = partition.log
     match effect:
-        case Append(records):
-            restart = partial(partition.truncate_to, fully=True)
-            yield from append_copied(log, records, replica.epoch, now, restart_at=restart)
         case TruncateTo(offset):
             if offset < log.log_end_offset:
                 _log.info("Truncating partition %s to local offset %d", partition.topic_partition, offset)

@@ -471,6 +471,10 @@ class Partition:
 
     def _settled_as(self, replica: LeaderReplica | FollowerReplica) -> DiskSteps[None]:
         yield from self.settled()
+        self.require_role(replica)
+
+    def require_role(self, replica: LeaderReplica | FollowerReplica) -> None:
+        """Raise LogGone if `replica` may no longer change the log, which can happen during any pause."""
         if self.replica is not replica or self.is_offline or self.log.is_deleted:
             raise LogGone
 

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
 from ottla.net.channel import Channel, Disconnected, Unreachable
@@ -17,8 +17,9 @@ from ottla.protocol.wire.messages.list_offsets_request import (
 from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.server.core.log.disk_waits import DiskSteps
 from ottla.server.core.metadata.brokers import Endpoint
+from ottla.server.core.replication.append_steps import AppendSteps
 from ottla.server.core.replication.fetch_session_handler import FetchSessionHandler, Key, PartitionEffects
-from ottla.server.core.replication.follower import FollowerReplica, Locate, Located, OffsetSpec
+from ottla.server.core.replication.follower import FollowerReplica, Locate, Located, OffsetSpec, TruncateTo
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.disk_steps import complete_all
 from ottla.server.runtime.loop.tasks import Tasks
@@ -27,6 +28,8 @@ from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.partitions.partitions import Partitions
 
 _log = logging.getLogger("kafka.server.ReplicaFetcherThread")
+_TRUNCATION_WAIT_S = 0.25
+"""How long truncations may delay the next fetch, which acknowledges the other partitions' records."""
 SkipRemotePrefix = Callable[[Partition, FollowerReplica], Awaitable[bool]]
 """Lets a log continue after the records that only tiered storage has. Returns whether that has succeeded."""
 
@@ -54,7 +57,7 @@ class ReplicaFetcher:
         self._dialer = dialer
         self._tasks = tasks
         self._skip_remote_prefix = skip_remote_prefix
-        self._skipping: dict[asyncio.Task[None], None] = {}
+        self._background: dict[asyncio.Task[None], None] = {}
         self._timeout_s = partitions.config.replica_socket_timeout_ms / 1000
         self._fsyncs = partitions.fsyncs
         self._partitions: dict[Key, Partition] = {}
@@ -88,13 +91,6 @@ class ReplicaFetcher:
         return bool(self._partitions) and self._channel is not None and self._channel.is_broken
 
     async def run(self) -> None:
-        try:
-            await self._fetch_forever()
-        finally:
-            for task in self._skipping:
-                task.cancel()
-
-    async def _fetch_forever(self) -> None:
         while True:
             while self._flushes:
                 await self._flushes.pop().wait()
@@ -113,10 +109,16 @@ class ReplicaFetcher:
                 continue
             decided = self._core.handle_response(response, self._clock.now())
             while decided:
-                await complete_all(map(self._carry_out, decided))
+                await self._apply(decided)
                 decided = await self._locate_all()
 
     def close(self) -> None:
+        """Cancel the background work and disconnect. The caller cancels `run`."""
+        for task in self._background:
+            task.cancel()
+        self._disconnect()
+
+    def _disconnect(self) -> None:
         if self._channel is not None:
             self._channel.close()
 
@@ -130,17 +132,65 @@ class ReplicaFetcher:
         except TimeoutError:
             pass
 
-    def _carry_out(self, decided: PartitionEffects) -> DiskSteps[None]:
-        partition = self._partitions.get(decided.key)
+    async def _apply(self, decided: list[PartitionEffects]) -> None:
+        """Carry out the effects of one response."""
+        steps = AppendSteps()
+        truncations: list[PartitionEffects] = []
+        others: list[DiskSteps[None]] = []
+        for change in decided:
+            if change.effects and isinstance(change.effects[0], TruncateTo):
+                truncations.append(change)
+            else:
+                others.append(self._carry_out(change, steps))
+
+        await complete_all(others)
+        if truncations:
+            await self._truncate_all(truncations)
+
+    async def _truncate_all(self, truncations: list[PartitionEffects]) -> None:
+        """Truncate logs in the background. Their partitions aren't fetched until they are done.
+
+        Most truncations finish in time for the next fetch. A deep one can take many seconds.
+        """
+        for change in truncations:
+            change.replica.is_truncating = True
+
+        task = self._start(complete_all(map(self._truncate, truncations)))
+        await asyncio.wait([task], timeout=_TRUNCATION_WAIT_S)
+
+    def _truncate(self, change: PartitionEffects) -> DiskSteps[None]:
+        replica = change.replica
+        if (partition := self._partition_of(change.key, replica)) is not None:
+            yield from carry_out(partition, replica, change.effects, self._clock.now())
+            replica.is_truncating = False
+            self._resume(partition, replica)
+
+    def _partition_of(self, key: Key, replica: FollowerReplica) -> Partition | None:
+        """Return the partition, unless it was removed or its leader epoch has changed meanwhile."""
+        partition = self._partitions.get(key)
+        return partition if partition is not None and partition.replica is replica else None
+
+    def _start(self, work: Coroutine[Any, Any, None]) -> "asyncio.Task[None]":
+        task = self._tasks.start(work)
+        self._background[task] = None
+        task.add_done_callback(self._background.pop)
+        return task
+
+    def _resume(self, partition: Partition, replica: FollowerReplica) -> None:
+        """Fetch a partition again after its background work."""
+        if self._partition_of(_key(partition), replica) is partition:
+            self.add(partition, replica)
+
+    def _carry_out(self, decided: PartitionEffects, steps: AppendSteps) -> DiskSteps[None]:
         replica = decided.replica
-        if partition is None or partition.replica is not replica:
-            self._core.reset_session()  # its leader epoch has changed meanwhile
+        partition = self._partition_of(decided.key, replica)
+        if partition is None:
+            self._core.reset_session()
             return
-        locate = yield from carry_out(partition, replica, decided.effects, self._clock.now())
+
+        locate = yield from carry_out(partition, replica, decided.effects, self._clock.now(), steps)
         if locate == Locate(OffsetSpec.EARLIEST_LOCAL):  # the store must not hold up the other partitions
-            task = self._tasks.start(self._skip(partition, replica))
-            self._skipping[task] = None
-            task.add_done_callback(self._skipping.pop)
+            self._start(self._skip(partition, replica))
         elif locate is not None:
             self._to_locate.append((partition, replica, locate))
         self._flush(partition)
@@ -153,8 +203,7 @@ class ReplicaFetcher:
         replica.step(
             Located(OffsetSpec.EARLIEST_LOCAL, partition.log.log_end_offset, error), self._clock.now()
         )
-        if partition.replica is replica and self._partitions.get(_key(partition)) is partition:
-            self.add(partition, replica)
+        self._resume(partition, replica)
 
     async def _locate_all(self) -> list[PartitionEffects]:
         """Request the offsets that replicas need from the leader, and return their next effects."""
@@ -202,7 +251,7 @@ class ReplicaFetcher:
             or channel.closed
             or (channel.host, channel.port) != (endpoint.host, endpoint.port)
         ):
-            self.close()
+            self._disconnect()
             self._channel = None
             channel = self._channel = await self._dialer.connect(
                 endpoint.listener, endpoint.host, endpoint.port, self._client_id

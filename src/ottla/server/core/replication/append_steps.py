@@ -1,0 +1,56 @@
+"""Divides a fetch response into appends that don't block the event loop.
+
+A response of 10 MiB can contain ten batches or 150,000, and the cost of appending depends on their number.
+"""
+
+from collections.abc import Iterator
+from struct import Struct
+from typing import NamedTuple
+
+from ottla.protocol.records.batch import LOG_OVERHEAD, batch_size
+from ottla.protocol.records.buffer import Buffer
+
+BATCHES_PER_STEP = 250
+"""Appending this many batches takes a few milliseconds."""
+_BASE_OFFSET = Struct(">q")
+
+
+class Part(NamedTuple):
+    """Complete batches for one append."""
+
+    records: memoryview
+    last_batch_offset: int
+    must_pause_first: bool
+
+
+class AppendSteps:
+    """Counts the batches of one response, across all of its partitions."""
+
+    _batches = 0
+    """The number of batches since the last pause."""
+
+    def split(self, records: Buffer, bytes_max: int) -> Iterator[Part]:
+        """Yield one partition's complete batches, in parts that fit into a step. Raises CorruptBatch.
+
+        A part has at most `bytes_max` bytes, unless it is a single batch.
+        """
+        remaining = memoryview(records)
+        while len(remaining) >= LOG_OVERHEAD:
+            must_pause = self._batches >= BATCHES_PER_STEP
+            if must_pause:
+                self._batches = 0
+
+            size = last_position = 0
+            while self._batches < BATCHES_PER_STEP and size + LOG_OVERHEAD <= len(remaining):
+                end = size + batch_size(remaining, size)
+                if end > len(remaining) or (size and end > bytes_max):
+                    break
+                last_position = size
+                size = end
+                self._batches += 1
+            if not size:
+                return
+
+            (last_batch_offset,) = _BASE_OFFSET.unpack_from(remaining, last_position)
+            yield Part(remaining[:size], last_batch_offset, must_pause)
+            remaining = remaining[size:]

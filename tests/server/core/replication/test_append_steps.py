@@ -1,0 +1,33 @@
+"""A follower appends a large response in parts."""
+
+from ottla.server.core.replication.append_steps import BATCHES_PER_STEP, AppendSteps
+from tests.server.core.log.a_log import a_batch
+
+_BATCH = bytes(a_batch(b"x"))
+
+
+def split(steps: AppendSteps, records: bytes, bytes_max: int = 1 << 30) -> list[tuple[float, bool]]:
+    """Return each part's number of batches, and whether a pause precedes it."""
+    return [
+        (len(part.records) / len(_BATCH), part.must_pause_first) for part in steps.split(records, bytes_max)
+    ]
+
+
+def test_the_partitions_of_a_response_share_the_limit_of_a_step() -> None:
+    steps = AppendSteps()
+
+    assert split(steps, _BATCH * (BATCHES_PER_STEP - 1)) == [(BATCHES_PER_STEP - 1, False)]
+    assert split(steps, _BATCH * (BATCHES_PER_STEP + 3)) == [(1, False), (BATCHES_PER_STEP, True), (2, True)]
+
+
+def test_a_response_that_exceeds_a_segment_is_split() -> None:
+    assert split(AppendSteps(), _BATCH * 5, 2 * len(_BATCH) + 1) == [(2, False), (2, False), (1, False)]
+
+
+def test_a_batch_that_exceeds_a_segment_is_left_for_the_log_to_reject() -> None:
+    assert split(AppendSteps(), _BATCH, 10) == [(1, False)]
+
+
+def test_an_incomplete_last_batch_is_ignored() -> None:
+    for size in range(len(_BATCH)):
+        assert split(AppendSteps(), _BATCH + _BATCH[:size]) == [(1, False)]
