@@ -292,7 +292,8 @@ class _LogLoader:
         disk.open(mark).close()
         disk.sync_dir(self._partition_dir.path)
         segment = self._partition_dir.existing_segment(base, self._config, self._now)
-        yield from producers.replay(self._segments, self._log_start, base, self._now.wall_ms)
+        for _ in producers.replay(self._segments, self._log_start, base, self._now.wall_ms):
+            yield None
         if lost := (yield from recover_segment(segment, producers, self._epochs)):
             yield TruncatedSegment(base, lost, segment.next_offset())
         segment.become_inactive()

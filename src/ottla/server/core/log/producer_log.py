@@ -173,7 +173,7 @@ class ProducerLog:
         self.end_offset = self.snapshot_offset = begin
         for offset in reversed(usable):
             if (file := self.snapshots.file(offset)) is not None:
-                yield FileRange.whole(file)
+                yield [FileRange.whole(file)]
             try:
                 entries = self.snapshots.read(offset)
             except SnapshotDamaged:
@@ -186,7 +186,7 @@ class ProducerLog:
 
     def _replay_segment(self, segment: Segment, end: int, *, skips_damage: bool) -> ReadSteps:
         """Apply the segment's batches from `end_offset` up to `end`. Does not change its indexes."""
-        yield FileRange.whole(segment.index.file)
+        yield [FileRange.whole(segment.index.file)]
 
         position: int | None = segment.index.lookup(self.end_offset)
         while position is not None:
@@ -205,7 +205,7 @@ class ProducerLog:
 
     def _replay_batches(self, segment: Segment, start_position: int, end: int) -> ReadSteps:
         loaded = _range_from(segment, start_position)
-        yield loaded
+        yield [loaded]
 
         staged = Staged()
         for count, (position, header) in enumerate(segment.batches_from(start_position), 1):
@@ -223,13 +223,15 @@ class ProducerLog:
             if next_offset == end:  # stop without reading the next batch, which may be damaged
                 segment.cache_position(end, next_position)
                 break
-            if count % _BATCHES_PER_STEP == 0:
+
+            must_pause = count % _BATCHES_PER_STEP == 0
+            if must_pause:
                 self._apply(staged)
                 staged = Staged()
                 yield None
-            if loaded.end < min(next_position + SCAN_BYTES, segment.size):
+            if must_pause or loaded.end < min(next_position + SCAN_BYTES, segment.size):
                 loaded = _range_from(segment, next_position)
-                yield loaded
+                yield [loaded]
 
         self._apply(staged)
         yield None

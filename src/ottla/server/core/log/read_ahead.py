@@ -23,18 +23,25 @@ class FileRange(NamedTuple):
         return cls(file, 0, file.size())
 
 
-ReadSteps = Iterator[FileRange | None]
-"""A computation that yields each range before reading it, and None after every few milliseconds of work."""
+ReadSteps = Iterator[list[FileRange] | None]
+"""A computation that yields the ranges that it reads next, and None after every few milliseconds of work."""
 
 
 def read_ahead(steps: ReadSteps) -> DiskSteps[None]:
     """Run a computation without blocking the event loop. Raises OSError."""
-    for step in steps:
-        if step is None:
+    for ranges in steps:
+        if ranges is None:
             yield PAUSE
-            continue
+        else:
+            yield from _load(ranges)
 
+
+def _load(ranges: list[FileRange]) -> DiskSteps[None]:
+    """Check the other ranges again after each wait. Load each only once, because it may not fit the cache."""
+    for index, (file, start, end) in enumerate(ranges):
         try:
-            step.file.require_cached(step.start, step.end - step.start)
+            file.require_cached(start, end - start)
         except ColdRead as cold:
             yield from wait_for(cold.load)
+            yield from _load(ranges[:index] + ranges[index + 1 :])
+            return

@@ -266,7 +266,7 @@ class Segment:
             self.file.truncate(self.size)
 
     def release_indexes(self) -> None:
-        """Free the memory that reads of an inactive segment have used. The next read loads the index again."""
+        """Free the memory that reads of an inactive segment have used. The next read reloads the index."""
         self.index.release()
         self._positions = {}
 

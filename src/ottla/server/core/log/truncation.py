@@ -82,15 +82,16 @@ class Truncation:
 
 def _read_by_truncation(segment: Segment, offset: int) -> ReadSteps:
     """Yield what `Segment.truncate_to` reads: the indexes, the first header and the batches near `offset`."""
-    yield FileRange.whole(segment.index.file)
-    yield FileRange.whole(segment.time_index.file)
-    if segment.transactions.file is not None:
-        yield FileRange.whole(segment.transactions.file)
-    yield FileRange(segment.file, 0, min(HEADER_SIZE, segment.size))
-
+    yield [FileRange.whole(segment.index.file)]
     start = segment.index.lookup(offset - 1)
     end = segment.index.position_above(start) or segment.size
-    yield FileRange(segment.file, start, min(end + SCAN_BYTES, segment.size))
+
+    log_file, *indexes = segment.files
+    yield [
+        *map(FileRange.whole, indexes),
+        FileRange(log_file, 0, min(HEADER_SIZE, segment.size)),
+        FileRange(log_file, start, min(end + SCAN_BYTES, segment.size)),
+    ]
 
 
 def shortening_of(segment: Segment) -> Callable[[Disk], None]:
