@@ -8,7 +8,7 @@ from typing import Any
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.admin.reassignments import alter_log_dirs
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
-from ottla.protocol.ids import TopicPartition
+from ottla.protocol.ids import LeaderEpoch, TopicPartition
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record
@@ -79,6 +79,19 @@ class LongLog:
         self.append(a_commit(newest, _NEWEST_MS))
         self.record_offsets.append(newest)
         self.roll()
+
+    def bump_epoch(self, epoch: int) -> None:
+        """Append a marker, which changes the producer's state without adding a record."""
+        self.append(
+            build_end_transaction(True, producer_id=7, producer_epoch=epoch, coordinator_epoch=0, timestamp=0)
+        )
+
+    def diverge(self) -> None:
+        """Give a follower a record that its leader lacks. Removing it needs a replay of the whole log."""
+        log = self.partition.log
+        log.append(a_commit(-1), leader_epoch=LeaderEpoch(0), now=partitions_of(self.broker.running).now())
+        log._producers.snapshots.remove_all()
+        log._producers.copies.clear()
 
     def roll(self) -> None:
         self.partition.log.roll(partitions_of(self.broker.running).now())

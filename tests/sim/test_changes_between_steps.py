@@ -12,10 +12,13 @@ import pytest
 from ottla.client.core.admin.elections import elect_leaders
 from ottla.client.core.admin.reassignments import alter_reassignments
 from ottla.client.core.admin.topics import create_topic, delete_topics
+from ottla.client.producer import Producer
 from ottla.protocol.election_type import ElectionType
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch, TopicPartition
 from ottla.protocol.topics import GROUP_METADATA_TOPIC
+from ottla.server.core.log.disk_waits import PAUSE, DiskWait
+from ottla.server.runtime.loop import disk_steps
 from ottla.server.runtime.loop.step_queue import StepQueue
 from ottla.sim.checkers.logs import check_log
 from ottla.sim.checkers.whole_node import broker_of, partitions_of
@@ -51,6 +54,26 @@ class SuspendingQueue(StepQueue):
         else:
             super().submit(step)
         self._steps_before -= 1
+
+
+class SuspendedFollower:
+    """Holds back a follower at one of its next pauses, until `resume` is set."""
+
+    def __init__(self, patch: pytest.MonkeyPatch) -> None:
+        self.resume = asyncio.Event()
+        self._pauses_left = 3
+        self._end_of = disk_steps.end_of
+        patch.setattr(disk_steps, "end_of", self._wait)
+
+    def has_suspended(self) -> bool:
+        return self._pauses_left <= 0
+
+    async def _wait(self, wait: DiskWait) -> None:
+        if wait is PAUSE:
+            self._pauses_left -= 1
+            if self._pauses_left == 0:
+                await self.resume.wait()
+        await self._end_of(wait)
 
 
 # The changes. Each one waits for its effect, which a move can delay until it has ended.
@@ -96,8 +119,23 @@ async def truncation(log: LongLog) -> None:
     await until(lambda: log.partition.log.log_end_offset == end)
 
 
+async def reordered_replicas(log: LongLog) -> None:
+    """Change the metadata without a new leader epoch, which adds a follower to its fetcher again."""
+    await log.cluster.client.call(alter_reassignments({_NAME: [_LEADER, _FOLLOWER]}))
+    await asyncio.sleep(2)
+
+
+async def reelection(log: LongLog) -> None:
+    await reordered_replicas(log)
+    await log.cluster.client.call(elect_leaders(ElectionType.PREFERRED, [_NAME]))
+    await until(lambda: log.partition.leader)
+
+
 _CHANGES = [compaction, retention, deletion, disk_move, role_change, truncation]
 each_change = pytest.mark.parametrize("change", _CHANGES)
+each_follower_change = pytest.mark.parametrize(
+    "change", [compaction, retention, deletion, disk_move, reelection, reordered_replicas]
+)
 
 
 def with_a_long_log(check: Change, settings: dict[str, str] | None = None) -> None:
@@ -227,3 +265,86 @@ def test_compaction_keeps_the_last_value_and_leaves_no_files_behind(change: Chan
             await until(lambda: not is_copying() and log.partition.log.size < 100 * _TRANSACTIONS)
 
     with_a_long_log(check, {"log.cleaner.io.max.bytes.per.second": "20000"})
+
+
+def successor_of(log: LongLog) -> LongLog:
+    broker = next(broker for broker in log.cluster.brokers if broker.config.node_id == _FOLLOWER)
+    return LongLog(log.cluster, broker, _NAME)
+
+
+async def suspend_deep_truncation(log: LongLog, patch: pytest.MonkeyPatch) -> SuspendedFollower:
+    """Make the former leader remove a record, with a replay that starts in the closed segment."""
+    await role_change(log)
+    follower = SuspendedFollower(patch)
+    log.diverge()
+    await until(follower.has_suspended)
+    return follower
+
+
+@each_follower_change
+def test_a_truncation_completes_unless_the_follower_is_elected_first(
+    change: Change, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def check(log: LongLog) -> None:
+        end = log.partition.log.log_end_offset
+        follower = await suspend_deep_truncation(log, monkeypatch)
+
+        await change(log)
+        if change is not deletion:  # a truncation that resumed by mistake would remove this marker too
+            leader = log if change is reelection else successor_of(log)
+            leader.bump_epoch(1)
+            await asyncio.sleep(1)
+        truncations = log.partition.log.truncations
+        follower.resume.set()
+        await asyncio.sleep(2)
+
+        if change is reelection:
+            log.record_offsets.append(end)
+        is_abandoned = change in (deletion, disk_move, reelection)
+        assert log.partition.log.truncations == truncations + (not is_abandoned)
+        if change is not deletion:
+            assert_same_state(log, successor_of(log))
+
+    with_a_long_log(check)
+
+
+def assert_same_state(one: LongLog, other: LongLog) -> None:
+    assert one.partition.log.log_end_offset == other.partition.log.log_end_offset
+    assert one.partition.log.producers() == other.partition.log.producers()
+
+
+def test_a_deep_truncation_does_not_delay_other_partitions(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def check(log: LongLog) -> None:
+        await log.cluster.client.call(create_topic("other", assignment={0: [_FOLLOWER, _LEADER]}))
+        follower = await suspend_deep_truncation(log, monkeypatch)
+
+        async with Producer(**log.cluster.members.settings("writer")) as producer, asyncio.timeout(1):
+            await producer.send("other", b"x")
+
+        follower.resume.set()
+
+    with_a_long_log(check)
+
+
+@each_follower_change
+def test_a_follower_that_catches_up_ends_with_the_leader_s_state(
+    change: Change, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def check(log: LongLog) -> None:
+        await role_change(log)
+        leader = successor_of(log)
+        await until(lambda: leader.partition.leader)
+        follower = SuspendedFollower(monkeypatch)
+        for epoch in range(1, 800):
+            leader.bump_epoch(epoch)
+        await until(follower.has_suspended)
+
+        await change(log)
+        follower.resume.set()
+        await asyncio.sleep(2)
+
+        if change is not deletion:
+            assert_same_state(log, leader)
+            assert (log.partition.log.log_end_offset == _NEWEST + 800) is (change is not reelection)
+
+    with_a_long_log(check)

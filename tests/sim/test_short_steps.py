@@ -7,10 +7,11 @@ from types import FrameType
 
 import pytest
 
+from ottla.client.core.admin.reassignments import alter_reassignments
 from ottla.client.core.admin.topics import create_topic
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import GROUP_METADATA_TOPIC
-from ottla.sim.checkers.whole_node import broker_of
+from ottla.sim.checkers.whole_node import broker_of, partitions_of
 from tests.sim.long_logs import SETTINGS, LongLog, until
 from tests.sim.small_cluster import SmallCluster, in_a_cluster
 
@@ -145,3 +146,28 @@ def test_the_copy_of_a_move_does_not_accumulate_completed_transactions() -> None
         assert target.futures[log.name].first_unstable_offset is None
 
     with_long_logs(check)
+
+
+@pytest.mark.parametrize("partitions", [1, 10])
+def test_followers_catch_up_and_truncate_in_short_steps(partitions: int) -> None:
+    async def replicate(logs: list[LongLog]) -> None:
+        cluster = logs[0].cluster
+        leader, follower, _ = cluster.brokers
+        end = logs[0].partition.log.log_end_offset
+        replicas = [leader.config.node_id, follower.config.node_id]
+        await cluster.client.call(alter_reassignments({log.name: replicas for log in logs}))
+        await until(lambda: all(partitions_of(follower.running).find(*log.name) for log in logs))
+
+        copies = [LongLog(cluster, follower, log.name) for log in logs]
+        await until(lambda: all(copy.partition.log.log_end_offset == end for copy in copies))
+
+        for copy, log in zip(copies, logs, strict=True):
+            copy.diverge()
+            copy.diverge()
+            log.bump_epoch(1)  # ends the follower's waiting fetch
+        await until(lambda: all(copy.partition.log.truncations for copy in copies))
+
+    async def check(logs: list[LongLog]) -> None:
+        assert await longest_iteration(replicate(logs)) < _CALLS_MAX
+
+    with_long_logs(check, partitions)
