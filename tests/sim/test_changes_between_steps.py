@@ -302,6 +302,7 @@ def test_a_truncation_completes_unless_the_follower_is_elected_first(
             log.record_offsets.append(end)
         is_abandoned = change in (deletion, disk_move, reelection)
         assert log.partition.log.truncations == truncations + (not is_abandoned)
+        assert is_abandoned or truncations == 0, "no second truncation overtakes the first"
         if change is not deletion:
             assert_same_state(log, successor_of(log))
 

@@ -1,4 +1,4 @@
-"""`num.replica.fetchers`: the number of connections over which a broker fetches from one leader."""
+"""How followers fetch: their connections to a leader, and responses that exceed a segment."""
 
 import asyncio
 
@@ -7,6 +7,8 @@ import pytest
 from ottla.client.core.admin.topics import create_topic
 from ottla.sim.cluster.members import create_cluster
 from ottla.sim.world import SimWorld
+from tests.sim.long_logs import LongLog, until
+from tests.sim.small_cluster import ORDERS, SmallCluster, in_a_cluster, replica_at
 
 _PARTITIONS = 30
 
@@ -29,3 +31,20 @@ def test_a_broker_opens_one_connection_per_fetcher_to_each_leader(fetchers: int)
             await machine.stop()
 
     world.run(live())
+
+
+@pytest.mark.integration
+def test_a_follower_catches_up_although_a_response_exceeds_its_segment_size() -> None:
+    async def check(cluster: SmallCluster) -> None:
+        leader, follower, _ = cluster.brokers
+        await follower.stop()
+        log = LongLog(cluster, leader, ORDERS)
+        log.append_transactions(20)
+        await log.configure("internal.segment.bytes", "1000")
+
+        await follower.start()
+
+        await until(lambda: replica_at(follower).log.log_end_offset == 40)
+        assert max(segment.size for segment in replica_at(follower).log.segments) <= 1000
+
+    in_a_cluster(check)
