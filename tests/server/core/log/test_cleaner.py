@@ -15,7 +15,7 @@ from ottla.protocol.records.compression import Codec
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.protocol.records.records import Record
 from ottla.server.core.log.cleanable import cleanable
-from ottla.server.core.log.cleaner import Cleaned, CleaningAborted, clean
+from ottla.server.core.log.cleaner import Cleaned, CleaningAborted, clean, group_segments
 from ottla.server.core.log.config import FOREVER
 from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.partition_log import PartitionLog
@@ -33,6 +33,7 @@ from tests.server.core.log.a_log import (
     run,
 )
 from tests.server.core.log.memory_disk import MemoryDisk
+from tests.server.core.log.test_many_aborts import count_lines
 
 COMPACT: dict[str, Any] = {"cleanup_policy": frozenset({"compact"}), "index_interval_bytes": 100}
 HOUR_MS = 60 * 60 * 1000
@@ -513,3 +514,15 @@ def table(pairs: Any) -> Mapping[bytes, bytes]:
         else:
             result[key] = value
     return result
+
+
+def test_grouping_many_small_segments_takes_linear_time() -> None:
+    def cost_of(count: int) -> int:
+        log = a_log(**COMPACT)
+        for _ in range(count):
+            put_pairs(log, (b"a", b"1"))
+            rolled(log)
+        assert [len(group) for group in group_segments(log, count, count)] == [count]
+        return count_lines(lambda: group_segments(log, count, count))
+
+    assert cost_of(80) < 5 * cost_of(20)

@@ -332,22 +332,22 @@ class _Round:
 def group_segments(log: PartitionLog, end: int, first_uncleanable: int) -> list[list[Segment]]:
     """Group adjacent segments below `end` that fit into one, by size, index entries and offsets."""
     segments = log.segments.between(log.segments.first.base_offset, end)
+    limits = (log.config.segment_bytes, log.config.segment_index_bytes, log.config.segment_index_bytes)
     groups: list[list[Segment]] = []
+    totals = [0, 0, 0]
     for number, segment in enumerate(segments):
         next_base = segments[number + 1].base_offset if number + 1 < len(segments) else first_uncleanable
-        if groups and _fits(groups[-1], segment, next_base - 1, log):
+        # Counting the entries of an index would load it. The files of a closed segment have exact sizes.
+        sizes = [segment.size, segment.index.file.size(), segment.time_index.file.size()]
+        totals = [total + size for total, size in zip(totals, sizes, strict=True)]
+
+        if (
+            groups
+            and all(total <= limit for total, limit in zip(totals, limits, strict=True))
+            and (segment.size == 0 or next_base - 1 - groups[-1][0].base_offset <= RELATIVE_OFFSET_MAX)
+        ):
             groups[-1].append(segment)
         else:
             groups.append([segment])
+            totals = sizes
     return groups
-
-
-def _fits(group: list[Segment], segment: Segment, last_offset: int, log: PartitionLog) -> bool:
-    config = log.config
-    together = [*group, segment]
-    return (
-        sum(one.size for one in together) <= config.segment_bytes
-        and 8 * sum(len(one.index) for one in together) <= config.segment_index_bytes
-        and 12 * sum(len(one.time_index) for one in together) <= config.segment_index_bytes
-        and (segment.size == 0 or last_offset - group[0].base_offset <= RELATIVE_OFFSET_MAX)
-    )
