@@ -11,6 +11,11 @@ DEDUPE_BUFFER_BYTES: Final = 128 * 1024 * 1024
 """Kafka's default of `log.cleaner.dedupe.buffer.size`."""
 _ENTRY_BYTES: Final = 160  # a dictionary entry with a short key and a number
 _DIGEST_BYTES: Final = 16
+_SHARDS: Final = 251
+"""A dictionary resizes all at once. With all keys in one, that could stall the event loop for 100 ms.
+
+The number is prime, so that the keys of a shard don't share the low bits of their hashes.
+"""
 
 
 @final
@@ -24,16 +29,17 @@ class OffsetMap:
 
     def __init__(self, memory_bytes: int = DEDUPE_BUFFER_BYTES) -> None:
         self._entries_max = max(memory_bytes // _ENTRY_BYTES, 1)
-        self._offsets: dict[bytes, int] = {}
+        self._shards: list[dict[bytes, int]] = [{} for _ in range(_SHARDS)]
+        self._count = 0
         self.latest_offset = -1
         """The map covers all records up to this offset."""
 
     def __len__(self) -> int:
-        return len(self._offsets)
+        return self._count
 
     @property
     def is_full(self) -> bool:
-        return len(self._offsets) >= self._entries_max
+        return self._count >= self._entries_max
 
     def advance_to(self, offset: int) -> None:
         """Record that the map covers all records up to `offset`."""
@@ -74,12 +80,29 @@ class OffsetMap:
 
     def put(self, key: bytes, offset: int) -> None:
         stored = _stored_key(key)
-        assert offset > self._offsets.get(stored, -1), "records are mapped in the order of the log"
-        self._offsets[stored] = offset
+        shard = self._shard_of(stored)
+        previous = shard.get(stored, -1)
+        assert offset > previous, "records are mapped in the order of the log"
+        shard[stored] = offset
+        if previous < 0:
+            self._count += 1
 
     def get(self, key: bytes) -> int:
         """Return the latest offset of a key, or -1 if it has none."""
-        return self._offsets.get(_stored_key(key), -1)
+        stored = _stored_key(key)
+        return self._shard_of(stored).get(stored, -1)
+
+    def discard(self, count: int) -> None:
+        """Remove at least `count` keys, or all. Freeing a full map at once would stall the event loop."""
+        remaining = self._count - count
+        for shard in self._shards:
+            if self._count <= remaining:
+                return
+            self._count -= len(shard)
+            shard.clear()
+
+    def _shard_of(self, stored: bytes) -> dict[bytes, int]:
+        return self._shards[hash(stored) % _SHARDS]
 
 
 def _stored_key(key: bytes) -> bytes:

@@ -24,6 +24,7 @@ from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.partitions.partitions import Partitions
 
 _log = logging.getLogger("kafka.log.LogCleaner")
+_KEYS_FREED_PER_STEP = 10_000
 _THROTTLE_PAUSE_S = 0.1
 _NO_ROOM_PAUSE_MS = 60_000
 
@@ -108,6 +109,15 @@ class Cleaner:
 
     async def _clean(self, found: Cleanable) -> bool:
         """Clean one log. Return whether it succeeded."""
+        offsets = OffsetMap(self.buffer_bytes)
+        has_succeeded = await self._run_round(found, offsets)
+
+        while len(offsets) > _KEYS_FREED_PER_STEP:
+            offsets.discard(_KEYS_FREED_PER_STEP)
+            await asyncio.sleep(0)
+        return has_succeeded
+
+    async def _run_round(self, found: Cleanable, offsets: OffsetMap) -> bool:
         log = found.log
         truncations = log.truncations
         try:
@@ -117,7 +127,6 @@ class Cleaner:
             await self._measure_room(log)
             if log.truncations != truncations:
                 return False
-            offsets = OffsetMap(self.buffer_bytes)
             steps = clean(
                 found, offsets, self._clock.now(), on_io=self._count_io, room_bytes=lambda: self._room_bytes
             )
