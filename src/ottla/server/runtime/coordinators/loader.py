@@ -32,8 +32,8 @@ BAD_LOG = (
 """Errors of a log that can't be replayed. Loading it again would fail, too."""
 RECORDS_PER_STEP = 250
 """Records to replay in one step: about five milliseconds of work."""
-_READ_BYTES_MAX = 48 * 1024
-"""Bytes to read in one step: at most 800 batches, which take a few milliseconds."""
+_READ_BYTES_MAX = 24 * 1024
+"""Bytes to read in one step: at most 400 batches, which take a few milliseconds."""
 
 
 class CoordinatorLoader(Generic[State]):
@@ -68,10 +68,10 @@ class CoordinatorLoader(Generic[State]):
         queue = LogReplayQueue(self._machine.overwriting_types, committed_end)
         while self.end_offset < self._partition.log.log_end_offset:
             yield from self._read(queue)
-            if self.end_offset < self._partition.log.log_end_offset:
-                yield None
+            yield None
             if queue.is_full or self.end_offset >= self._partition.log.log_end_offset:
                 yield from self._replay_all(queue.pop_all(), committed_end)
+                yield None
 
     def _next_batches(self) -> tuple[bytes, Offset]:
         """Return the next batches, and the offset after them."""
