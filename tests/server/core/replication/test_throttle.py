@@ -21,6 +21,13 @@ def test_without_a_limit_nothing_is_throttled() -> None:
     assert not throttle.is_exceeded(0)
 
 
+def test_a_throttle_without_a_limit_keeps_only_its_latest_windows() -> None:
+    throttle = Throttle(windows=3, window_ms=1_000)
+    for second in range(10):
+        throttle.record(1, second * 1_000)
+    assert len(throttle._samples) == 3
+
+
 def test_a_topic_can_throttle_single_replicas_or_all() -> None:
     some, all_ = frozenset({"0:1", "3:2"}), frozenset({"*"})
     assert [is_throttled(some, partition, 1) for partition in (0, 3)] == [True, False]

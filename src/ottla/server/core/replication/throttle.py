@@ -30,19 +30,23 @@ class Throttle:
             since_ms, before = self._samples.pop()
             self._samples.append((since_ms, before + size))
         else:
+            self._drop_expired(now_ms)  # without a limit, nothing else does
             self._samples.append((now_ms, size))
 
     def is_exceeded(self, now_ms: int) -> bool:
         """Return whether the rate is above the limit."""
         if self.bytes_per_s == UNLIMITED:
             return False
-        while self._samples and now_ms - self._samples[0][0] >= self._windows * self._window_ms:
-            self._samples.popleft()
+        self._drop_expired(now_ms)
         if not self._samples:
             return False
         assert now_ms >= self._samples[-1][0], "samples have monotonic times"
         measured_ms = max(now_ms - self._samples[0][0], self._window_ms)
         return sum(size for _, size in self._samples) * 1000 > self.bytes_per_s * measured_ms
+
+    def _drop_expired(self, now_ms: int) -> None:
+        while self._samples and now_ms - self._samples[0][0] >= self._windows * self._window_ms:
+            self._samples.popleft()
 
 
 class Throttles(NamedTuple):
