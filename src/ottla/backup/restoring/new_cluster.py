@@ -21,6 +21,7 @@ from ottla.protocol.wire.metadata_records import decode_metadata_record
 from ottla.server.config.tiering import MetadataTopicSettings
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.remote_prefix import RemotePrefix
+from ottla.server.core.metadata.configs import ALL_BROKERS
 from ottla.server.core.metadata.image import EMPTY, MetadataImage
 from ottla.server.core.metadata.partitions import NO_LEADER
 from ottla.server.core.metadata.replay import apply_all
@@ -104,7 +105,7 @@ class NewCluster:
         self.leader_epoch = epoch_of_restore(max(epochs, default=0)) + EPOCHS_PER_RESTORE
         self.id = restored_cluster_id(manifest.point_ms, brokers, label, keeps_expired=keeps_expired)
         self._stored = stored_image(manifest, keeps_expired=keeps_expired)
-        self._log_configs: dict[str, LogConfig] = {}
+        self._log_configs: dict[tuple[str, int], LogConfig] = {}
         count = self.history.metadata_partitions if self.is_tiered else 0
         self._metadata_topic = new_topic(MetadataTopicSettings(count, None, None), len(self.brokers))
         factor = self._metadata_topic.replication_factor
@@ -124,10 +125,17 @@ class NewCluster:
             return sha256(self.id.encode()).digest()[:16]
         return self.manifest.topics[topic].id
 
-    def log_config(self, topic: str) -> LogConfig:
-        if topic not in self._log_configs:
-            self._log_configs[topic] = LogConfig.of(topic_configs(self._stored, topic))
-        return self._log_configs[topic]
+    def log_config(self, topic: str, node_segment_bytes: int) -> LogConfig:
+        """Return a topic's configuration on a node whose `log.segment.bytes` is `node_segment_bytes`.
+
+        As on a broker, a cluster-wide segment size overrides the node's, and the topic's overrides both.
+        """
+        key = topic, node_segment_bytes
+        if key not in self._log_configs:
+            cluster_wide = self._stored.configs.get(ALL_BROKERS).get("log.segment.bytes")
+            defaults = {"segment.bytes": cluster_wide or str(node_segment_bytes)}
+            self._log_configs[key] = LogConfig.of(defaults | topic_configs(self._stored, topic))
+        return self._log_configs[key]
 
     def prefix(self, partition: TopicPartition) -> RemotePrefix | None:
         """Return what precedes the local records of a partition with history."""

@@ -128,7 +128,7 @@ class StagedLogs:
                 self._disk, self.directory(staged), cluster, partition, start
             )
         log = self._open[staged.id]
-        config = cluster.log_config(partition.topic)
+        config = cluster.log_config(partition.topic, self.node.config.values.number("log.segment.bytes"))
         log.update_config(replica_config(config))
         if log.segments.active.size >= config.segment_bytes:
             log.roll(now())
