@@ -37,6 +37,7 @@ _SEGMENT_BYTES_MIN: Final = 128 * 1024 * 1024
 _INDEX_INTERVAL_BYTES: Final = 64 * 1024
 """Sparser than a broker's index, because the indexes of all active segments are in memory."""
 _ANY_EPOCH: Final = LeaderEpoch(2**31 - 1)
+_ANY_OFFSET: Final = 2**63 - 1
 
 
 @cache
@@ -115,6 +116,7 @@ def _open(
         clean=is_clean,
         log_start_offset=start_offset,
         recovery_point=durable_end,
+        high_watermark=_ANY_OFFSET,  # even the batches after the checkpoint came from the backup
     )
     while True:
         try:
@@ -129,6 +131,7 @@ def append_new(log: PartitionLog, run: Buffer) -> None:
     new = (position for position, header in batches(run) if header.base_offset >= log.log_end_offset)
     if (position := next(new, None)) is not None:
         log.append_as_follower(memoryview(run)[position:], _ANY_EPOCH, now())
+        log.replicated_to(log.log_end_offset)  # a backup contains only replicated records
         log.segments.active.time_index.write()
 
 
