@@ -218,6 +218,17 @@ groups:
             the node uses a whole processor, let producers send larger batches, set quotas, or add brokers. If it
             does not, it waits for its disk, or the machine or a limit of its container withholds the processor.
 
+      - alert: OttlaNodeMemoryHigh
+        expr: process_resident_memory_bytes > 1e9 and on (job, instance) ottla_node_info
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 1 GB of memory."
+          description: >-
+            The node needs more memory than the sizing guide plans for, not counting the page cache. If usage
+            follows the number of partitions or clients, add memory or brokers. If it keeps rising under a steady
+            load, check `ottla status`, and restart one node at a time before memory runs out.
+
       - alert: OttlaTransactionOpenTooLong
         expr: ottla_transactions_oldest_age_seconds > 60
         for: 4m
