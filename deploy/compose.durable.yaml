@@ -10,6 +10,11 @@ x-node: &node
     KAFKA_DEFAULT_REPLICATION_FACTOR: 3
     KAFKA_MIN_INSYNC_REPLICAS: 2
     KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: 1 # sync before acknowledging, so that a power cut loses nothing
+    # Smaller segments shorten crash recovery and coordinator failover.
+    KAFKA_LOG_SEGMENT_BYTES: 134217728
+    KAFKA_OFFSETS_TOPIC_SEGMENT_BYTES: 16777216
+    KAFKA_TRANSACTION_STATE_LOG_SEGMENT_BYTES: 16777216
+    KAFKA_SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES: 16777216
 
 services:
   controller-1:

@@ -108,6 +108,17 @@ def test_each_documented_audit_log_is_in_the_only_directory_that_the_unit_create
     assert set(directories) == {f"/var/lib/{state}"}
 
 
+def test_all_production_setups_use_the_same_small_segments() -> None:
+    settings = parse_properties((ROOT / "deploy/docker/production/node.properties").read_bytes())
+    sizes = {name: int(value) for name, value in settings.items() if name.endswith("segment.bytes")}
+    assert sorted(sizes.values()) == [16 * 1024**2] * 3 + [128 * 1024**2]
+
+    for name, size in sizes.items():
+        variable = "KAFKA_" + name.upper().replace(".", "_")
+        assert f"{variable}: {size}\n" in (ROOT / "deploy/compose.durable.yaml").read_text()
+        assert f"\n{name}={size}\n" in (ROOT / "docs/operations/systemd.md").read_text()
+
+
 def test_nodes_in_containers_write_their_audit_log_to_standard_output() -> None:
     settings = parse_properties((ROOT / "deploy/docker/production/node.properties").read_bytes())
     assert settings["ottla.audit.log.file"] == "/dev/stdout"

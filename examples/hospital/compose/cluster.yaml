@@ -6,6 +6,7 @@ x-volumes: &volumes ["tier:/files"]
 
 x-variables: &variables
   <<: *tier
+  KAFKA_LOG_SEGMENT_BYTES: "1073741824" # the metadata of tiered segments never expires
   KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
   # By default, Kafka forgets a group after a week without members. Billing would then bill everyone again.
   KAFKA_OFFSETS_RETENTION_MINUTES: "2147483647"
