@@ -9,6 +9,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.consumer import Consumer
 from ottla.client.core.admin.topics import create_topic
 from ottla.client.producer import Producer
+from ottla.host.ports import ObjectStore
 from ottla.net.channel import Channel
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.message import Message
@@ -74,10 +75,13 @@ def in_a_cluster(
     check: Callable[[SmallCluster], Awaitable[None]],
     settings: dict[str, str] | None = None,
     controllers: int = 1,
+    object_store: ObjectStore | None = None,
 ) -> None:
     """Start a cluster whose nodes have the `settings`, and run `check`."""
     world = SimWorld(1)
     members = create_cluster(world, controllers, 3, settings or {})
+    for broker in members.brokers:
+        broker.object_store = object_store
 
     async def live() -> None:
         await asyncio.gather(*(machine.start() for machine in members.machines))
