@@ -1,6 +1,8 @@
 """A map whose entries expire.
 
-Entries are grouped into time segments, so that a whole segment can be deleted at once.
+Entries are grouped into time segments, so that expired entries are adjacent in the storage. A segment can
+hold millions of entries, so each write deletes only a few. Deleting them all at once would stall the task,
+and its `Journal` would keep every deleted value in memory.
 """
 
 from collections.abc import Iterable, Iterator
@@ -20,6 +22,8 @@ _DELETIONS_PER_CHANGE: Final = 2
 
 Deletions must outpace the writes, but must not make a transaction too large.
 """
+_EXPIRED_PER_WRITE: Final = 16
+"""Expired entries need no tombstones in the changelog, so a write can delete more of them."""
 TIME_MAX: Final = 2**63 - 1
 
 
@@ -38,6 +42,9 @@ class Segments:
         self._latest_ms = -1 if latest is None else int.from_bytes(latest)
         self.first_live_ms = self.first_needed_ms
         """Entries before this time have expired."""
+        self._deleted_before = self._prefix(0)
+        """All entries before this storage key are deleted."""
+        self._expired_before = self._prefix(self.first_live_ms)
 
     @property
     def first_needed_ms(self) -> int:
@@ -55,7 +62,11 @@ class Segments:
             self._storage.put(_LATEST, time_ms.to_bytes(8))
             self.first_live_ms = max(0, time_ms - self._retention_ms + 1)
             if before // self._segment_ms < self.first_live_ms // self._segment_ms:
-                self._expire()
+                self._expired_before = self._prefix(self.first_live_ms)
+
+        if self._deleted_before < self._expired_before:
+            self._delete_oldest(self._expired_before, _EXPIRED_PER_WRITE)
+
         key_bytes = self._prefix(time_ms) + key
         if value is None:
             self._storage.delete(key_bytes)
@@ -84,9 +95,14 @@ class Segments:
     def _prefix(self, time_ms: int) -> bytes:
         return _SEGMENT.pack(time_ms // self._segment_ms)
 
-    def _expire(self) -> None:
-        for key_bytes, _ in self._storage.range(self._prefix(0), self._prefix(self.first_live_ms)):
-            self._storage.delete(key_bytes)
+    def _delete_oldest(self, end: bytes, count: int) -> list[bytes]:
+        """Delete up to `count` entries before the storage key `end`, and return their storage keys."""
+        keys = [key for key, _ in islice(self._storage.range(self._deleted_before, end), count)]
+        for key in keys:
+            self._storage.delete(key)
+
+        self._deleted_before = keys[-1] if keys else end
+        return keys
 
 
 class JoinedSegments(Segments):
@@ -108,9 +124,8 @@ class JoinedSegments(Segments):
 
     def reload(self) -> None:
         super().reload()
-        self._deleted_before = self._prefix(0)
-        """All entries before this storage key are deleted."""
         self.first_live_ms = 0
+        self._expired_before = self._prefix(0)
 
     def put(self, time_ms: int, key: bytes, value: bytes | None) -> None:
         """Set or delete a value. The latest time advances here, so that `Segments.put` expires nothing."""
@@ -124,11 +139,8 @@ class JoinedSegments(Segments):
         self._log(key, value, timestamp)
         end = self._prefix(min(segments.first_needed_ms for segments in self.joined))
         if self._deleted_before < end:
-            unneeded = list(islice(self._storage.range(self._deleted_before, end), _DELETIONS_PER_CHANGE))
-            for key_bytes, _ in unneeded:
-                self._storage.delete(key_bytes)
+            for key_bytes in self._delete_oldest(end, _DELETIONS_PER_CHANGE):
                 self._log(key_bytes[_SEGMENT.size :], None, timestamp)
-            self._deleted_before = unneeded[-1][0] if unneeded else end
 
     def _starts(self, first_ms: int, last_ms: int) -> Iterator[int]:
         """Return the start times of the non-empty segments only.
