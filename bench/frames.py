@@ -30,11 +30,17 @@ _OVERHEAD = 1_000
 
 
 def produce_frame(
-    topic: str, value_bytes: int, acks: int = 1, *, partition: int = 0, producer_id: int = -1
+    topic: str,
+    value_bytes: int,
+    acks: int = 1,
+    *,
+    partition: int = 0,
+    producer_id: int = -1,
+    key: bytes | None = None,
 ) -> bytes:
     """Return a Produce frame with one record. Its timestamp is current, as retention deletes old records."""
     value = bytes(value_bytes - _OVERHEAD if value_bytes >= MIB else value_bytes)
-    records = [Record(0, int(time.time() * 1_000), None, value)]
+    records = [Record(0, int(time.time() * 1_000), key, value)]
     first = -1 if producer_id < 0 else 0
     batch = bytes(build_batch(records, producer_id=producer_id, producer_epoch=first, base_sequence=first))
     data = PartitionProduceData(index=partition, records=batch)

@@ -17,6 +17,8 @@ CONFLUENT = "confluent-kafka"
 QUIX = "Quix Streams"
 FASTSTREAM = "FastStream"
 POSTGRES = "PostgreSQL"
+AGING = "Aging"
+"""The section for which reports show all figures."""
 _FURTHER_MAIN_FIGURES = {
     "three nodes, 20,000 partitions": (LOOP_PAUSE, RESTART),
     "read 2 GB of history": (P99, P99_RISE),
@@ -60,7 +62,8 @@ class Row:
 
     @property
     def is_always_shown(self) -> bool:
-        return self.figure.is_condition or self.figure in _FURTHER_MAIN_FIGURES.get(self.case, ())
+        is_main = self.section == AGING or self.figure in _FURTHER_MAIN_FIGURES.get(self.case, ())
+        return is_main or self.figure.is_condition
 
     @property
     def cost(self) -> float | None:

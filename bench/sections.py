@@ -4,6 +4,7 @@ import re
 
 from bench.cases import (
     aged_cluster,
+    aging,
     backup,
     change_capture,
     clients,
@@ -16,6 +17,7 @@ from bench.cases import (
     logs,
     planner,
     python_clients,
+    recovery,
     requests,
     scale,
     search,
@@ -27,7 +29,7 @@ from bench.cases import (
     transactions,
 )
 from bench.cases.case import Case
-from bench.results import CONFLUENT, FASTSTREAM, KAFKA, OURS, QUIX
+from bench.results import AGING, CONFLUENT, FASTSTREAM, KAFKA, OURS, QUIX
 
 SECTIONS: dict[str, list[Case]] = {
     "A hospital": hospital.CASES,
@@ -43,6 +45,7 @@ SECTIONS: dict[str, list[Case]] = {
     "Groups": [*groups.CASES, *group_loading.CASES],
     "Security": security.CASES,
     "Logs": [*logs.CASES, *backup.CASES, *aged_cluster.CASES],
+    AGING: [*aging.CASES, *recovery.CASES],
     "Tiered storage": tiering.CASES,
     "Three nodes": cluster.CASES,
     "Size": [*size.CASES, *planner.CASES, *search.CASES],

@@ -34,7 +34,7 @@ _SETTINGS = {
     "rlmm.config.remote.log.metadata.topic.replication.factor": "1",
     "rlmm.config.remote.log.metadata.topic.min.isr": "1",
 }
-_CHUNK_CACHE = {
+CHUNK_CACHE = {
     "rsm.config.chunk.size": str(4 * 2**20),
     "rsm.config.fetch.chunk.cache.class": "io.aiven.kafka.tieredstorage.fetch.cache.MemoryChunkCache",
     "rsm.config.fetch.chunk.cache.size": str(128 * 2**20),
@@ -48,7 +48,7 @@ def _with_history(contender: Contender, brokers: int, megabytes: int) -> Iterato
     """Yield nodes whose first one has a tiered partition, and the number of its records."""
     count = int(megabytes * 1e6 / _SIZE * contender.scale)
     with tempfile.TemporaryDirectory(prefix="tier-") as store:
-        settings = plugin_settings(Path(store)) | _SETTINGS | (_CHUNK_CACHE if contender.apache else {})
+        settings = plugin_settings(Path(store)) | _SETTINGS | (CHUNK_CACHE if contender.apache else {})
         with contender.new(brokers, settings) as nodes:
             nodes.start()
             nodes.create([_TOPIC], configs=_TIERED, replicas=1)
