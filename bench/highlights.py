@@ -20,7 +20,7 @@ ENGLISH = Language(
     what="What",
     no_ratio="A ratio is omitted if Apache Kafka never warmed up, fell behind, or saturated the machine.",
     readme=(
-        "A node starts in {} and uses {}. Apache Kafka needs {} and {}\n"
+        "An empty node starts in {} and uses {}. Apache Kafka needs {} and {}\n"
         "(`{command}`, [{date}](docs/performance.md#startup-and-idle))."
     ),
 )
@@ -28,7 +28,7 @@ SPANISH = Language(
     what="Qué",
     no_ratio="Se omite el cociente si Apache Kafka no llegó a calentarse, se retrasó o saturó la máquina.",
     readme=(
-        "Un nodo arranca en {} y usa {}. Apache Kafka necesita {} y {}\n"
+        "Un nodo vacío arranca en {} y usa {}. Apache Kafka necesita {} y {}\n"
         "(`{command}`, [{date}](docs/performance.md#startup-and-idle))."
     ),
 )
