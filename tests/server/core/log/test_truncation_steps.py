@@ -8,6 +8,7 @@ from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import (
     START_MS,
+    a_batch,
     a_log,
     a_transactional_batch,
     an_idempotent_batch,
@@ -20,7 +21,8 @@ from tests.server.core.log.a_log import (
 from tests.server.core.log.memory_disk import MemoryDisk
 
 _BATCHES = 2000
-_SHALLOW_STEPS = 2
+_SHALLOW_STEPS = 3
+"""One step each for loading the producers, replaying the last batches and changing the log."""
 
 
 def fill(log: PartitionLog, count: int = _BATCHES) -> PartitionLog:
@@ -142,3 +144,48 @@ def test_a_future_timestamp_stays_the_largest_without_a_scan_of_later_batches() 
     fill(log, 2).truncate_to(Offset(32), at())
 
     assert log.segments.active.largest == (START_MS + 60_000, 0)
+
+
+def test_a_flipped_bit_in_an_offset_does_not_end_the_replay() -> None:
+    log = a_log(index_interval_bytes=200)
+    put(log, a_transactional_batch(b"committed", producer=2))
+    position = log.size
+    put(log, a_batch(b"plain"))
+    put_marker(log, producer=2, committed=True)
+    fill(log, 30).segments.active.file.write(position, b"\x01")
+
+    truncate(log, 30)
+
+    assert (log.last_stable_offset(Offset(30)), last_sequence(log)) == (30, 29)
+
+
+def test_a_transaction_from_before_the_damage_reopens_when_its_abort_is_truncated() -> None:
+    log = a_log(index_interval_bytes=200)
+    put(log, a_transactional_batch(b"aborted", producer=2))
+    put_marker(fill(log, 29), producer=2, committed=False)
+    corrupt(log, 5)
+
+    truncate(log, 30)
+    put_marker(log, producer=2, committed=False)
+
+    assert log.aborted_transactions(Offset(0), Offset(31)) == [(2, 0)]
+
+
+def test_a_retry_of_a_batch_from_before_the_damage_is_still_a_duplicate() -> None:
+    log = a_log(index_interval_bytes=200)
+    put(log, an_idempotent_batch(b"once", producer=2, sequence=0))
+    corrupt(fill(log, 30), 5)
+
+    truncate(log, 30)
+
+    assert put(log, an_idempotent_batch(b"once", producer=2, sequence=0)).duplicate
+
+
+def test_a_truncation_is_shallow_after_a_clean_restart_with_unreplicated_records() -> None:
+    log = fill(a_log(disk := MemoryDisk()))
+    log.checkpoint_producers(Offset(_BATCHES))
+    fill(log, 5).close(at())
+    log, _ = opened(disk, clean=True, high_watermark=_BATCHES + 2)
+
+    assert truncate(log, _BATCHES + 3) <= _SHALLOW_STEPS
+    assert last_sequence(log) == _BATCHES + 2

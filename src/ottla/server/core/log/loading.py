@@ -374,14 +374,17 @@ class _LogLoader:
         self._partition_dir.remove_discarded()
 
     def _remove_stray_snapshots(self) -> None:
-        """Remove snapshots without a segment, except for the one of the last clean shutdown."""
+        """Remove snapshots without a segment, except for the latest one and the latest committed one."""
         bases = set(self._segments.base_offsets)
         strays = [offset for offset in self._snapshots.offsets if offset not in bases]
-        newest = self._segments.active.base_offset
+        recent = [offset for offset in strays if offset > self._segments.active.base_offset]
+        committed = [
+            offset for offset in recent if offset <= self._producers.state.unreplicated.high_watermark
+        ]
+
         for offset in strays:
-            if offset != strays[-1] or offset < newest:
+            if offset not in recent[-1:] + committed[-1:]:
                 self._snapshots.remove(offset)
-        assert len(set(self._snapshots.offsets) - bases) <= 1, "at most one snapshot has no segment"
 
 
 def _epoch_before(offset: int, segments: Sequence[Segment]) -> int:

@@ -696,6 +696,7 @@ class PartitionLog(ReadableLog):
             done(None)
 
     def _complete_files(self) -> None:
+        self._producers.save_committed_copy(self.segments.active.base_offset)
         self._producers.take_snapshot()
         self.segments.active.become_inactive()
 

@@ -11,6 +11,8 @@ Invariants:
   the log restarts or forgets its producers.
 - A copy is replaced only when the high watermark has reached its successor, so there are at most two.
 - Copies are only a shortcut. Without a suitable one, the truncation starts from a snapshot.
+- Recovery takes a copy at the checkpointed high watermark. A clean shutdown with unreplicated records saves
+  one as a snapshot, so a restart doesn't lose the shortcut.
 
 For example, a leader copies its state at offset 1,000. Five seconds later, the log ends at 1,500 and the high
 watermark is 1,490, so it adds a copy at 1,500. If an election then truncates the log to 1,495, the replay

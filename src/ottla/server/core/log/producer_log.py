@@ -5,23 +5,24 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import cache
 from itertools import islice
 
-from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
-from ottla.server.core.log.append_refused import AppendRefused
-from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.producer_copies import ProducerCopies, ProducerCopy
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
-from ottla.server.core.log.producer_snapshots import ProducerSnapshots, SnapshotDamaged, decode
+from ottla.server.core.log.producer_replay import SegmentReplay
+from ottla.server.core.log.producer_snapshots import (
+    ProducerSnapshots,
+    SnapshotContent,
+    SnapshotDamaged,
+    decode,
+)
 from ottla.server.core.log.producer_state import ProducerState, Staged
 from ottla.server.core.log.read_ahead import FileRange, ReadSteps
-from ottla.server.core.log.segment import SCAN_BYTES, Segment
+from ottla.server.core.log.segment import Segment
 from ottla.server.core.log.segments import Segments
 from ottla.server.core.log.transaction_index import AbortedTransaction
 
 PRODUCER_EXPIRATION_MS = 24 * 60 * 60 * 1000
 """Kafka's default of `producer.id.expiration.ms`."""
-_BATCHES_PER_STEP = 250
 _PRODUCERS_PER_STEP = 1000
-_READ_AHEAD_BYTES = 1 << 20
 _OFFSET_MAX = 2**63 - 1
 
 
@@ -71,6 +72,19 @@ class ProducerLog:
         """Keep a copy of the state for later truncations, if one is due (`producer_copies.py`)."""
         self.copies.update(self.state.producers, self.end_offset, self.state.unreplicated.high_watermark)
 
+    def save_committed_copy(self, segment_base: int) -> None:
+        """Write the latest committed copy as a snapshot, if the log may be truncated after a restart."""
+        high_watermark = self.state.unreplicated.high_watermark
+        copy = self.copies.latest_between(segment_base + 1, high_watermark)
+        if (
+            high_watermark < self.end_offset
+            and copy is not None
+            and copy.offset not in self.snapshots.offsets
+        ):
+            content = SnapshotContent()
+            content.update({entry.producer_id: entry for entry in copy.entries})
+            self.snapshots.write(copy.offset, content)
+
     def restart_at(self, offset: int) -> None:
         """Remove all state, because the log starts again at `offset`."""
         self.state.clear()
@@ -113,8 +127,6 @@ class ProducerLog:
     def roll_back_to(self, earlier: "ProducerLog") -> None:
         """Take over the result of a separate replay, because the log was truncated to its end offset."""
         self.end_offset = earlier.end_offset
-        if earlier.damage is not None:  # the replay has dropped all transactions from before the damage
-            earlier.state.reopen_transactions(self.state, self.end_offset)
         self.state.roll_back_to(earlier.state)
 
         self.copies.truncate_to(self.end_offset)
@@ -137,7 +149,8 @@ class ProducerLog:
         if end > self.end_offset:
             must_be_intact = segments.between(log_start, end) if end > log_start else []
             for segment in segments.between(self.end_offset, end):
-                yield from self._replay_segment(segment, end, skips_damage=segment not in must_be_intact)
+                on_damage = None if segment in must_be_intact else self._skip_damage
+                yield from SegmentReplay(self.state, segment, on_damage).steps(self.end_offset, end)
 
         assert self.end_offset <= end, "the state of producers contains no truncated records"
         self.end_offset = end
@@ -145,8 +158,7 @@ class ProducerLog:
     def replay_from_copy(self, copy: ProducerCopy, segment: Segment, end: int) -> ReadSteps:
         """Rebuild the state at `end` from an earlier copy in the same segment. Damage is skipped."""
         yield from self._load(copy.offset, copy.entries)
-        if end > copy.offset:
-            yield from self._replay_segment(segment, end, skips_damage=True)
+        yield from SegmentReplay(self.state, segment, self._skip_damage).steps(copy.offset, end)
         self.end_offset = end
 
     def _load(
@@ -184,66 +196,10 @@ class ProducerLog:
             self.snapshot_offset = offset
             return
 
-    def _replay_segment(self, segment: Segment, end: int, *, skips_damage: bool) -> ReadSteps:
-        """Apply the segment's batches from `end_offset` up to `end`. Does not change its indexes."""
-        yield [FileRange.whole(segment.index.file)]
-
-        position: int | None = segment.index.lookup(self.end_offset)
-        while position is not None:
-            try:
-                yield from self._replay_batches(segment, position, end)
-                return
-            except (AppendRefused, CorruptBatch, InvalidRecord, UnsupportedCompression) as damage:
-                if not skips_damage:
-                    raise
-                self.damage = str(damage)
-
-            # The damage may hide markers, and a transaction that stayed open would block consumers forever.
-            self.state.clear()
-            position = segment.index.position_above(max(position, segment.index.lookup(self.end_offset - 1)))
-            yield None
-
-    def _replay_batches(self, segment: Segment, start_position: int, end: int) -> ReadSteps:
-        loaded = _range_from(segment, start_position)
-        yield [loaded]
-
-        staged = Staged()
-        for count, (position, header) in enumerate(segment.batches_from(start_position), 1):
-            next_offset = header.last_offset + 1
-            next_position = position + header.size
-            if next_offset > end:
-                break
-
-            if next_offset > self.end_offset:
-                self.end_offset = next_offset
-                if header.producer_id >= 0:
-                    data = segment.file.read(position, header.size) if header.is_control else b""
-                    self.state.stage(staged, data, 0, header, header.base_offset, Origin.REPLICATION)
-
-            if next_offset == end:  # stop without reading the next batch, which may be damaged
-                segment.cache_position(end, next_position)
-                break
-
-            must_pause = count % _BATCHES_PER_STEP == 0
-            if must_pause:
-                self._apply(staged)
-                staged = Staged()
-                yield None
-            if must_pause or loaded.end < min(next_position + SCAN_BYTES, segment.size):
-                loaded = _range_from(segment, next_position)
-                yield [loaded]
-
-        self._apply(staged)
-        yield None
-
-    def _apply(self, staged: Staged) -> None:
-        self.state.commit(staged)
-        for completed in staged.completed:
-            self.state.complete(completed)
-
-
-def _range_from(segment: Segment, position: int) -> FileRange:
-    return FileRange(segment.file, position, min(position + _READ_AHEAD_BYTES, segment.size))
+    def _skip_damage(self, damage: Exception) -> None:
+        # The damage may hide markers, and a transaction that stayed open would block consumers forever.
+        self.state.clear()
+        self.damage = str(damage)
 
 
 def _is_active_after(limit_ms: int, segments: Segments) -> Callable[[ProducerEntry], bool]:

@@ -176,14 +176,6 @@ class ProducerState:
         self.ongoing = earlier.ongoing
         self._first_attempts.clear()
 
-    def reopen_transactions(self, later: "ProducerState", offset: int) -> None:
-        """Add the transactions that started before `offset`, and are still open in the `later` state."""
-        for start, producer_id in later.ongoing.items():
-            if start < offset:
-                entry = self.producers.pop(producer_id, ProducerEntry(producer_id))
-                self.ongoing.pop(entry.transaction_start, None)
-                self.load([entry._replace(transaction_start=start)])
-
     def adopt(self, entries: Iterable[ProducerEntry]) -> None:
         """Use the entries of another log with the same records. The open transactions stay as they are."""
         for entry in entries:

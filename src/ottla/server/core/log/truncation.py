@@ -26,9 +26,11 @@ from collections.abc import Callable
 
 from ottla.host.ports import Disk
 from ottla.protocol.records.batch import HEADER_SIZE
+from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
 from ottla.server.core.log.producer_log import ProducerLog
+from ottla.server.core.log.producer_replay import position_after, range_near
 from ottla.server.core.log.read_ahead import FileRange, ReadSteps
-from ottla.server.core.log.segment import SCAN_BYTES, Segment
+from ottla.server.core.log.segment import Segment
 from ottla.server.core.log.segment_files import DELETED
 from ottla.server.core.log.segments import Segments
 
@@ -67,6 +69,8 @@ class Truncation:
         if segment is None or offset >= self._current.end_offset:
             return  # the truncation removes everything or nothing
 
+        position = yield from position_after(segment, offset)
+
         # A copy from an earlier segment is older than the snapshot at the start of this one.
         copy = self._current.copies.latest_between(segment.base_offset, offset)
         if not self._has_producers:
@@ -76,21 +80,47 @@ class Truncation:
         else:
             yield from self.producers.replay(self._segments, log_start=offset, end=offset, now_ms=now_ms)
 
+        if self.producers.damage is not None:
+            yield from self._repair_producers()
+
+        yield None  # even the shortest truncation writes files, and an election can cause thousands
         yield from _read_by_truncation(segment, offset)
-        segment.position_of(offset)  # fail now, rather than halfway through the truncation
+        segment.cache_position(offset, position)
+
+    def _repair_producers(self) -> ReadSteps:
+        """Restore the producers that the replay dropped at a corrupt batch, as far as the log knows them."""
+        offset = self.offset
+        current = self._current.state
+        entries = dict(self.producers.state.producers)
+        for entry in current.producers.values():
+            if batches := tuple(batch for batch in entry.batches if batch.last_offset < offset):
+                replayed = entries.get(entry.producer_id)
+                start = NO_OFFSET if replayed is None else replayed.transaction_start
+                entries[entry.producer_id] = entry._replace(batches=batches, transaction_start=start)
+
+        # Missing a transaction that goes on to commit does no harm. All others are open or in an index.
+        later = self._segments.between(offset, self._current.end_offset)
+        yield [FileRange.whole(file) for segment in later if (file := segment.transactions.file) is not None]
+        starts = {producer_id: start for start, producer_id in current.ongoing.items() if start < offset}
+        for aborted in self._segments.aborted_transactions(offset, offset):
+            starts[aborted.producer_id] = aborted.first_offset
+        for producer_id, start in starts.items():
+            entry = entries.get(producer_id) or ProducerEntry(producer_id)
+            entries[producer_id] = entry._replace(transaction_start=start)
+
+        self.producers.state.clear()
+        self.producers.state.load(entries.values())
 
 
 def _read_by_truncation(segment: Segment, offset: int) -> ReadSteps:
     """Yield what `Segment.truncate_to` reads: the indexes, the first header and the batches near `offset`."""
     yield [FileRange.whole(segment.index.file)]
-    start = segment.index.lookup(offset - 1)
-    end = segment.index.position_above(start) or segment.size
 
     log_file, *indexes = segment.files
     yield [
         *map(FileRange.whole, indexes),
         FileRange(log_file, 0, min(HEADER_SIZE, segment.size)),
-        FileRange(log_file, start, min(end + SCAN_BYTES, segment.size)),
+        range_near(segment, offset),
     ]
 
 

@@ -1,0 +1,118 @@
+"""Applies the batches of one segment to a producer state, in short steps."""
+
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
+
+from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
+from ottla.server.core.log.append_refused import AppendRefused
+from ottla.server.core.log.origin import Origin
+from ottla.server.core.log.producer_state import ProducerState, Staged
+from ottla.server.core.log.read_ahead import FileRange, ReadSteps
+from ottla.server.core.log.segment import SCAN_BYTES, Segment
+
+_BATCHES_PER_STEP = 250
+_READ_AHEAD_BYTES = 1 << 20
+_DAMAGE = (AppendRefused, CorruptBatch, InvalidRecord, UnsupportedCompression)
+
+
+def range_near(segment: Segment, offset: int) -> FileRange:
+    """Return the bytes that a search for `offset` reads. Reads the offset index."""
+    start = segment.index.lookup(offset - 1)
+    end = segment.index.position_above(start) or segment.size
+    return FileRange(segment.file, start, min(end + SCAN_BYTES, segment.size))
+
+
+def position_after(segment: Segment, end: int) -> Generator[list[FileRange], None, int]:
+    """Return the position after the batches below the offset `end`. Raises CorruptBatch.
+
+    Unlike `Segment.position_of`, this doesn't need the batch at `end` to be intact.
+    """
+    if end <= segment.base_offset:
+        return 0
+
+    yield [FileRange.whole(segment.index.file)]
+    nearby = range_near(segment, end)
+    yield [nearby]
+
+    for position, header in segment.batches_from(nearby.start):
+        if header.last_offset >= end:
+            return position
+        if header.last_offset == end - 1:
+            return position + header.size
+    return segment.size
+
+
+class SegmentReplay:
+    """One pass over a segment. It doesn't change the segment's indexes.
+
+    A corrupt batch is reported to `on_damage`, which must clear the state, and the replay continues at the
+    next index entry. Without that callback, the error is raised.
+    """
+
+    def __init__(
+        self, state: ProducerState, segment: Segment, on_damage: Callable[[Exception], None] | None
+    ) -> None:
+        self._state = state
+        self._segment = segment
+        self._on_damage = on_damage
+        self._position = 0
+
+    def steps(self, start: int, end: int) -> ReadSteps:
+        """Apply the batches between two offsets."""
+        segment = self._segment
+
+        # Go by positions: no checksum covers a batch's offset, so a flipped bit could end the replay early.
+        limit = 0
+        with self._reporting_damage():
+            limit = yield from position_after(segment, end)
+            self._position = yield from position_after(segment, start)
+
+        while self._position < limit:
+            with self._reporting_damage():
+                yield from self._apply_up_to(limit)
+                return
+
+            yield None
+            yield [FileRange.whole(segment.index.file)]
+            self._position = segment.index.position_above(self._position) or limit
+
+    @contextmanager
+    def _reporting_damage(self) -> Iterator[None]:
+        try:
+            yield
+        except _DAMAGE as damage:
+            if self._on_damage is None:
+                raise
+            self._on_damage(damage)
+
+    def _apply_up_to(self, limit: int) -> ReadSteps:
+        segment = self._segment
+        loaded = self._next_range(limit)
+        yield [loaded]
+
+        staged = Staged()
+        for count, (position, header) in enumerate(segment.batches_from(self._position, limit), 1):
+            if header.producer_id >= 0:
+                data = segment.file.read(position, header.size) if header.is_control else b""
+                self._state.stage(staged, data, 0, header, header.base_offset, Origin.REPLICATION)
+            self._position = position + header.size
+
+            must_pause = count % _BATCHES_PER_STEP == 0
+            if must_pause:
+                self._commit(staged)
+                staged = Staged()
+                yield None
+            if must_pause or loaded.end < min(self._position + SCAN_BYTES, limit):
+                loaded = self._next_range(limit)
+                yield [loaded]
+
+        self._commit(staged)
+        yield None
+
+    def _next_range(self, limit: int) -> FileRange:
+        return FileRange(self._segment.file, self._position, min(self._position + _READ_AHEAD_BYTES, limit))
+
+    def _commit(self, staged: Staged) -> None:
+        self._state.commit(staged)
+        for completed in staged.completed:
+            self._state.complete(completed)
