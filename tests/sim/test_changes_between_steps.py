@@ -19,6 +19,7 @@ from ottla.protocol.ids import LeaderEpoch, TopicPartition
 from ottla.protocol.topics import GROUP_METADATA_TOPIC
 from ottla.server.core.log.disk_waits import PAUSE, DiskWait
 from ottla.server.runtime.loop import disk_steps
+from ottla.server.runtime.loop.fair_share import FairShare
 from ottla.server.runtime.loop.step_queue import StepQueue
 from ottla.sim.checkers.logs import check_log
 from ottla.sim.checkers.whole_node import broker_of, partitions_of
@@ -68,12 +69,12 @@ class SuspendedFollower:
     def has_suspended(self) -> bool:
         return self._pauses_left <= 0
 
-    async def _wait(self, wait: DiskWait) -> None:
+    async def _wait(self, wait: DiskWait, share: FairShare | None = None) -> None:
         if wait is PAUSE:
             self._pauses_left -= 1
             if self._pauses_left == 0:
                 await self.resume.wait()
-        await self._end_of(wait)
+        await self._end_of(wait, share)
 
 
 # The changes. Each one waits for its effect, which a move can delay until it has ended.

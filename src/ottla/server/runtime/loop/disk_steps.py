@@ -5,13 +5,14 @@ from collections.abc import Iterable
 from typing import TypeVar
 
 from ottla.server.core.log.disk_waits import PAUSE, DiskSteps, DiskWait
+from ottla.server.runtime.loop.fair_share import FairShare
 
 T = TypeVar("T")
 
 
-async def end_of(wait: DiskWait) -> None:
+async def end_of(wait: DiskWait, share: FairShare | None = None) -> None:
     if wait is PAUSE:
-        await asyncio.sleep(0)
+        await (asyncio.sleep(0) if share is None else share.pause())
         return
 
     is_over = asyncio.Event()
@@ -30,20 +31,21 @@ async def complete(steps: DiskSteps[T]) -> T:
         await end_of(wait)
 
 
-async def complete_all(computations: Iterable[DiskSteps[None]]) -> None:
+async def complete_all(computations: Iterable[DiskSteps[None]], share: FairShare | None = None) -> None:
     """Complete computations side by side, without the cost of a task for each.
 
     Other work runs both after the step before a `PAUSE` and before the step after it. Otherwise, the first or
-    the last steps of all computations would add up to one long step.
+    the last steps of all computations would add up to one long step. With a `share`, that happens only
+    when its time slice has ended.
     """
     waits: dict[DiskSteps[None], DiskWait | None] = dict.fromkeys(computations)
     while waits:
         for steps, previous in list(waits.items()):
             if previous is not None:
-                await end_of(previous)
+                await end_of(previous, share)
 
             wait = waits[steps] = next(steps, None)
             if wait is None:
                 del waits[steps]
             elif wait is PAUSE:
-                await end_of(wait)
+                await end_of(wait, share)

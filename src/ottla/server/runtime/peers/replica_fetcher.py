@@ -22,6 +22,7 @@ from ottla.server.core.replication.fetch_session_handler import FetchSessionHand
 from ottla.server.core.replication.follower import FollowerReplica, Locate, Located, OffsetSpec, TruncateTo
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.disk_steps import complete_all
+from ottla.server.runtime.loop.fair_share import FairShare
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.partitions.copying import carry_out
 from ottla.server.runtime.partitions.partition import Partition
@@ -54,6 +55,7 @@ class ReplicaFetcher:
         self._endpoint = endpoint
         self._client_id = client_id
         self._clock = clock
+        self._share = FairShare(clock)
         self._dialer = dialer
         self._tasks = tasks
         self._skip_remote_prefix = skip_remote_prefix
@@ -143,7 +145,7 @@ class ReplicaFetcher:
             else:
                 others.append(self._carry_out(change, steps))
 
-        await complete_all(others)
+        await complete_all(others, self._share)
         if truncations:
             await self._truncate_all(truncations)
 
@@ -155,7 +157,7 @@ class ReplicaFetcher:
         for change in truncations:
             change.replica.is_truncating = True
 
-        task = self._start(complete_all(map(self._truncate, truncations)))
+        task = self._start(complete_all(map(self._truncate, truncations), FairShare(self._clock)))
         await asyncio.wait([task], timeout=_TRUNCATION_WAIT_S)
 
     def _truncate(self, change: PartitionEffects) -> DiskSteps[None]:

@@ -1,0 +1,30 @@
+"""Gives a computation that clients wait for about half of a busy event loop.
+
+With one short step per iteration, a follower on a busy broker would append more slowly than its leader does.
+Long steps would delay requests even on a quiet broker. So after each pause, the computation may run for as
+long as the other work has just taken.
+"""
+
+import asyncio
+
+from ottla.server.runtime.loop.clock import Clock
+
+_SLICE_MAX_S = 0.01
+
+
+class FairShare:
+    """Decides which of a computation's pauses really yield the event loop."""
+
+    def __init__(self, clock: Clock) -> None:
+        self._mono_s = clock.mono_s
+        self._slice_end_s = clock.mono_s()
+
+    async def pause(self) -> None:
+        """Let other work run for one iteration, unless time is left in the current slice."""
+        paused_s = self._mono_s()
+        if paused_s < self._slice_end_s:
+            return
+
+        await asyncio.sleep(0)
+        resumed_s = self._mono_s()
+        self._slice_end_s = resumed_s + min(resumed_s - paused_s, _SLICE_MAX_S)
