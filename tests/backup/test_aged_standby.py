@@ -2,14 +2,17 @@
 
 import pytest
 
+from ottla.backup.restoring import replica
 from ottla.client import Producer
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.admin.topics import create_topic
+from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS
 from ottla.server.core.metadata.configs import ALL_BROKERS
 from ottla.sim.checkers.whole_node import partitions_of
 from tests.backup.site import ADDRESS, VITALS, Site, on_site
 from tests.backup.test_standby import SecondSite, follow_after
+from tests.sim.planted.planting import instead
 
 pytestmark = pytest.mark.integration
 
@@ -25,9 +28,9 @@ async def segments_after_promotion(site: Site) -> list[int]:
     await standby.promote()
     assert list((await site.values()).values()) == _VALUES * 2
 
-    replica = partitions_of(site.machine.running).find(*VITALS)
-    assert replica is not None
-    return [segment.base_offset for segment in replica.log.segments if segment.size]
+    partition = partitions_of(site.machine.running).find(*VITALS)
+    assert partition is not None
+    return [segment.base_offset for segment in partition.log.segments if segment.size]
 
 
 @on_site(log_segment_bytes=_SMALL)
@@ -71,3 +74,19 @@ async def test_a_standby_forgets_completed_transactions_while_it_follows_and_rec
         logs = [log for stage in standby._stages for log in stage._open.values() if log.partition == VITALS]
         assert [log.first_unstable_offset for log in logs] == [None], phase
         second_site.machine.disk.cut_power()
+
+
+@on_site()
+async def test_a_standby_forgets_producers_that_have_expired(site: Site) -> None:
+    standby = SecondSite(site).process()
+    now_ms = replica.now().wall_ms
+
+    with instead(replica, "wall_ms", lambda: now_ms):
+        for _ in range(3):
+            await site.write("x")  # with a new producer
+            await site.back_up()
+            await standby.catch_up()
+            now_ms += PRODUCER_EXPIRATION_MS
+
+    logs = [log for stage in standby._stages for log in stage._open.values() if log.partition == VITALS]
+    assert [len(log.producers()) for log in logs] == [1]

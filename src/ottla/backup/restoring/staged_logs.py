@@ -31,6 +31,8 @@ from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.runtime.partitions.closing import close_logs
 
+_RELEASE_INTERVAL_MS = 600_000
+
 
 class StagedLogs:
     """Call `open`, and for each restore point `begin`, `append` and `complete`. Methods raise OSError."""
@@ -45,6 +47,7 @@ class StagedLogs:
         self._disk = node.disk
         self._open: dict[int, PartitionLog] = {}
         self._filling: dict[TopicPartition, StagedLog] = {}
+        self._released_ms = 0
 
     def holds(self, time_ms: int) -> bool:
         """Return whether the node holds the restore point with exactly this time, and knows of no damage."""
@@ -139,7 +142,17 @@ class StagedLogs:
         """Called when the current logs have the batches of the manifests up to `number`."""
         for staged in self._filling.values():
             staged.number = max(staged.number, number)
+        self._release_memory()
         await self.save()
+
+    def _release_memory(self) -> None:
+        """Periodically drop expired producers and unused indexes, as a broker does."""
+        current = now()
+        if abs(current.wall_ms - self._released_ms) >= _RELEASE_INTERVAL_MS:
+            self._released_ms = current.wall_ms
+            for log in self._open.values():
+                log.remove_expired_producers(current)
+                log.release_indexes()
 
     async def complete(self, cluster: NewCluster) -> None:
         """Called when the current logs have all batches of the restore point. The node then holds it."""
