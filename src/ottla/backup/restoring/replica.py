@@ -30,6 +30,7 @@ from ottla.server.core.log.loading import open_log
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
 from ottla.server.core.log.segment_files import LOG, file_name, offset_of
+from ottla.server.core.replication.append_steps import AppendSteps
 from ottla.server.core.state_machine.now import Now
 
 _SEGMENT_BYTES_MIN: Final = 128 * 1024 * 1024
@@ -129,10 +130,14 @@ def _open(
 def append_new(log: PartitionLog, run: Buffer) -> None:
     """Append those batches of `run` that the log does not have yet. Raises OSError."""
     new = (position for position, header in batches(run) if header.base_offset >= log.log_end_offset)
-    if (position := next(new, None)) is not None:
-        log.append_as_follower(memoryview(run)[position:], _ANY_EPOCH, now())
+    if (position := next(new, None)) is None:
+        return
+
+    # An append decodes all of its headers at once, which for small batches takes several times their size.
+    for part in AppendSteps().split(memoryview(run)[position:], log.config.segment_bytes):
+        log.append_as_follower(part.records, _ANY_EPOCH, now())
         log.replicated_to(log.log_end_offset)  # a backup contains only replicated records
-        log.segments.active.time_index.write()
+    log.segments.active.time_index.write()
 
 
 def finish_replica(log: PartitionLog, tail: Iterable[bytes], cluster: NewCluster) -> None:

@@ -16,6 +16,7 @@ from ottla.backup.restoring.new_cluster import tiered_topics
 from ottla.cli.toolkit.options import FILE
 from ottla.cli.toolkit.output import printable
 from ottla.client.runtime.ports import wall_ms
+from ottla.host.allocator import share_one_arena
 from ottla.host.object_stores.urls import store_at
 from ottla.host.ports import StoreUnavailable
 from ottla.ottla_command import ottla_command
@@ -135,6 +136,7 @@ async def open_backup(url: str, key_file: str | None) -> Repository:
 def run_reporting(work: Coroutine[None, None, Result]) -> Result:
     """Return the result of `work`, and report its refusal as an error of the command."""
     log_to_stderr()
+    share_one_arena()
     try:
         return asyncio.run(work)
     except (BackupError, StoreUnavailable, CorruptBatch) as error:

@@ -19,6 +19,7 @@ from ottla.backup.restoring.staged_logs import StagedLogs
 from ottla.cli.toolkit.backup_access import ends_text, open_backup, warn_about_point
 from ottla.cli.toolkit.node_restore import HAND_OVER, check_history
 from ottla.cli.toolkit.standby import lock
+from ottla.host.allocator import share_one_arena
 from ottla.host.ports import Disk
 from ottla.host.system_calls import raise_open_files_limit
 from ottla.overview.records.cursor import ReadRefused
@@ -57,6 +58,7 @@ class ContainerRestore:
                     "data. Use empty volumes, or undo your change to the OTTLA_RESTORE_* variables."
                 )
         if not found.formatted:
+            share_one_arena()
             asyncio.run(self._restore_if_needed(node))
 
     async def _restore_if_needed(self, node: NodeToRestore) -> None:

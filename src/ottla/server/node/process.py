@@ -66,7 +66,7 @@ def run_node(
     config = _with_host_name(config)
     raise_open_files_limit()
     if has_tiered_storage(config.values):
-        from ottla.host.allocator import share_one_arena  # other nodes also run without ctypes
+        from ottla.host.allocator import share_one_arena
 
         share_one_arena()
     try:

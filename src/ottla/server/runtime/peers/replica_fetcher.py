@@ -110,6 +110,7 @@ class ReplicaFetcher:
                 self._core.disconnected(self._clock.now())
                 continue
             decided = self._core.handle_response(response, self._clock.now())
+            del response  # or its records would stay in memory until the next response has arrived
             while decided:
                 await self._apply(decided)
                 decided = await self._locate_all()
