@@ -39,7 +39,7 @@ YOUNG = TopicPartition("young", 0)
 """An empty partition, whose writes need both brokers from the start."""
 
 PATIENCE_S = 900
-_BYTES_PER_WEEK = 50_000_000
+_BYTES_PER_WEEK = 120_000_000
 """The metadata log grows with the other logs, and covers a week when they have this size."""
 _SETTINGS = {
     "auto.leader.rebalance.enable": "false",

@@ -15,8 +15,8 @@ from bench.aging.probes import observe
 from bench.contenders import Contender
 from bench.figures import LOOP_PAUSE, Figures
 
-SIZES_MB = (10, 50)
-"""The size of each log. Even the smaller logs fill a follower's fetch."""
+SIZES_MB = (50, 120)
+"""The size of each log. Even the smaller logs fill a follower's fetch and a restore's read-ahead buffer."""
 
 
 class Operation(NamedTuple):

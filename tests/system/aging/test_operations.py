@@ -21,10 +21,7 @@ _PAUSE_NOISE_MS = 50
 _ROLL_PAUSE_MS_MAX = 200
 """A roll writes the segment's indexes in one step."""
 _MEMORY_GROWTH_MB_MAX = 12
-"""The larger active segments need 2 MB more for their indexes. The rest allows for the allocator's noise."""
-_FETCH_BUFFERS_MB = 11
-_WITH_FETCH_BUFFERS = ("22 replicas catch up", "preferred election", "clean shutdown")
-"""After a long catch-up, a follower can keep the memory of a second 10 MiB response until it restarts."""
+"""The larger active segments need 3 MB more for their indexes. The rest allows for the allocator's noise."""
 
 Measured = Callable[[str], tuple[Figures, Figures]]
 
@@ -60,6 +57,5 @@ def test_pauses_are_short_and_do_not_grow_with_the_logs(measured: Measured, titl
 
 def test_memory_does_not_grow_with_the_logs(measured: Measured, title: str) -> None:
     small_mb, large_mb = (figures[PEAK_MEMORY] for figures in measured(title))
-    buffers_mb = _FETCH_BUFFERS_MB if title in _WITH_FETCH_BUFFERS else 0
 
-    assert large_mb - small_mb < _MEMORY_GROWTH_MB_MAX + buffers_mb
+    assert large_mb - small_mb < _MEMORY_GROWTH_MB_MAX
