@@ -386,3 +386,28 @@ async def test_a_restore_that_skips_damage_has_the_other_records(site: Site) -> 
     repository.on_damage = damages.append
     found = [record.value async for _, record in CommittedRecords(repository, last, {"vitals"}).read()]
     assert (found, len(damages)) == ([b"a"], 1)
+
+
+class SlowlyListedStore(SimStore):
+    """Takes a minute to list a series' data, like a store with a month of objects."""
+
+    listings = 0
+
+    async def names(self, directory: str) -> list[str]:
+        if directory.endswith("data"):
+            self.listings += 1
+            await asyncio.sleep(60)
+        return await super().names(directory)
+
+
+@on_site()
+async def test_restore_points_continue_while_a_long_series_is_listed(site: Site) -> None:
+    store = site.store = SlowlyListedStore()
+    await site.write("x")
+
+    following = asyncio.create_task(site.back_up(follows=True, interval_s=0.5))
+    await asyncio.sleep(190)
+    following.cancel()
+
+    assert store.listings >= 2  # the first follows the base, while the series is still short
+    assert max(later - earlier for earlier, later in pairwise(site.point_times[1:])) < 5000

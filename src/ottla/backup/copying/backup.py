@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from itertools import count
 from typing import Final
 
+from msgspec.structs import replace
+
 from ottla.backup.copying.clocks import TOLERANCE_MS, Clocks
 from ottla.backup.copying.credentials import Credentials
 from ottla.backup.copying.series import Series, check_cluster_id
@@ -78,6 +80,7 @@ class Backup:
         self._mirror = options.mirror and Mirror(
             cluster, repository, options.mirror, excluded=options.excluded, keep_ms=options.keep_ms
         )
+        self._listing: asyncio.Task[None] | None = None
         self._expiry_failure = ""
         self._omissions: list[str] = []
         self._expiry_warning: str | None = None
@@ -174,21 +177,35 @@ class Backup:
                 if base:
                     await base
             finally:
-                if base:
-                    base.cancel()
+                for task in (base, self._listing):
+                    if task is not None:
+                        task.cancel()
+                self._listing = None
 
     async def _verify(self, last: Manifest, round_number: int) -> None:
         """Check the next part of a series, at a bounded rate. Damage makes the series need a successor."""
         if last.damage:
             return
         try:
-            if round_number % _ROUNDS_PER_LISTING == 0:
-                await self._repository.check_listing(last)
+            self._check_listing(last, round_number)
             steps = 1 if self._options.follows else _STEPS_OF_SINGLE_RUN
             await verify_next(self._repository, last, steps)
         except DamagedObject as damage:
             await self._repository.check_present(last.series)  # an unmounted store is not damaged
             last.damage = f"{damage} Restore points may depend on it until a new base is complete."
+
+    def _check_listing(self, last: Manifest, round_number: int) -> None:
+        """Periodically list the series in the background, and raise the error of a finished listing.
+
+        A month's objects can take minutes to list, and restore points must not wait for that.
+        """
+        listing = self._listing
+        if listing is None and round_number % _ROUNDS_PER_LISTING == 0:
+            # `last` advances before its next objects are stored, so the listing gets a copy.
+            self._listing = asyncio.create_task(self._repository.check_listing(replace(last)))
+        elif listing is not None and listing.done():
+            self._listing = None
+            listing.result()
 
     async def _copy_base(self, last: Manifest | None) -> None:
         if last is None or self._needs_successor(last):
