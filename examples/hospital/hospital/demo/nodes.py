@@ -16,6 +16,10 @@ _SHARED: Final = {
     "min.insync.replicas": "2",
     # Sync before acknowledging, so that a power cut of all nodes loses no record.
     "log.flush.interval.messages": "1",
+    # Small segments shorten a coordinator's failover. Other topics keep 1 GiB, which suits tiered storage.
+    "offsets.topic.segment.bytes": "16777216",
+    "transaction.state.log.segment.bytes": "16777216",
+    "share.coordinator.state.topic.segment.bytes": "16777216",
     # By default, Kafka forgets a group after a week without members. Billing would then bill everyone again.
     "offsets.retention.minutes": str(2**31 - 1),
     # A ward needs fewer partitions and shorter waits than Kafka's defaults.

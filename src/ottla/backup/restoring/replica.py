@@ -34,7 +34,7 @@ from ottla.server.core.replication.append_steps import AppendSteps
 from ottla.server.core.state_machine.now import Now
 
 _SEGMENT_BYTES_MIN: Final = 128 * 1024 * 1024
-"""A segment must have room for a whole chunk."""
+"""A segment must have room for any batch, even if `segment.bytes` was lowered after it was written."""
 _INDEX_INTERVAL_BYTES: Final = 64 * 1024
 """Sparser than a broker's index, because the indexes of all active segments are in memory."""
 _ANY_EPOCH: Final = LeaderEpoch(2**31 - 1)

@@ -41,7 +41,7 @@ DiskSteps = Generator[DiskWait, None, T]
 """A computation that pauses whenever it must wait for the disk."""
 
 PAUSE = DiskWait()
-"""A wait for nothing. The runtime serves other requests for one loop iteration, and then resumes."""
+"""Marks the end of a step, at which the runtime can serve other requests."""
 PAUSE.finish(None)
 
 
