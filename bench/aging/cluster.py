@@ -101,7 +101,12 @@ class AgedCluster:
 
         def lagging() -> set[str]:
             topics = self.ask(1, MetadataRequest(topics=None)).topics
-            return {topic.name for topic in topics for each in topic.partitions if len(each.isr_nodes) < 2}
+            return {
+                topic.name
+                for topic in topics
+                for partition in topic.partitions
+                if len(partition.isr_nodes) < 2
+            }
 
         wait_until(lagging, equals={IMPORTED.topic}, timeout_s=PATIENCE_S, interval_s=0.1)
 

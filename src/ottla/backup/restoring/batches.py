@@ -56,7 +56,8 @@ def apply_point(chunk: memoryview, copy: PartitionCopy, point: RestorePoint, reo
     rolled_back = point.rolled_back.get(copy.id, ())
     positions_end = point.position_ends.get(copy.id, copy.end_offset)
     kept: list[Buffer] = []
-    start = end = 0  # of the adjacent batches to keep next
+    run_start = 0
+    run_end = 0
     for position, header in batches(chunk):
         if header.base_offset in rolled_back:
             assert header.is_control, "only markers are rolled back"
@@ -64,10 +65,10 @@ def apply_point(chunk: memoryview, copy: PartitionCopy, point: RestorePoint, reo
         is_inside = header.last_offset >= copy.start_offset and header.base_offset < copy.end_offset
         is_late = header.base_offset >= positions_end and not header.is_transactional
         is_reopened = header.is_control and header.producer_id in reopened
-        end = position + header.size
+        run_end = position + header.size
         if not is_inside or is_late or is_reopened:
-            if start < position:
-                kept.append(chunk[start:position])
-            start = end
+            if run_start < position:
+                kept.append(chunk[run_start:position])
+            run_start = run_end
 
-    return b"".join([*kept, chunk[start:end]])
+    return b"".join([*kept, chunk[run_start:run_end]])

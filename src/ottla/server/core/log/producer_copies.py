@@ -18,7 +18,7 @@ For example, a leader copies its state at offset 1,000. Five seconds later, the 
 watermark is 1,490, so it adds a copy at 1,500. If an election then truncates the log to 1,495, the replay
 starts at 1,000.
 
-Keeping only the newest copy wouldn't work, because a leader that has lost its followers goes on copying
+Keeping only the newest copy wouldn't work, because a leader that has lost its followers keeps copying
 states that are all about to be truncated. Frequent snapshot files wouldn't either: they store only one of a
 producer's last five batches, so the log would no longer recognize retries of the other four.
 """

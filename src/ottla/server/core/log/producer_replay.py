@@ -61,7 +61,7 @@ class SegmentReplay:
         """Apply the batches between two offsets."""
         segment = self._segment
 
-        # Go by positions: no checksum covers a batch's offset, so a flipped bit could end the replay early.
+        # Use file positions. No checksum covers a batch's offset, so a flipped bit could end the replay.
         limit = 0
         with self._reporting_damage():
             limit = yield from position_after(segment, end)

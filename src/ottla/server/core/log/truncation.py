@@ -88,7 +88,7 @@ class Truncation:
         segment.cache_position(offset, position)
 
     def _repair_producers(self) -> ReadSteps:
-        """Restore the producers that the replay dropped at a corrupt batch, as far as the log knows them."""
+        """Restore the producers that the replay dropped at a corrupt batch, from the current state."""
         offset = self.offset
         current = self._current.state
         entries = dict(self.producers.state.producers)
@@ -98,7 +98,8 @@ class Truncation:
                 start = NO_OFFSET if replayed is None else replayed.transaction_start
                 entries[entry.producer_id] = entry._replace(batches=batches, transaction_start=start)
 
-        # Missing a transaction that goes on to commit does no harm. All others are open or in an index.
+        # Reopen the transactions that are still open, or whose abort is truncated. Missing a transaction
+        # that later commits only lets consumers read it early.
         later = self._segments.between(offset, self._current.end_offset)
         yield [FileRange.whole(file) for segment in later if (file := segment.transactions.file) is not None]
         starts = {producer_id: start for start, producer_id in current.ongoing.items() if start < offset}

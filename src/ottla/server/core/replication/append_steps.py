@@ -40,7 +40,8 @@ class AppendSteps:
             if must_pause:
                 self._batches = 0
 
-            size = last_position = 0
+            size = 0
+            last_position = 0
             while self._batches < BATCHES_PER_STEP and size + LOG_OVERHEAD <= len(remaining):
                 end = size + batch_size(remaining, size)
                 if end > len(remaining) or (size and end > bytes_max):

@@ -30,7 +30,7 @@ class Throttle:
             since_ms, before = self._samples.pop()
             self._samples.append((since_ms, before + size))
         else:
-            self._drop_expired(now_ms)  # without a limit, nothing else does
+            self._drop_expired(now_ms)  # `is_exceeded` drops samples only if a limit is set
             self._samples.append((now_ms, size))
 
     def is_exceeded(self, now_ms: int) -> bool:

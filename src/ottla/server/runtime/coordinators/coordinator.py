@@ -62,7 +62,7 @@ class Coordinator(Generic[State, SoftState, Record]):
         deadlines: Deadlines,
         load_steps: StepQueue,
     ) -> None:
-        """`load_steps` is shared, because a broker takes over many partitions at once in a failover."""
+        """Create a coordinator. They all share `load_steps`, because a failover loads many at once."""
         self._load_steps = load_steps
         self._type = type_
         self._machine = machine

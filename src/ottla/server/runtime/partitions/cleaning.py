@@ -112,7 +112,7 @@ class Cleaner:
         offsets = OffsetMap(self.buffer_bytes)
         has_succeeded = await self._run_round(found, offsets)
 
-        while len(offsets) > _KEYS_FREED_PER_STEP:
+        for _ in range(len(offsets) // _KEYS_FREED_PER_STEP):
             offsets.discard(_KEYS_FREED_PER_STEP)
             await asyncio.sleep(0)
         return has_succeeded
