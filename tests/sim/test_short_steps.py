@@ -161,6 +161,9 @@ def test_followers_catch_up_and_truncate_in_short_steps(partitions: int) -> None
         copies = [LongLog(cluster, follower, log.name) for log in logs]
         await until(lambda: all(copy.partition.log.log_end_offset == end for copy in copies))
 
+        if partitions == 1:  # an election right after catching up must not replay everything again
+            assert copies[0].partition.log._producers.copies.latest_between(end - 500, end)
+
         for copy, log in zip(copies, logs, strict=True):
             copy.diverge()
             copy.diverge()

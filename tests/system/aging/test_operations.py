@@ -41,7 +41,9 @@ def measured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Measured]:
             results[done] = of_small, of_large
         return results[title]
 
-    with closing(small), closing(large):
+    with pytest.MonkeyPatch.context() as patch, closing(small), closing(large):
+        # Make glibc return large buffers at once. Otherwise, a restore's peak varies with thread timing.
+        patch.setenv("MALLOC_MMAP_THRESHOLD_", str(1024**2))
         yield figures_of
 
 

@@ -73,7 +73,8 @@ def _append(
 
     for part in steps.split(records, log.config.segment_bytes):
         if part.must_pause_first:
-            log.replicated_to(replica.high_watermark)  # catching up completes many transactions per second
+            # A follower that catches up can append a million batches between two periodic checkpoints.
+            log.checkpoint_producers(replica.high_watermark)
             yield PAUSE
             partition.require_role(replica)
 
