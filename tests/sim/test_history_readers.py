@@ -50,7 +50,7 @@ def small_sizes(monkeypatch: pytest.MonkeyPatch) -> None:
         (tiering, "_CHUNK_BYTES"),
         (layout, "BLOCK_BYTES"),
         (RemoteSegment, "read_bytes_max"),
-        (segment, "_SCAN_BYTES"),
+        (segment, "SCAN_BYTES"),
         (downloads, "CACHE_BYTES"),
         (downloads, "_AHEAD_BYTES"),
         (downloads, "_ENTRY_BYTES"),
