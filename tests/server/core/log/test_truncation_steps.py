@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.batch import MAGIC_AT
+from ottla.protocol.records.batch import HEADER_SIZE, MAGIC_AT
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.server.core.log.partition_log import PartitionLog
 from tests.server.core.log.a_log import (
@@ -157,6 +157,42 @@ def test_a_flipped_bit_in_an_offset_does_not_end_the_replay() -> None:
     truncate(log, 30)
 
     assert (log.last_stable_offset(Offset(30)), last_sequence(log)) == (30, 29)
+
+
+@pytest.mark.parametrize("byte", [*range(8), *range(MAGIC_AT, HEADER_SIZE)])
+def test_a_flipped_bit_in_a_header_does_not_leave_a_committed_transaction_open(byte: int) -> None:
+    log = a_log(index_interval_bytes=200)
+    for producer in (2, 4):
+        put(log, a_transactional_batch(b"committed", producer=producer))
+    for producer in (2, 4):
+        put_marker(log, producer=producer, committed=True)
+    file = fill(log, 30).segments.active.file
+    file.write(byte, bytes([file.read(byte, 1)[0] ^ 1]))
+
+    truncate(log, 30)
+
+    assert (log.last_stable_offset(Offset(30)), last_sequence(log)) == (30, 29)
+
+
+def test_five_retries_are_recognized_after_two_truncations_without_a_checkpoint() -> None:
+    log = fill(a_log(), 20)
+    truncate(log, 19)
+    put(log, a_batch(b"unreplicated"))
+    truncate(log, 19)
+
+    assert all(put(log, an_idempotent_batch(b"x", sequence=sequence)).duplicate for sequence in range(15, 19))
+
+
+def test_a_truncation_s_snapshot_is_deleted_with_its_segment() -> None:
+    log = fill(a_log(disk := MemoryDisk()), 10)
+    truncate(log, 5)
+    fill(log, 5).roll(at())
+
+    log.advance_log_start(Offset(10))
+    log.delete_expired(at(), Offset(10))
+    disk.run_later()
+
+    assert [path[-11:] for path in disk.files if path.endswith(".snapshot")] == ["10.snapshot"]
 
 
 def test_a_transaction_from_before_the_damage_reopens_when_its_abort_is_truncated() -> None:

@@ -563,6 +563,9 @@ class PartitionLog(ReadableLog):
             self._producers.snapshots.remove(segment.base_offset)
             self._partition_dir.discard(segment, self.config, now)
 
+        if len(self.segments):  # truncations also write snapshots in the middle of a segment
+            self._producers.snapshots.remove_below(self.segments.first.base_offset)
+
     def _truncated_to(self, offset: Offset) -> None:
         assert self.segments.active.base_offset <= offset, "no segment starts after the end of the log"
         self.log_end_offset = offset

@@ -133,6 +133,7 @@ class ProducerLog:
         self._remove_snapshots_after(self.end_offset)
         self.snapshot_offset = self.snapshots.latest or 0
         self.take_snapshot()
+        self.take_copy()  # the snapshot has only one of each producer's last five batches
 
     def _remove_snapshots_after(self, end: int) -> None:
         for offset in [offset for offset in self.snapshots.offsets if offset > end]:

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 
+from ottla.protocol.records.batch import NO_PRODUCER_ID, BatchHeader, validate
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.origin import Origin
@@ -10,7 +11,7 @@ from ottla.server.core.log.producer_state import ProducerState, Staged
 from ottla.server.core.log.read_ahead import FileRange, ReadSteps
 from ottla.server.core.log.segment import SCAN_BYTES, Segment
 
-_BATCHES_PER_STEP = 250
+_BATCHES_PER_STEP = 150
 _READ_AHEAD_BYTES = 1 << 20
 _DAMAGE = (AppendRefused, CorruptBatch, InvalidRecord, UnsupportedCompression)
 
@@ -46,7 +47,7 @@ class SegmentReplay:
     """One pass over a segment. It doesn't change the segment's indexes.
 
     A corrupt batch is reported to `on_damage`, which must clear the state, and the replay continues at the
-    next index entry. Without that callback, the error is raised.
+    next index entry. Without that callback, the error is raised, and checksums are left to recovery.
     """
 
     def __init__(
@@ -56,6 +57,7 @@ class SegmentReplay:
         self._segment = segment
         self._on_damage = on_damage
         self._position = 0
+        self._expected_offsets = range(0)
 
     def steps(self, start: int, end: int) -> ReadSteps:
         """Apply the batches between two offsets."""
@@ -68,6 +70,7 @@ class SegmentReplay:
             self._position = yield from position_after(segment, start)
 
         while self._position < limit:
+            self._expected_offsets = range(segment.base_offset, end)
             with self._reporting_damage():
                 yield from self._apply_up_to(limit)
                 return
@@ -92,22 +95,38 @@ class SegmentReplay:
 
         staged = Staged()
         for count, (position, header) in enumerate(segment.batches_from(self._position, limit), 1):
+            if header.producer_id != NO_PRODUCER_ID and self._on_damage is not None:
+                if loaded.end < position + header.size:
+                    loaded = FileRange(segment.file, position, position + header.size)
+                    yield [loaded]
+                self._verify(position, header)
+
             if header.producer_id >= 0:
                 data = segment.file.read(position, header.size) if header.is_control else b""
                 self._state.stage(staged, data, 0, header, header.base_offset, Origin.REPLICATION)
             self._position = position + header.size
 
-            must_pause = count % _BATCHES_PER_STEP == 0
-            if must_pause:
+            if count % _BATCHES_PER_STEP == 0 or loaded.end < min(self._position + SCAN_BYTES, limit):
                 self._commit(staged)
                 staged = Staged()
                 yield None
-            if must_pause or loaded.end < min(self._position + SCAN_BYTES, limit):
+
                 loaded = self._next_range(limit)
                 yield [loaded]
 
         self._commit(staged)
         yield None
+
+    def _verify(self, position: int, header: BatchHeader) -> None:
+        """Raise CorruptBatch for a damaged header, which could start a transaction that never ends."""
+        validate(self._segment.file.read(position, header.size), 0, header)
+
+        expected = self._expected_offsets
+        if header.base_offset not in expected or header.last_offset not in expected:
+            raise CorruptBatch(
+                f"The batch at position {position} has the unexpected offset {header.base_offset}"
+            )
+        self._expected_offsets = range(header.last_offset + 1, expected.stop)
 
     def _next_range(self, limit: int) -> FileRange:
         return FileRange(self._segment.file, self._position, min(self._position + _READ_AHEAD_BYTES, limit))

@@ -88,6 +88,10 @@ class ProducerSnapshots:
             self._partition_dir.changes.remove(self._partition_dir.file(offset, SNAPSHOT))
             assert offset not in self.offsets, "an offset has at most one snapshot"
 
+    def remove_below(self, end: int) -> None:
+        for offset in [offset for offset in self.offsets if offset < end]:
+            self.remove(offset)
+
     def remove_all(self) -> None:
         for offset in list(self.offsets):
             self.remove(offset)
