@@ -6,6 +6,7 @@ from contextlib import aclosing
 
 import pytest
 
+from ottla.server.core.log.partition_log import PartitionLog
 from ottla.sim.loop import context_of, host_of
 from ottla.sim.machine import SimMachine
 from tests.sim.growth.events import EVENTS, Event, Occurrences
@@ -112,6 +113,15 @@ def unbounded_growth(
 def test_a_recurring_event_leaves_nothing_behind(name: str) -> None:
     pause_s = _GROUP_EXPIRY_S if "group members" in name else _EXPIRY_S
     assert unbounded_growth(EVENTS[name], _EXTRA_SETTINGS.get(name, {}), pause_s) == {}
+
+
+@pytest.mark.slow
+def test_a_follower_that_keeps_completed_transactions_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(PartitionLog, "checkpoint_producers", lambda self, high_watermark: None)
+
+    found = unbounded_growth(EVENTS["committed transactions"], {}, _EXPIRY_S)
+
+    assert any(name.startswith("UnreplicatedTransactions.") for name in found)
 
 
 @pytest.mark.slow

@@ -7,14 +7,14 @@ from contextlib import closing
 import pytest
 from bench.aging.scenario import OPERATIONS, SIZES_MB, measure_all
 from bench.contenders import Contender
-from bench.figures import LOOP_PAUSE, PEAK_MEMORY, Figures
+from bench.figures import LOOP_PAUSE, PEAK_MEMORY, WRITE_WAIT, Figures
 
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.alone,
     pytest.mark.skipif(sys.platform != "linux", reason="the measurements need /proc"),
-    pytest.mark.parametrize("title", [operation.title for operation in OPERATIONS]),
 ]
+each_operation = pytest.mark.parametrize("title", [operation.title for operation in OPERATIONS])
 
 _PAUSE_MS_MAX = 100
 _PAUSE_NOISE_MS = 50
@@ -47,6 +47,7 @@ def measured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Measured]:
         yield figures_of
 
 
+@each_operation
 def test_pauses_are_short_and_do_not_grow_with_the_logs(measured: Measured, title: str) -> None:
     small_ms, large_ms = (figures[LOOP_PAUSE] for figures in measured(title))
 
@@ -57,7 +58,13 @@ def test_pauses_are_short_and_do_not_grow_with_the_logs(measured: Measured, titl
         assert large_ms - small_ms < _PAUSE_NOISE_MS
 
 
+@each_operation
 def test_memory_does_not_grow_with_the_logs(measured: Measured, title: str) -> None:
     small_mb, large_mb = (figures[PEAK_MEMORY] for figures in measured(title))
 
     assert large_mb - small_mb < _MEMORY_GROWTH_MB_MAX
+
+
+@pytest.mark.parametrize("title", ["preferred election", "clean shutdown"])
+def test_a_shallow_truncation_delays_writes_by_less_than_a_second(measured: Measured, title: str) -> None:
+    assert max(figures[WRITE_WAIT] for figures in measured(title)) < 1000

@@ -4,7 +4,10 @@ import pytest
 
 from ottla.server.core.log.producer_copies import ProducerCopies
 from ottla.server.core.log.producer_log import ProducerLog
+from ottla.server.core.log.producer_replay import SegmentReplay
 from ottla.server.core.log.producer_state import ProducerState
+from ottla.server.core.log.read_ahead import ReadSteps
+from ottla.server.core.log.truncation import Truncation
 from ottla.server.core.log.unreplicated_transactions import UnreplicatedTransactions
 from tests.server.core.log.producer_model import ABORTS, PRODUCERS, STABLE_OFFSET, History
 from tests.support.seeded import PlantedBug, blocks
@@ -16,6 +19,18 @@ _SEEDS_PER_BLOCK = 10
 def test_the_producer_state_equals_a_full_replay_after_every_event(block: int) -> None:
     for seed in range(block * _SEEDS_PER_BLOCK, (block + 1) * _SEEDS_PER_BLOCK):
         History(seed).run()
+
+
+def the_replay_is_skipped_when_all_producers_have_expired(patch: pytest.MonkeyPatch) -> None:
+    steps = Truncation.steps
+
+    def skipping_steps(self: Truncation, now_ms: int) -> ReadSteps:
+        with pytest.MonkeyPatch.context() as replay_patch:
+            if not self._current.state.producers:
+                replay_patch.setattr(SegmentReplay, "steps", lambda *_: iter(()))
+            yield from steps(self, now_ms)
+
+    patch.setattr(Truncation, "steps", skipping_steps)
 
 
 def copies_survive_a_truncation(patch: pytest.MonkeyPatch) -> None:
@@ -47,6 +62,7 @@ def the_index_ignores_other_open_transactions(patch: pytest.MonkeyPatch) -> None
 @pytest.mark.parametrize(
     "bug",
     [
+        PlantedBug(the_replay_is_skipped_when_all_producers_have_expired, PRODUCERS, 0),
         PlantedBug(copies_survive_a_truncation, PRODUCERS, 0),
         PlantedBug(copies_survive_emptying_the_log, PRODUCERS, 0),
         PlantedBug(a_copy_is_labelled_with_the_high_watermark, PRODUCERS, 0),
