@@ -2,6 +2,9 @@
 
 A file matches an offset if its first `position` bytes have the offset's checksum. So a renamed file is
 resumed, and a new file with an old name is read from the start. A file's source partition is a random id.
+
+A missing file is remembered for a day, in case it returns. However, once other content has been read under
+its name, the topic no longer ends with that version, so it is forgotten and would be read again.
 """
 
 import os
@@ -17,6 +20,8 @@ from ottla.connect.api.records import Position
 
 _CHUNK_BYTES: Final = 2**20
 _EDGE_BYTES: Final = 4096
+_FULL_CHECK_BYTES_MAX: Final = 4 * 2**20
+"""When a larger file grows, only its edges are compared, so that following a log doesn't reread all of it."""
 _FORGET_AFTER_S: Final = 86_400
 """How long to keep the offset of a missing file. A network mount may appear empty for a while."""
 _UPLOAD_S_MAX: Final = 60
@@ -42,7 +47,7 @@ class TrackedFile:
     seen: os.stat_result | None = None
     """The file's status when its checksum was last verified. None if the file is missing."""
     edges: bytes = b""
-    """The first and last bytes read. When the file grows, they are compared instead of the checksum."""
+    """The first and last bytes read. When a large file grows, they stand in for the checksum."""
     missing_since_s: float | None = None
 
     @property
@@ -86,10 +91,14 @@ class Tracker:
         ]
         self._changed: set[TrackedFile] = set()
         """The files that have disappeared or reappeared since the last call of `take_changes`."""
+        self._forgotten: list[TrackedFile] = []
+        """The files whose offsets the next call of `take_changes` deletes."""
         self._uploading_since_s: dict[str, float] = {}
 
     def scan(self, is_wanted: Callable[[str], bool], now_s: float) -> list[TrackedFile]:
         """Return the files with unread bytes, oldest first. New files must satisfy `is_wanted`."""
+        self._forget_replaced()
+
         listed = self._list()
         found = self._match(listed)
         present = set(found.values())
@@ -110,11 +119,27 @@ class Tracker:
 
     def take_changes(self, now_s: float) -> list[tuple[Position, Position | None]]:
         """Return the offsets of files that disappeared or reappeared. None deletes an offset."""
-        gone = {file for file in self._files if (file.missing_since_s or now_s) < now_s - _FORGET_AFTER_S}
-        self._files = [file for file in self._files if file not in gone and (file.position or file.seen)]
-        changed = self._changed | gone
+        self._forget(
+            {file for file in self._files if (file.missing_since_s or now_s) < now_s - _FORGET_AFTER_S}
+        )
+        self._files = [file for file in self._files if file.position or file.seen]
+
+        deleted = [(file.partition, None) for file in self._forgotten if file.position]
+        changed = [(file.partition, file.offset) for file in self._changed if file.position]
+        self._forgotten = []
         self._changed = set()
-        return [(file.partition, None if file in gone else file.offset) for file in changed if file.position]
+        return [*deleted, *changed]
+
+    def _forget_replaced(self) -> None:
+        """Forget the missing files under whose names other content has been read since."""
+        missing = {file for file in self._files if file.missing_since_s is not None}
+        read_names = {file.name for file in self._files if file.position and file not in missing}
+        self._forget({file for file in missing if file.name in read_names})
+
+    def _forget(self, files: set[TrackedFile]) -> None:
+        self._files = [file for file in self._files if file not in files]
+        self._changed -= files
+        self._forgotten += files
 
     def _match(self, listed: _Listing) -> dict[str, TrackedFile]:
         """Return the known files by their current names.
@@ -216,7 +241,8 @@ class Tracker:
         with suppress(PermissionError), self._open(name, now) as content:
             for file in fitting:
                 has_grown = file.seen and os.path.samestat(file.seen, now) and file.seen.st_size < now.st_size
-                if has_grown and file.read_edges(content.fileno()) == file.edges:
+                is_large = file.position > _FULL_CHECK_BYTES_MAX
+                if has_grown and is_large and file.read_edges(content.fileno()) == file.edges:
                     return file
             checksum = 0
             best = None
