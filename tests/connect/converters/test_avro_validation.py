@@ -1,5 +1,6 @@
 """The Avro converter validates a value against its Connect schema, and applies that schema's defaults."""
 
+import json
 from datetime import UTC, date, datetime
 from types import MappingProxyType
 from typing import Any
@@ -7,6 +8,8 @@ from uuid import uuid4
 
 import pytest
 
+from ottla.client.schemas import SchemaRegistry
+from ottla.client.schemas.schema import ResolvedSchema
 from ottla.connect import DataError, Schema, Type
 from ottla.connect.api.schema import DATE_SCHEMA, decimal_schema
 from ottla.connect.converters.registered.avro import AvroConverter
@@ -21,7 +24,7 @@ def struct(**fields: Schema) -> Schema:
     return Schema(Type.STRUCT, fields=fields)
 
 
-def round_trip(schema: Schema, value: Any, *, uses_latest: bool = False, url: str = "") -> Any:
+def round_trip(schema: Schema | None, value: Any, *, uses_latest: bool = False, url: str = "") -> Any:
     converter = AvroConverter.configured(
         {"schema.registry.url": url or f"mock://{uuid4()}", "use.latest.version": str(uses_latest)}
     )
@@ -80,3 +83,55 @@ def test_any_mapping_gets_the_same_defaults_as_a_dict() -> None:
         )
     )
     assert round_trip(schema, MappingProxyType({})) == round_trip(schema, {}) != {"beds": None}
+
+
+def write_with_latest(field: dict[str, Any], schema: Schema | None, value: Any) -> Any:
+    """Register a record whose only field is `allergies`, and send the value through that schema."""
+    url = f"mock://{uuid4()}"
+    record = {"type": "record", "name": "Patient", "fields": [{"name": "allergies", **field}]}
+    SchemaRegistry(url).register_blocking("t-value", ResolvedSchema("AVRO", json.dumps(record)))
+    return round_trip(schema, value, uses_latest=True, url=url)
+
+
+@pytest.mark.parametrize("schema", [None, struct(allergies=TEXT.as_optional())], ids=["schemaless", "struct"])
+@pytest.mark.parametrize(
+    "field",
+    [
+        {"type": "string", "default": "none"},
+        {"type": "int", "default": 0},
+        {"type": "boolean", "default": False},
+        {"type": {"type": "int", "logicalType": "date"}, "default": 0},
+        {"type": {"type": "enum", "name": "Allergy", "symbols": ["NONE"]}, "default": "NONE"},
+        {"type": {"type": "array", "items": "string"}, "default": []},
+        {"type": {"type": "map", "values": "string"}, "default": {}},
+        {"type": {"type": "record", "name": "Allergies", "fields": []}, "default": {}},
+        {"type": ["string"], "default": "none"},
+    ],
+    ids=str,
+)
+def test_with_the_latest_version_only_a_missing_field_gets_its_default(
+    field: dict[str, Any], schema: Schema | None
+) -> None:
+    with pytest.raises(DataError, match=r"^Field allergies: .*null"):
+        write_with_latest(field, schema, {"allergies": None})
+
+    assert write_with_latest(field, schema, {})["allergies"] is not None
+
+
+def test_with_the_latest_version_a_nullable_field_keeps_its_null() -> None:
+    field = {"type": ["string", "null"], "default": "none"}
+    assert write_with_latest(field, None, {"allergies": None}) == {"allergies": None}
+
+
+def test_a_struct_s_default_may_rely_on_the_defaults_of_its_fields() -> None:
+    inner = Schema(Type.STRUCT, fields={"bed": SEVEN}, default={"bed": None})
+    assert round_trip(struct(place=inner), {}) == {"place": {"bed": 7}}
+
+
+def test_a_missing_field_gets_the_latest_version_s_default_next_to_one_with_its_own() -> None:
+    url = f"mock://{uuid4()}"
+    round_trip(struct(bed=SEVEN, ward=Schema(Type.STRING, default="north")), {}, url=url)
+
+    written = round_trip(struct(bed=SEVEN, ward=TEXT.as_optional()), {}, uses_latest=True, url=url)
+
+    assert written == {"bed": 7, "ward": "north"}

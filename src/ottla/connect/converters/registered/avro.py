@@ -11,6 +11,7 @@ from ottla.connect.converters.registered.avro_reading import DatumReaders, is_la
 from ottla.connect.converters.registered.avro_schemas import AvroReader, AvroWriter
 from ottla.connect.converters.registered.avro_writing import DatumWriters
 from ottla.connect.converters.registered.base import Decoder, Encoder, NotInConnect, RegisteredConverter
+from ottla.connect.converters.registered.defaults import with_defaults
 
 
 class AvroConverter(RegisteredConverter):
@@ -56,7 +57,7 @@ def avro_encoder(schema: ResolvedSchema, origin: Schema | None) -> Encoder:
 
 def _default_of(schema: Schema) -> Any:
     type_ = parsed(avro_schema(replace(schema, default=None))).model
-    return DatumWriters().writer_of(type_)(schema.default)
+    return DatumWriters().writer_of(type_)(with_defaults(schema.default, schema, schema.default))
 
 
 def _latin_1(data: bytes) -> str:

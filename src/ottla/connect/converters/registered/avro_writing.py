@@ -6,7 +6,7 @@ Without one, only Avro's own rules and defaults apply.
 """
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, Final
 
 from ottla.client.schemas.avro_plain import label_of
 from ottla.connect.api.schema import Schema
@@ -23,6 +23,10 @@ from ottla.connect.converters.registered.avro_schemas import (
 from ottla.connect.converters.registered.base import checked
 from ottla.connect.converters.values.invalid_value import REQUIRED_NULL, UNKNOWN_FIELD, InvalidValue
 from ottla.schemas.avro.types import Field, Type
+
+_NOT_NULLABLE: Final = (
+    'The value is null, but the Avro schema requires one. Make its type a union with "null".'
+)
 
 
 class DatumWriters:
@@ -90,11 +94,18 @@ class DatumWriters:
 
     def _replace_null(self, field: Field, origin: Schema | None, *, is_missing: bool) -> Any:
         """Return the value for a null or missing field. An explicit null is kept where it is allowed."""
-        if origin is None:
-            return self._default_of(field) if is_missing or field.type.kind != "union" else None
-        if origin.optional:
+        if origin is not None and origin.optional:
             return origin.default if is_missing else None
-        return _required_default(origin)
+        if origin is not None:
+            return _required_default(origin)
+
+        if is_missing:
+            return self._default_of(field)
+        # A null means "unknown", so the default would turn it into a statement, such as "no allergies".
+        branches = field.type.inner if field.type.kind == "union" else [field.type]
+        if all(branch.kind != "null" for branch in branches):
+            raise InvalidValue(_NOT_NULLABLE)
+        return None
 
     def _union_writer(self, union: Type, origin: Schema | None) -> Convert:
         members = members_of(union)

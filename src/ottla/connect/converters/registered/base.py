@@ -62,7 +62,9 @@ class RegisteredConverter(Converter):
     use_latest_version: bool = False
     """Whether all records are written with the latest schema of their subject.
 
-    The task looks up that schema once, on first use. Records then need no schema of their own.
+    The task looks up that schema once, on first use. Records then need no schema of their own. In Avro,
+    a missing field gets its default, but a null in a required field is rejected. In Protobuf, declare
+    nullable fields `optional`, because a null in any other field is read as zero or an empty string.
     """
     normalize_schemas: bool = False
     """Whether schemas that differ only in the order of their attributes are equal."""

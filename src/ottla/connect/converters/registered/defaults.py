@@ -28,4 +28,5 @@ def with_defaults(value: Any, schema: Schema, source: Any) -> Any:
     return value | {
         name: with_defaults(value[name], field, source[name]) if name in source else deepcopy(field.default)
         for name, field in schema.fields.items()
+        if name in source or field.default is not None
     }
