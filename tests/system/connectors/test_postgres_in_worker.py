@@ -33,7 +33,7 @@ ROWS = 5_000
 EXAMPLE, *ADDITIONS = (
     dict(line.split("=", 1) for line in block.text.splitlines())
     for block in blocks(ROOT / "docs/connectors/cdc.md")
-    if block.language != "yaml"  # Patroni's configuration
+    if block.language == "properties"
 )
 
 
