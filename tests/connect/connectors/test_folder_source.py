@@ -1,6 +1,7 @@
 """Each record in the files of a folder is read once, however the files grow or are renamed."""
 
 import csv
+import gzip
 import io
 import os
 import tempfile
@@ -268,3 +269,10 @@ def test_a_number_in_json_keeps_its_value(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("[1.10, 0.10000000000000001, 12345678901234567890.10, 1e400]\n")
     with SourceDriver(FolderSource, {"folder": tmp_path, "topic": "t", "format": "json"}) as source:
         assert source.read(1)[0].value == [1.1, 0.1, Decimal("12345678901234567890.10"), Decimal("1e400")]
+
+
+@pytest.mark.parametrize("format_", ["lines", "json", "csv", "hl7"])
+def test_a_gzip_file_is_rejected_as_such(format_: str, tmp_path: Path) -> None:
+    (tmp_path / "a.gz").write_bytes(gzip.compress(b"1\n2\n"))
+    with watching(tmp_path, format=format_) as source, pytest.raises(ConnectError, match=r"a\.gz: .* gzip"):
+        source.read()

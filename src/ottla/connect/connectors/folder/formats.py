@@ -2,6 +2,7 @@
 
 import csv
 import json
+from collections.abc import Sequence
 from decimal import Decimal
 from typing import Any, Final
 
@@ -44,11 +45,13 @@ class JsonLines(Lines):
 
 
 class Csv(Lines):
-    """The first row has the names of the fields. Each other row is a struct of strings."""
+    """Each row is a struct of strings. Without `columns`, the first row is a header that names the fields."""
 
-    def __init__(self, delimiter: str) -> None:
+    def __init__(self, delimiter: str, columns: Sequence[str], *, is_empty_null: bool) -> None:
         self._delimiter = delimiter
-        self.schema = None
+        self._is_empty_null = is_empty_null
+        self._named_by = "csv.columns" if columns else "the header"
+        self.schema = self._struct_of(columns) if columns else None
 
     def parse(self, text: str) -> Any:
         try:
@@ -57,14 +60,22 @@ class Csv(Lines):
             if "unexpected end of data" in str(error):
                 raise Incomplete("A quote is not closed.") from None
             raise NotCsv(f"The row is not CSV: {error}.") from None
+
         if not row:
             return SKIP
         if self.schema is None:
-            self.schema = Schema(Type.STRUCT, fields=dict.fromkeys(_unique(row), _STRING))
+            self.schema = self._struct_of(_unique(row))
             return SKIP
-        if len(row) != len(self.schema.fields):
-            raise DataError(f"The row has {len(row)} fields, and the header {len(self.schema.fields)}.")
-        return dict(zip(self.schema.fields, row, strict=True))
+
+        names = self.schema.fields
+        if len(row) != len(names):
+            raise DataError(f"The row has {len(row)} fields, but {self._named_by} has {len(names)}.")
+        cells = [cell or None for cell in row] if self._is_empty_null else row
+        return dict(zip(names, cells, strict=True))
+
+    def _struct_of(self, names: Sequence[str]) -> Schema:
+        cell = _STRING.as_optional() if self._is_empty_null else _STRING
+        return Schema(Type.STRUCT, fields=dict.fromkeys(names, cell))
 
 
 def _unique(header: list[str]) -> list[str]:

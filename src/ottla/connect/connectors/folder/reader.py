@@ -28,8 +28,11 @@ class ParsedRange(NamedTuple):
 class Reader:
     """Reads one open file. If the file has a byte order mark, that mark decides the encoding."""
 
-    def __init__(self, descriptor: int, format_: Lines, *, encoding: str, record_bytes_max: int) -> None:
+    def __init__(
+        self, descriptor: int, format_: Lines, *, encoding: str, record_bytes_max: int, skipped_lines: int
+    ) -> None:
         self._descriptor = descriptor
+        self._skipped_lines = skipped_lines
         self._format = format_
         self._bytes_max = record_bytes_max - record_bytes_max % 2  # UTF-16 must not be cut within a character
         start = os.pread(descriptor, len(codecs.BOM_UTF32), 0)
@@ -40,14 +43,41 @@ class Reader:
 
     def read(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[ParsedRange]:
         """Return the ranges from `position` on. In a finished file, the last line needs no line break."""
-        if position and isinstance(self._format, Csv):
-            self._read_header(position)
-        return self._ranges(position, is_in_line=is_in_line, is_finished=is_finished)
+        start = self._find_content()
+        if start is None:
+            return
+
+        while position < start and (data := self._read_up_to(start, position)):
+            yield ParsedRange(data)
+            position += len(data)
+
+        if position > start and self._needs_header:
+            self._read_header(start, position)
+        yield from self._ranges(position, is_in_line=is_in_line, is_finished=is_finished)
+
+    def _find_content(self) -> int | None:
+        """Return the position after the byte order mark and the skipped lines, or None until they end.
+
+        Skipped lines aren't parsed, because a title can contain a stray quote.
+        """
+        position = len(self._mark)
+        remaining = self._skipped_lines
+        while remaining:
+            data = os.pread(self._descriptor, self._bytes_max, position)
+            lines = complete_lines(data, self._encoding)[:remaining]
+            if not lines and len(data) == self._bytes_max:
+                raise ConnectError("A line that csv.skip.lines skips is longer than record.max.bytes.")
+            if not lines:
+                return None
+
+            position += sum(map(len, lines))
+            remaining -= len(lines)
+        return position
+
+    def _read_up_to(self, end: int, position: int) -> bytes:
+        return os.pread(self._descriptor, min(end - position, self._bytes_max), position)
 
     def _ranges(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[ParsedRange]:
-        if position < len(self._mark):
-            yield ParsedRange(self._mark[position:])
-            position = len(self._mark)
         data = os.pread(self._descriptor, self._bytes_max, position)
         if not is_in_line and (size := padding_size(data, self._encoding)):
             yield ParsedRange(data[:size])
@@ -70,9 +100,8 @@ class Reader:
             at += count
             yield parsed._replace(is_in_line=True) if at == len(lines) and rest and is_last else parsed
 
-    def _read_header(self, end: int) -> None:
+    def _read_header(self, position: int, end: int) -> None:
         start = -1
-        position = 0
         while start < position:
             start = position
             for parsed in self._ranges(start, is_in_line=False, is_finished=False):
@@ -117,10 +146,10 @@ class Reader:
         return '"' in line.decode(self._encoding, errors="replace").replace('""', "")
 
     @property
-    def _is_csv(self) -> bool:
-        return isinstance(self._format, Csv)
+    def _needs_header(self) -> bool:
+        return isinstance(self._format, Csv) and self._format.schema is None
 
     def _rejected(self, data: bytes, reason: str) -> ParsedRange:
-        if self._is_csv and self._format.schema is None:  # otherwise the next row would become the header
+        if self._needs_header:  # otherwise the next row would become the header
             raise ConnectError(f"The header can't be read. {reason}")
         return ParsedRange(data, rejection=reason)

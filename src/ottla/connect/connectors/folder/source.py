@@ -7,7 +7,7 @@ import os
 from collections import deque
 from fnmatch import fnmatchcase
 from pathlib import Path
-from typing import Literal
+from typing import Final, Literal
 
 from ottla import __version__
 from ottla.client.runtime.ports import current_ports
@@ -25,6 +25,8 @@ from ottla.connect.connectors.hl7.patient_key import PatientKey
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
 
+_GZIP_MAGIC: Final = b"\x1f\x8b\x08"
+
 
 def _check_encoding(name: str) -> None:
     try:
@@ -39,6 +41,11 @@ def _check_encoding(name: str) -> None:
 def _check_delimiter(text: str) -> None:
     if text != "tab" and (len(text) != 1 or text == '"'):
         raise ValueError("It must be one character, or the word tab")
+
+
+def _check_columns(names: list[str]) -> None:
+    if not all(names) or len(set(names)) < len(names):
+        raise ValueError("The names must be different from each other, and not empty")
 
 
 class FolderSource(Source, PatientKey):
@@ -61,11 +68,22 @@ class FolderSource(Source, PatientKey):
     format: Literal["lines", "json", "csv", "hl7"] = "lines"
     """`lines`: each line is a string.
 
-    `json`: each line is JSON. `csv`: each row is a struct of strings, and the first row has the names of its
-    fields. `hl7`: each HL7 v2 message is a record.
+    `json`: each line is JSON. `csv`: each row is a struct of strings.
+    `hl7`: each HL7 v2 message is a record.
     """
     csv_delimiter: str = setting(default=",", check=_check_delimiter)
     """The character between the fields of a row, or `tab`."""
+    csv_first_row_as_header: bool = True
+    """Whether the first row contains the field names. With `false`, set `csv.columns`."""
+    csv_columns: list[str] = setting(default=[], check=_check_columns)
+    """The field names, in order, for files without a header."""
+    csv_skip_lines: int = setting(default=0, at_least=0)
+    """The number of lines to ignore at the start of each file, before the header or the first row."""
+    csv_null_field_indicator: Literal["NEITHER", "BOTH"] = "NEITHER"
+    """`NEITHER`: an empty cell is an empty string. `BOTH`: it is null, which date and number columns need.
+
+    `BOTH` also turns a quoted empty string (`""`) into null.
+    """
     encoding: str = setting(default="utf-8", check=_check_encoding)
     """The encoding of files without a byte order mark, such as `cp1252` or `utf-16-le`."""
     encoding_override: bool = False
@@ -81,6 +99,19 @@ class FolderSource(Source, PatientKey):
     def __post_init__(self) -> None:
         if self.format == "hl7" and codecs.lookup(self.encoding).name.startswith("utf-16"):
             raise ConfigException("format=hl7 does not support UTF-16. Change the setting encoding.")
+
+        if self.csv_columns and self.csv_first_row_as_header:
+            raise ConfigException(
+                "csv.columns is for files without a header. Set csv.first.row.as.header=false."
+            )
+        if not self.csv_columns and not self.csv_first_row_as_header:
+            raise ConfigException("csv.columns is required with csv.first.row.as.header=false.")
+        if self.format != "csv" and (self.csv_columns or self.csv_skip_lines or self._is_empty_null):
+            raise ConfigException("csv.columns, csv.skip.lines and csv.null.field.indicator need format=csv.")
+
+    @property
+    def _is_empty_null(self) -> bool:
+        return self.csv_null_field_indicator == "BOTH"
 
     def open(self) -> None:
         csv.field_size_limit(max(csv.field_size_limit(), self.record_max_bytes))
@@ -142,6 +173,12 @@ class FolderSource(Source, PatientKey):
                 return []  # the next scan finds out what has happened
             if file.position >= seen.st_size:
                 return []  # so a file that always grows does not keep the others waiting
+            if os.pread(descriptor, len(_GZIP_MAGIC), 0) == _GZIP_MAGIC:
+                raise ConnectError(
+                    "The file is compressed with gzip, which is not supported. "
+                    "To ignore compressed files, set a pattern that doesn't match them."
+                )
+
             has_waited = 0 <= self.last_line_wait_ms <= (now_s - changed_s) * 1000
             records = self._records(file, descriptor, is_finished=has_waited and is_unchanged(seen, now))
             file.edges = file.read_edges(descriptor)
@@ -155,16 +192,7 @@ class FolderSource(Source, PatientKey):
         format_ = self._new_format()
         records = []
         headers = (Header("file.name", file.printable_name, Schema(Type.STRING)),)
-        reader = (
-            Hl7Reader(
-                descriptor,
-                encoding=self.encoding,
-                overrides=self.encoding_override,
-                record_bytes_max=self.record_max_bytes,
-            )
-            if self.format == "hl7"
-            else Reader(descriptor, format_, encoding=self.encoding, record_bytes_max=self.record_max_bytes)
-        )
+        reader = self._new_reader(descriptor, format_)
         for parsed in reader.read(file.position, is_in_line=file.is_in_line, is_finished=is_finished):
             file.advance(parsed.data, is_in_line=parsed.is_in_line)
             if parsed.rejection is not None or parsed.value is not SKIP:
@@ -190,7 +218,24 @@ class FolderSource(Source, PatientKey):
         self._unfinished = file if waits else None
         return records
 
+    def _new_reader(self, descriptor: int, format_: Lines) -> Reader | Hl7Reader:
+        if self.format == "hl7":
+            return Hl7Reader(
+                descriptor,
+                encoding=self.encoding,
+                overrides=self.encoding_override,
+                record_bytes_max=self.record_max_bytes,
+            )
+        return Reader(
+            descriptor,
+            format_,
+            encoding=self.encoding,
+            record_bytes_max=self.record_max_bytes,
+            skipped_lines=self.csv_skip_lines,
+        )
+
     def _new_format(self) -> Lines:
         if self.format == "csv":
-            return Csv("\t" if self.csv_delimiter == "tab" else self.csv_delimiter)
+            delimiter = "\t" if self.csv_delimiter == "tab" else self.csv_delimiter
+            return Csv(delimiter, self.csv_columns, is_empty_null=self._is_empty_null)
         return JsonLines() if self.format in ("json", "hl7") else Lines()
