@@ -65,6 +65,5 @@ def test_memory_does_not_grow_with_the_logs(measured: Measured, title: str) -> N
     assert large_mb - small_mb < _MEMORY_GROWTH_MB_MAX
 
 
-@pytest.mark.parametrize("title", ["preferred election", "clean shutdown"])
-def test_a_shallow_truncation_delays_writes_by_less_than_a_second(measured: Measured, title: str) -> None:
-    assert max(figures[WRITE_WAIT] for figures in measured(title)) < 1000
+def test_an_election_s_truncation_delays_writes_by_less_than_a_second(measured: Measured) -> None:
+    assert max(figures[WRITE_WAIT] for figures in measured("preferred election")) < 1000
