@@ -17,6 +17,7 @@ from fastavro import schemaless_reader
 from ottla.client.schemas.avro_plain import label_of
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.schemas.avro.types import Type
+from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
 
 _DIGITS_MAX: Final = 1_000
 """Longer numbers stay bytes, because their conversion takes quadratic time."""
@@ -126,9 +127,11 @@ def time_number(text: str, type_: Type, path: str) -> int:
     kind, _, unit = _logical_name(type_).rpartition("-")
     try:
         if unit == "date":
-            return (date.fromisoformat(text) - _EPOCH.date()).days
+            return (parse_iso_date(text) - _EPOCH.date()).days
         digits = _FRACTION_DIGITS[unit]
-        moment = datetime.fromisoformat(f"{_EPOCH.date()}T{text}" if kind == "time" else text)
+        moment = (
+            datetime.combine(_EPOCH, parse_iso_time(text)) if kind == "time" else parse_iso_timestamp(text)
+        )
         fraction = found[1].rstrip("0") if (found := re.search(r"[.,](\d+)", text)) else ""
         if len(fraction) <= digits and (moment.tzinfo is not None) == (kind == "timestamp"):
             seconds = (moment.replace(tzinfo=moment.tzinfo or UTC) - _EPOCH) // timedelta(seconds=1)

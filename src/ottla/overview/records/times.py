@@ -1,11 +1,12 @@
 """Reads the times that people type."""
 
 import re
-from datetime import datetime, tzinfo
+from datetime import tzinfo
 from typing import Final
 
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.text import Text
+from ottla.schemas.iso_times import parse_iso_timestamp
 
 _DURATION: Final = re.compile(r"(\d{1,6}) ?(s|m|min|h|d)")
 _UNITS_S: Final = {"s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400}
@@ -26,10 +27,10 @@ def parse_time(text: str, now_ms: int, zone: tzinfo | None) -> int:
     text = text.strip()
     if (ago_ms := parse_duration(text.removesuffix(" ago"))) is not None:
         return max(0, now_ms - ago_ms)
-    if re.fullmatch(r"[0-9]{12,15}", text):
+    if re.fullmatch(r"[0-9]{13}", text):  # 12 or 14 digits are more likely a date, as in 20260211213015
         return int(text)
     try:
-        time = datetime.fromisoformat(text)
+        time = parse_iso_timestamp(text)
         return max(0, round(time.replace(tzinfo=time.tzinfo or zone).timestamp() * 1000))
     except (ValueError, OverflowError, OSError):
         raise ReadRefused(

@@ -14,6 +14,7 @@ from urllib.parse import quote, urljoin, urlsplit
 from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
 from ottla.connect.connectors.fhir.resources import Resource, objects
+from ottla.schemas.iso_times import parse_iso_timestamp
 
 _STORED_MAX: Final = 20
 """The maximum number of resources with the last timestamp that an offset lists.
@@ -33,7 +34,7 @@ class ResourceChange(NamedTuple):
 def parse_instant(text: object) -> datetime:
     """Parse a timestamp with a time zone. Raises ValueError."""
     try:
-        instant = datetime.fromisoformat(str(text))
+        instant = parse_iso_timestamp(str(text))
     except ValueError:
         instant = None
     if instant is None or instant.tzinfo is None:

@@ -7,7 +7,6 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Literal, Self
 from urllib.parse import urlsplit
-from zoneinfo import ZoneInfo
 
 from obstore.store import LocalStore, S3Store
 
@@ -18,6 +17,7 @@ from ottla.connect.connectors.object_storage.store import Store
 from ottla.connect.connectors.object_storage.time_folders import TimeFolders, check_path, check_pattern
 from ottla.connect.connectors.object_storage.views import Part, View
 from ottla.connect.connectors.proxies import proxy_url
+from ottla.connect.connectors.time_zones import time_zone
 from ottla.extras import install_advice
 from ottla.host.file_modes import DATA_DIRECTORY_MODE
 from ottla.host.proxies import add_this_machine_to_no_proxy
@@ -44,13 +44,6 @@ _DEFAULT_PROVIDERS: Final = (
     "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider",
 )
 _REQUEST_TIMEOUT: Final = timedelta(minutes=2)
-
-
-def _check_zone(name: str) -> None:
-    try:
-        ZoneInfo(name)
-    except (KeyError, ValueError, OSError):
-        raise ValueError("Use the name of a time zone, such as UTC or Europe/Madrid") from None
 
 
 def _check_name(name: str) -> None:
@@ -196,7 +189,7 @@ class StorageConfig(Configurable):
     """For `TimeBasedPartitioner`: the folder of a period, such as `'year'=YYYY/'month'=MM/'day'=dd`."""
     partition_duration_ms: int | None = setting(default=None, at_least=1)
     """For `TimeBasedPartitioner`: the length of a period."""
-    timezone: str = setting(default="UTC", check=_check_zone)
+    timezone: str = setting(default="UTC", check=time_zone)
     """The time zone of the periods."""
     timestamp_extractor: Literal["Wallclock", "Record", "RecordField"] = "Wallclock"
     """The time of a record: when the task gets it, its timestamp in Kafka, or a field of its value."""
@@ -306,7 +299,9 @@ class StorageConfig(Configurable):
         if self._partitioner in ("DefaultPartitioner", "FieldPartitioner"):
             return None
         pattern, duration_ms = _PERIODS.get(self._partitioner, (self.path_format, self.partition_duration_ms))
-        return TimeFolders(pattern, duration_ms, ZoneInfo(self.timezone)) if pattern and duration_ms else None
+        return (
+            TimeFolders(pattern, duration_ms, time_zone(self.timezone)) if pattern and duration_ms else None
+        )
 
     def new_store(self) -> Store:
         if self.store_folder is not None:

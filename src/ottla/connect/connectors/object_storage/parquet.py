@@ -1,5 +1,6 @@
 """The Parquet format, and the mapping from Connect schemas to Arrow types."""
 
+import re
 from collections.abc import Hashable, Sequence
 from datetime import UTC, datetime, timedelta
 from decimal import ROUND_HALF_UP, Context, Decimal, InvalidOperation
@@ -13,6 +14,7 @@ from ottla.connect import DataError, Schema, Type
 from ottla.connect.api.schema import DECIMAL_NAME
 from ottla.connect.connectors.typed_fields.logical_types import Convert, decoders, logical_type
 from ottla.connect.converters.values.schema_cache import SchemaCache
+from ottla.schemas.iso_times import parse_iso_timestamp
 
 _CACHED_SCHEMAS_MAX: Final = 1_000
 _DIGITS_MAX: Final = 38
@@ -33,6 +35,7 @@ _LAST_PLACE: Final = Decimal(1).scaleb(-_FREE_SCALE)
 _ROUNDING: Final = Context(prec=_DIGITS_MAX, rounding=ROUND_HALF_UP)
 _INFINITE: Final = {"infinity": 2**63 - 1, "-infinity": -(2**63) + 1}
 _EPOCH: Final = datetime.fromtimestamp(0, UTC)
+_YEAR: Final = re.compile(r"[+-]?[0-9]{4,}(?=-[0-9]{2}-)")
 _CALENDAR_CYCLE: Final = timedelta(days=146_097)
 """The Gregorian calendar repeats after 400 years."""
 _LOGICAL: Final = {
@@ -139,10 +142,13 @@ def _instant(value: Any) -> Any:
         return value
     if value in _INFINITE:
         return _INFINITE[value]
-    year_end = value.index("-", 1)
-    cycles, years = divmod(int(value[:year_end]) - _EPOCH.year, 400)
-    moment = datetime.fromisoformat(f"{_EPOCH.year + years}{value[year_end:]}")
-    return (moment - _EPOCH + cycles * _CALENDAR_CYCLE) // timedelta.resolution
+
+    # Python only has the years 1 to 9999, so parse the same day in another cycle of the calendar.
+    cycles = 0
+    if year := _YEAR.match(value):
+        cycles, years = divmod(int(year[0]) - _EPOCH.year, 400)
+        value = f"{_EPOCH.year + years}{value[year.end() :]}"
+    return (parse_iso_timestamp(value) - _EPOCH + cycles * _CALENDAR_CYCLE) // timedelta.resolution
 
 
 def _decimal(value: Any) -> Any:

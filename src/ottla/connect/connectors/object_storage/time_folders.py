@@ -7,17 +7,13 @@ from typing import Any, Final
 
 from ottla.connect import DataError
 from ottla.connect.connectors.typed_fields.logical_types import decoders, unchanged, wall_ms_of
+from ottla.schemas.iso_times import parse_iso_timestamp
 
 _TOKEN: Final = re.compile(r"'([^']*)'|([A-Za-z])\2*|.", re.DOTALL)
 _UNITS: Final = {"Y": "year", "y": "year", "M": "month", "d": "day", "H": "hour", "m": "minute"}
 NAME_LENGTH_MAX: Final = 255
 """The maximum length of a path component in file systems and in MinIO."""
 _FOLDER: Final = re.compile(rf"(?!\.\.?$)[A-Za-z0-9._=+: -]{{1,{NAME_LENGTH_MAX}}}")
-_NUMBER: Final = re.compile(r"\d{9}")
-"""Detects numeric timestamps.
-
-`fromisoformat` accepts any character for the `T`, so it would read 1712011200000 as a day in 1712.
-"""
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MS: Final = timedelta(milliseconds=1)
 _CACHED_FOLDERS_MAX: Final = 1_024
@@ -80,10 +76,8 @@ def time_in_field(value: Any, field: str, logical_type: str = "") -> int:
             value = value[name]
         if isinstance(value, int) and not isinstance(value, bool):
             return wall_ms_of(value, logical_type)
-        if isinstance(value, str) and _NUMBER.match(value):
-            raise ValueError
         value = decoders(logical_type).get(type(value), unchanged)(value)
-        time = datetime.fromisoformat(value.isoformat() if isinstance(value, date) else value)
+        time = parse_iso_timestamp(value.isoformat() if isinstance(value, date) else value)
         return (time.replace(tzinfo=time.tzinfo or UTC) - _EPOCH) // _MS
     except (KeyError, TypeError, ValueError):
         raise DataError(

@@ -4,7 +4,7 @@ import json
 import logging
 import re
 from collections.abc import Mapping
-from datetime import date, datetime
+from datetime import date
 from decimal import Decimal
 from typing import Any, ClassVar, Final, Literal
 
@@ -20,6 +20,7 @@ from ottla.connect.connectors.typed_fields.debezium import is_event
 from ottla.connect.converters.values.times import to_ms
 from ottla.connect.transforms.regex_router import RegexRouter
 from ottla.connect.transforms.shared.checks import is_regex
+from ottla.schemas.iso_times import parse_iso_timestamp
 
 _log: Final = logging.getLogger("ottla.connect")
 _PER_MS: Final = {"io.debezium.time.MicroTimestamp": 1000, "io.debezium.time.NanoTimestamp": 1_000_000}
@@ -167,7 +168,7 @@ class EventRouter(Transformation):
             return None
         try:
             if isinstance(value, str | date):
-                return to_ms(datetime.fromisoformat(value) if isinstance(value, str) else value)
+                return to_ms(parse_iso_timestamp(value) if isinstance(value, str) else value)
             return int(value) // _PER_MS.get((schema.name if schema else None) or "", 1)
         except (ValueError, TypeError, OverflowError):
             raise DataError(f"The column {column} has no time. Check table.field.event.timestamp.") from None

@@ -3,10 +3,8 @@
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from datetime import UTC, tzinfo
 from pathlib import Path
 from typing import Any
-from zoneinfo import ZoneInfo
 
 import sqlalchemy as sa
 from sqlalchemy import exc
@@ -20,15 +18,8 @@ from ottla.connect.connectors.sql.errors import translated
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options
 from ottla.connect.connectors.sql.mysql_options import pymysql_arguments
 from ottla.connect.connectors.sql.urls import Address, parse_url
+from ottla.connect.connectors.time_zones import time_zone
 from ottla.extras import install_advice
-
-
-def time_zone(name: str) -> tzinfo:
-    """Look up a time zone by name. Raises ValueError."""
-    try:
-        return UTC if name == "UTC" else ZoneInfo(name)
-    except (KeyError, ValueError, OSError):
-        raise ValueError("Use a name such as UTC or Europe/Madrid") from None
 
 
 class DatabaseConfig(Configurable):

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from datetime import UTC, date, datetime, time, timedelta, tzinfo
+from datetime import UTC, datetime, time, timedelta, tzinfo
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
@@ -13,6 +13,7 @@ from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA,
 from ottla.connect.connectors.sql.column_kinds import Kind, kind_of
 from ottla.connect.connectors.typed_fields.debezium import EPOCH, time_of_day
 from ottla.connect.connectors.typed_fields.logical_types import BITS, MICRO_INSTANT, NANO_INSTANT, unchanged
+from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
 
 _DIGITS: Final = ((2, Type.INT8), (4, Type.INT16), (9, Type.INT32), (18, Type.INT64))
 
@@ -77,7 +78,7 @@ class Fields:
 
     def _timestamp(self, zone: tzinfo) -> ColumnField:
         def instant(value: Any) -> datetime:
-            moment = value if isinstance(value, datetime) else datetime.fromisoformat(value)
+            moment = value if isinstance(value, datetime) else parse_iso_timestamp(value)
             return (moment if moment.tzinfo else moment.replace(tzinfo=zone)).astimezone(UTC)
 
         if self.timestamp_granularity == "connect_logical":
@@ -101,7 +102,7 @@ def _with_zero_as_null(field: ColumnField) -> ColumnField:
 def _time(value: Any) -> time:
     if isinstance(value, timedelta):
         return time_of_day(value)
-    return value if isinstance(value, time) else time.fromisoformat(value)
+    return value if isinstance(value, time) else parse_iso_time(value)
 
 
 def _text(value: Any) -> Any:
@@ -111,7 +112,7 @@ def _text(value: Any) -> Any:
 
 
 _TEXT: Final = ColumnField(Schema(Type.STRING), _text)
-_DATE: Final = ColumnField(DATE_SCHEMA, lambda value: date.fromisoformat(str(value)))
+_DATE: Final = ColumnField(DATE_SCHEMA, lambda value: parse_iso_date(str(value)))
 _BITS: Final = ColumnField(BITS, lambda data: data[::-1])
 _SIMPLE: Final[dict[Kind, ColumnField]] = {
     "boolean": ColumnField(Schema(Type.BOOLEAN), {0: False, 1: True}.__getitem__),

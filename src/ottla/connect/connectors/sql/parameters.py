@@ -22,6 +22,7 @@ from ottla.connect.connectors.typed_fields.logical_types import Bits, Convert, P
 from ottla.connect.converters.values.invalid_value import InvalidValue
 from ottla.connect.converters.values.numbers import DIGITS_MAX, fits, scale_of
 from ottla.java.double import double_text, short_float32
+from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
 
 INVALID_VALUE: Final = (ValueError, TypeError, ArithmeticError, KeyError, RecursionError, msgspec.DecodeError)
 _JSON: Final = msgspec.json.Encoder(decimal_format="number")
@@ -222,21 +223,21 @@ def _date(value: Any, binding: Binding) -> str:
         if value.time() != time():
             raise InvalidValue("The column would drop the time of day. Use a timestamp column.")
         value = value.date()
-    return str(date.fromisoformat(str(value)))
+    return str(parse_iso_date(str(value)))
 
 
 def _time(value: Any, binding: Binding) -> str:
     """Convert a time of day. It has no date, so `db.timezone` counts with its offset on 1 January 1970."""
     if value == "24:00:00":
         return str(value)
-    moment = _in_column(datetime.combine(EPOCH, time.fromisoformat(str(value))), binding)
+    moment = _in_column(datetime.combine(EPOCH, parse_iso_time(str(value))), binding)
     return moment.timetz().isoformat()
 
 
 def _timestamp(value: Any, binding: Binding) -> str:
     if value in _INFINITE:
         return _infinite(value, binding)
-    moment = _in_column(value if isinstance(value, datetime) else datetime.fromisoformat(str(value)), binding)
+    moment = _in_column(value if isinstance(value, datetime) else parse_iso_timestamp(str(value)), binding)
     if binding.dialect == "mysql" and moment.tzinfo:
         moment = moment.astimezone(UTC).replace(tzinfo=None)  # the session is in UTC
     return str(moment)

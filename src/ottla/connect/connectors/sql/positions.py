@@ -11,6 +11,7 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.api.records import Position
 from ottla.connect.connectors.sql.tables import find_column
 from ottla.connect.connectors.typed_fields.debezium import EPOCH
+from ottla.schemas.iso_times import parse_iso_timestamp
 
 Condition = sa.ColumnElement[bool]
 
@@ -69,7 +70,7 @@ class Order:
         """Return the offset for the values of `terms` in a row."""
         offset = {"incrementing": self._id(values[-1])} if self.id_name and values[-1] is not None else {}
         if self.timestamp_names:
-            moment = datetime.fromisoformat(values[0]) if self._is_text else values[0]
+            moment = parse_iso_timestamp(values[0]) if self._is_text else values[0]
             offset |= _offset_of(moment.astimezone(UTC) if moment.tzinfo else moment)
         return offset
 

@@ -1,0 +1,12 @@
+"""Looks up the time zones that settings name."""
+
+from datetime import UTC, tzinfo
+from zoneinfo import ZoneInfo
+
+
+def time_zone(name: str) -> tzinfo:
+    """Look up a time zone by name. Raises ValueError."""
+    try:
+        return UTC if name == "UTC" else ZoneInfo(name)
+    except (KeyError, ValueError, OSError):
+        raise ValueError("Use the name of a time zone, such as UTC or Europe/Madrid") from None
