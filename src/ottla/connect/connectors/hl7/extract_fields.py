@@ -1,13 +1,19 @@
 """The transformation that converts an HL7 message to a row."""
 
+from datetime import UTC, date
+
 from ottla import __version__
+from ottla.config.config_exception import ConfigException
 from ottla.config.settings import setting
+from ottla.connect.api.errors import DataError
 from ottla.connect.api.records import Record
-from ottla.connect.api.schema import Schema, Type
+from ottla.connect.api.schema import DATE_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type
 from ottla.connect.api.transformation import Transformation
 from ottla.connect.connectors.hl7.data_errors import as_data_error
+from ottla.connect.connectors.time_zones import time_zone
 from ottla.schemas.hl7.json_form import as_message
 from ottla.schemas.hl7.message import parse_path
+from ottla.schemas.hl7.times import parse_dtm
 
 
 def _paths(entries: list[str]) -> dict[str, str]:
@@ -28,19 +34,56 @@ class ExtractHl7Fields(Transformation):
 
     fields: list[str] = setting(check=_paths, importance="HIGH")
     """Names with their paths, such as `family:PID-5.1,bed:PV1-3.3`. An empty value and `""` become null."""
+    timestamps: list[str] = setting(default=[])
+    """The names in `fields` to convert from HL7 times to timestamps, such as `admitted,discharged`."""
+    dates: list[str] = setting(default=[])
+    """The names in `fields` to convert to dates, such as `born`. A time of day and an offset are dropped."""
+    timezone: str | None = setting(default=None, check=time_zone)
+    """The time zone for times without an offset, such as `Europe/Madrid`. Required with `timestamps`."""
 
     def __post_init__(self) -> None:
         self._paths = _paths(self.fields)
-        self._schema = Schema(
-            Type.STRUCT, fields=dict.fromkeys(self._paths, Schema(Type.STRING, optional=True))
-        )
+        self._check_time_settings()
+        self._zone = time_zone(self.timezone) if self.timezone else None
+
+        schemas = dict.fromkeys(self._paths, Schema(Type.STRING, optional=True))
+        schemas |= dict.fromkeys(self.timestamps, TIMESTAMP_SCHEMA.as_optional())
+        schemas |= dict.fromkeys(self.dates, DATE_SCHEMA.as_optional())
+        self._schema = Schema(Type.STRUCT, fields=schemas)
+
+    def _check_time_settings(self) -> None:
+        for key, names in (("timestamps", self.timestamps), ("dates", self.dates)):
+            if unknown := [name for name in names if name not in self._paths]:
+                raise ConfigException(
+                    f"{key} lists {unknown[0]}, which is not in fields. Choose from {', '.join(self._paths)}."
+                )
+        if both := [name for name in self.timestamps if name in self.dates]:
+            raise ConfigException(f"timestamps and dates both list {both[0]}. Remove it from one of them.")
+        if self.timestamps and not self.timezone:
+            raise ConfigException(
+                "Set timezone to the sender's time zone, such as Europe/Madrid. It is required with "
+                "timestamps, because HL7 times often have no offset."
+            )
 
     def apply(self, record: Record) -> Record:
         if record.value is None:
             return record
         with as_data_error():
             get = as_message(record.value).get
-        row = {
-            name: None if (text := get(path)) in ("", '""') else text for name, path in self._paths.items()
-        }
+        row = {name: self._convert(name, get(path)) for name, path in self._paths.items()}
         return record.replace(value=row, value_schema=self._schema)
+
+    def _convert(self, name: str, text: str) -> str | date | None:
+        if text in ("", '""'):
+            return None
+        try:
+            if name in self.timestamps:
+                moment = parse_dtm(text)
+                return moment.replace(tzinfo=moment.tzinfo or self._zone).astimezone(UTC)
+            return parse_dtm(text).date() if name in self.dates else text
+        except (ValueError, OverflowError):
+            raise DataError(
+                f"The field {name} ({self._paths[name]}) is not a valid HL7 date or time. Expected a real "
+                "date as YYYYMMDD[HH[MM[SS[.SSSS]]]][+/-ZZZZ]. To keep such values as strings, remove the "
+                "field from timestamps or dates."
+            ) from None

@@ -1,0 +1,119 @@
+"""The HL7 page's bed census recipe works, and its examples and warnings about times are true."""
+
+import re
+import socket
+from collections.abc import Iterator
+from datetime import UTC, date, datetime
+from typing import Any
+
+import pytest
+
+from ottla.config.properties_file import parse_properties
+from ottla.connect import Record
+from ottla.connect.connectors.hl7.extract_fields import ExtractHl7Fields
+from ottla.connect.connectors.hl7.source import MllpSource
+from ottla.connect.connectors.sql.sink import SqlSink
+from ottla.connect.transforms.cast import Cast
+from ottla.connect.transforms.timestamp_converter import TimestampConverter
+from ottla.testing import SinkDriver, SourceDriver
+from tests.connect.connectors.hl7.samples import frame
+from tests.docs.page import blocks
+from tests.support.oracle.ports import free_ports
+from tests.support.paths import ROOT
+from tests.support.postgres import Database
+
+PAGE = ROOT / "docs/connectors/hl7.md"
+TEXTS = [block.text for block in blocks(PAGE)]
+START = next(index for index, text in enumerate(TEXTS) if "CREATE VIEW bed_census" in text)
+TIME_SETTINGS, TABLES, SOURCE, SINK, MESSAGES = TEXTS[START - 1 : START + 4]
+ADMITTED = datetime(2026, 2, 11, 20, 30, 15, tzinfo=UTC)
+
+
+def settings(text: str) -> dict[str, str]:
+    return parse_properties(text.encode())
+
+
+def adt(event: str, location: str | None = None, admitted: str = "") -> bytes:
+    """Return a message about Jane Doe. Without a location, it has no PV1 segment."""
+    visit = "" if location is None else f"PV1|1|I|{location}{'|' * 41}{admitted}\r"
+    return f"MSH|^~\\&|ADT|NORTH|||20260214||ADT^{event}|1|P|2.5.1\rPID|1||4711||Doe^Jane\r{visit}".encode()
+
+
+@pytest.fixture
+def sink(database: Database) -> Iterator[SinkDriver]:
+    database.execute(TABLES)
+    with SinkDriver(SqlSink, settings(SINK) | database.jdbc_keys(), timeout_ms=30_000) as driver:
+        yield driver
+
+
+@pytest.mark.needs("postgres")
+def test_the_messages_on_the_page_give_the_row_on_the_page(database: Database, sink: SinkDriver) -> None:
+    messages = [text.strip().replace("\n", "\r").encode() for text in MESSAGES.split("\n\n")]
+    (port,) = free_ports(1)
+    with (
+        SourceDriver(MllpSource, {**settings(SOURCE), "port": port}, timeout_ms=30_000) as source,
+        socket.create_connection(("127.0.0.1", port)) as sender,
+    ):
+        sender.sendall(b"".join(map(frame, messages)))
+        records = source.read(len(messages))
+
+    sink.write(*(record.value for record in records))
+    assert sink.failed_offsets == []
+    assert database.execute("SELECT * FROM bed_census") == [("CARD", "12", "1", "4711", "Doe", ADMITTED)]
+    assert f"| CARD | 12 | 1 | 4711 | Doe | {ADMITTED:%F %T}+00 |" in PAGE.read_text(encoding="utf-8")
+
+
+@pytest.mark.needs("postgres")
+def test_the_census_follows_a_patient_through_several_stays(database: Database, sink: SinkDriver) -> None:
+    readmitted = datetime(2026, 7, 2, 2, 30, tzinfo=UTC)
+    for message, expected in [
+        (adt("A01", "ICU^2^7", "20260211213015"), [("ICU", "7", ADMITTED)]),
+        (adt("A31"), [("ICU", "7", ADMITTED)]),
+        (adt("A08", '""'), [("ICU", "7", ADMITTED)]),
+        (adt("A02", "CARD^12^1"), [("CARD", "1", ADMITTED)]),
+        (adt("A12", "ICU^2^7"), [("ICU", "7", ADMITTED)]),
+        (adt("A03", ""), []),
+        (adt("A08", "ICU^2^7"), []),
+        (adt("A13", "ICU^2^7"), [("ICU", "7", ADMITTED)]),
+        (adt("A07", "CLINIC"), []),
+        (adt("A06", "ICU^2^8", "202607012130-0500"), [("ICU", "8", readmitted)]),
+        (adt("A11"), []),
+        (adt("A01", "ICU^2^9"), [("ICU", "9", None)]),
+    ]:
+        sink.write(message)
+        assert database.execute("SELECT ward, bed, admitted FROM bed_census") == expected, message
+    assert sink.failed_offsets == []
+
+
+@pytest.mark.needs("postgres")
+def test_an_invalid_movement_is_rejected_and_leaves_the_bed(database: Database, sink: SinkDriver) -> None:
+    sink.write(adt("A01", "ICU^2^7", "20260211213015"), adt("A02"), adt("A01", "CARD^12^1", "2026"))
+    assert sink.failed_offsets == [1, 2]
+    assert database.execute("SELECT ward, bed, admitted FROM bed_census") == [("ICU", "7", ADMITTED)]
+
+
+def test_the_table_of_times_is_true() -> None:
+    config = {key.removeprefix("transforms.row."): value for key, value in settings(TIME_SETTINGS).items()}
+    transform = ExtractHl7Fields.configured(config)
+    rows = re.findall(r"^\| `(2026.*)` \| (.*) \| (.*) \|$", PAGE.read_text(encoding="utf-8"), re.MULTILINE)
+    assert rows
+    for text, timestamp, day in rows:
+        message = f"MSH|^~\\&|ADT\rPID|||||||{text}\rPV1{'|' * 44}{text}\r"
+        row = transform.apply(Record(topic="adt", value=message)).value
+        assert row["admitted"] == datetime.fromisoformat(f"{timestamp}Z")
+        assert row["born"] == date.fromisoformat(day)
+
+
+def test_timestamp_converter_misreads_hl7_times_as_the_page_warns() -> None:
+    def converted(pattern: str, text: str) -> Any:
+        converter = TimestampConverter.configured({"target.type": "Timestamp", "format": pattern})
+        return converter.apply(Record(topic="adt", value=text)).value
+
+    assert converted("yyyyMMddHHmm", "20260211213015") == datetime(2026, 2, 13, 23, 15, tzinfo=UTC)
+    assert converted("yyyyMMddHHmmss", "20260211213015-0500") == datetime(2026, 2, 11, 21, 30, 15, tzinfo=UTC)
+
+
+@pytest.mark.parametrize("flag", ["Y", "yes", "1"])
+def test_cast_turns_a_flag_into_false_as_the_page_warns(flag: str) -> None:
+    cast = Cast.configured({"spec": "boolean"})
+    assert cast.apply(Record(topic="adt", value=flag)).value is False
