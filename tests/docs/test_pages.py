@@ -56,6 +56,8 @@ RUN_BY_OTHER_TESTS = {
     "docs/clients/recipes.md",
     "docs/clients/data-frames.md",
     "docs/clients/migration.md",
+    "docs/streams/windows.md",
+    "docs/streams/joins.md",
 }
 """Other files of this folder, test_securing.py and test_hl7_rows.py run them."""
 WITH_FRAGMENTS = {

@@ -26,6 +26,7 @@ from ottla.streams.state.window_definitions import (
     TimeWindows,
     Windows,
     milliseconds,
+    minimum_retention_ms,
 )
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.state.windows import WindowStore
@@ -47,12 +48,14 @@ def aggregate(
     aggregation: Aggregation,
     value: Format,
     ttl: timedelta | None = None,
+    *,
+    extra_retention_ms: int,
 ) -> AggregatedTable:
     """Combine the records of each key, or of each key and window."""
     values = StoredValues(name)
     last = step.topology.new_name(f"KSTREAM-{kind}-")
     before = step.partitioned_by_key(name)
-    store, key, start = _results(step.key, value, windows, emit, ttl, values)
+    store, key, start = _results(step.key, value, windows, emit, ttl, values, extra_retention_ms)
     step.topology.add_store(store)
     table = replace(before.then_named(last, start(aggregation), (name,)), key=key, value=value)
     return table if emit.on_close else table.cached(), values
@@ -66,6 +69,8 @@ def aggregate_cogrouped(
     value: Format,
     merge: UserFunction | None = None,
     ttl: timedelta | None = None,
+    *,
+    extra_retention_ms: int,
 ) -> AggregatedTable:
     """Combine the records of several streams. Each part is a stream and the function that adds a value."""
     values = StoredValues(name)
@@ -73,7 +78,7 @@ def aggregate_cogrouped(
     steps = [step.partitioned_by_key(next(topic_names)) if step.has_new_key else step for step, _ in parts]
     topology = steps[0].topology
     topology.copartitioned += [(steps[0].name, step.name) for step in steps[1:]]
-    store, key, start = _results(steps[0].key, value, windows, Emit(), ttl, values)
+    store, key, start = _results(steps[0].key, value, windows, Emit(), ttl, values, extra_retention_ms)
     topology.add_store(store)
     aggregated = [
         step.then("COGROUPKSTREAM-AGGREGATE-", start(_cogrouping(initial, add, merge, number)), (name,))
@@ -103,6 +108,7 @@ def _results(
     emit: Emit,
     ttl: timedelta | None,
     values: StoredValues,
+    extra_retention_ms: int,
 ) -> tuple[Store, Format, Callable[[Aggregation], ProcessorFactory]]:
     """Return the store for the results, the format of their keys, and the function that creates the step."""
     name = values.store
@@ -110,9 +116,12 @@ def _results(
         return latest_values_store(name, key, value, ttl), key, partial(aggregating.aggregate, values)
     if ttl is not None:
         raise TopologyError(
-            f"{name} is windowed, and windows are deleted after their grace period. Remove ttl."
+            f"{name} is windowed, and windows are deleted after their grace period. Remove ttl. To keep "
+            "windows for longer, pass retention to windowed_by."
         )
-    store, window = _window_store(name, require_serde(key, name), require_serde(value, name), windows, emit)
+    store, window = _window_store(
+        name, require_serde(key, name), require_serde(value, name), windows, emit, extra_retention_ms
+    )
 
     if isinstance(windows, TimeWindows) and windows.advance and windows.advance != windows.size:
         store = replace(store, advance_ms=milliseconds(windows.advance))
@@ -140,25 +149,22 @@ def _results(
 
 
 def _window_store(
-    name: str, key: Serde[Any], value: Serde[Any], windows: Windows, emit: Emit
+    name: str, key: Serde[Any], value: Serde[Any], windows: Windows, emit: Emit, extra_ms: int
 ) -> tuple[Store, Serde[Any]]:
     """Return the store for the results of windows, and the format of their keys."""
     kind = type(windows).__name__
     delay_ms = windows.closing_delay_ms
+    retention_ms = minimum_retention_ms(windows) + extra_ms
+
     create: Callable[[Storage, ChangelogWriter], Any]
     if isinstance(windows, SessionWindows):
-        create = partial(
-            ClosingSessionStore if emit.on_close else SessionStore, key, value, retention_ms=delay_ms
-        )
-        return Store(name, create, None, delay_ms, windows=kind), SessionSerde(key, delay_ms)
-    if isinstance(windows, SlidingWindows):
-        size_ms = milliseconds(windows.difference)
-        retention_ms = 2 * size_ms + delay_ms  # new windows copy the aggregates of earlier ones
-    else:
-        size_ms = milliseconds(windows.size)
-        retention_ms = size_ms + delay_ms
+        session_class = ClosingSessionStore if emit.on_close else SessionStore
+        create = partial(session_class, key, value, retention_ms=retention_ms, extra_ms=extra_ms)
+        return Store(name, create, None, retention_ms, windows=kind), SessionSerde(key, delay_ms)
+
+    size_ms = milliseconds(windows.difference if isinstance(windows, SlidingWindows) else windows.size)
     store_class = ClosingWindowStore if emit.on_close else WindowStore
-    create = partial(store_class, key, value, size_ms=size_ms, retention_ms=retention_ms)
+    create = partial(store_class, key, value, size_ms=size_ms, retention_ms=retention_ms, extra_ms=extra_ms)
     return Store(name, create, None, retention_ms, windows=kind), WindowSerde(key, size_ms, delay_ms)
 
 

@@ -18,6 +18,7 @@ from ottla.streams.state.window_definitions import (
     TimeWindows,
     Windows,
     check_are_windows,
+    extra_retention_ms,
 )
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.topology.types import Type, format_of
@@ -32,11 +33,13 @@ class _Cogroups(KeyAccess, Generic[K, Total]):
         parts: list[tuple[Step, UserFunction]],
         windows: Windows | None = None,
         late: Late[Any, Any] = None,
+        extra_ms: int = 0,
     ) -> None:
         """Each item of `parts` is a stream and the function that adds its values to the aggregate."""
         self._parts = parts
         self._windows = windows
         self._late = late
+        self._extra_retention_ms = extra_ms
 
     def _aggregate(
         self,
@@ -48,7 +51,14 @@ class _Cogroups(KeyAccess, Generic[K, Total]):
     ) -> dsl.Table[K, Total]:
         format_ = format_of(initial, value, name, "value")
         merged, values = aggregations.aggregate_cogrouped(
-            self._parts, self._windows, name, initial, format_, merge, ttl
+            self._parts,
+            self._windows,
+            name,
+            initial,
+            format_,
+            merge,
+            ttl,
+            extra_retention_ms=self._extra_retention_ms,
         )
         for (records, _), step in zip(self._parts, merged.topology.nodes[merged.name].parents, strict=True):
             add_late_step(self._late, records, step, name)
@@ -101,25 +111,32 @@ class CogroupedStream(_FixedCogroups[K, Total], Generic[K, Total, *Key]):
 
     @overload
     def windowed_by(
-        self, windows: TimeWindows | SlidingWindows, *, late: Late[K, Any] = None
+        self,
+        windows: TimeWindows | SlidingWindows,
+        *,
+        late: Late[K, Any] = None,
+        retention: timedelta | None = None,
     ) -> WindowedCogroupedStream[K, Total]: ...
 
     @overload
     def windowed_by(
-        self, windows: SessionWindows, *, late: Late[K, Any] = None
+        self, windows: SessionWindows, *, late: Late[K, Any] = None, retention: timedelta | None = None
     ) -> SessionCogroupedStream[K, Total]: ...
 
-    def windowed_by(self, windows: Any, *, late: Late[Any, Any] = None) -> Any:
+    def windowed_by(
+        self, windows: Any, *, late: Late[Any, Any] = None, retention: timedelta | None = None
+    ) -> Any:
         """Aggregate the records in each window separately.
 
         Java: `CogroupedKStream.windowedBy`.
 
         Args:
             late: As in `GroupedStream.windowed_by`. If it is a function, it is called once for each stream.
+            retention: How long queries can read a window, as in `GroupedStream.windowed_by`.
         """
         check_are_windows(windows)
         create = SessionCogroupedStream if isinstance(windows, SessionWindows) else WindowedCogroupedStream
-        return create(self._parts, windows, late)
+        return create(self._parts, windows, late, extra_retention_ms(windows, retention))
 
 
 class WindowedCogroupedStream(_FixedCogroups[Windowed[K], Total], Generic[K, Total]):

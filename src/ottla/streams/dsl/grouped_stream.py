@@ -17,6 +17,7 @@ from ottla.streams.state.window_definitions import (
     SlidingWindows,
     TimeWindows,
     check_are_windows,
+    extra_retention_ms,
 )
 from ottla.streams.state.window_keys import Windowed
 from ottla.streams.topology.types import Type, format_of
@@ -87,6 +88,7 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
         emit: EmitOn = "update",
         idle: timedelta | None = None,
         late: Late[K, V] = None,
+        retention: timedelta | None = None,
     ) -> WindowedStream[K, V]: ...
 
     @overload
@@ -97,6 +99,7 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
         emit: EmitOn = "update",
         idle: timedelta | None = None,
         late: Late[K, V] = None,
+        retention: timedelta | None = None,
     ) -> SessionStream[K, V]: ...
 
     def windowed_by(
@@ -106,6 +109,7 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
         emit: EmitOn = "update",
         idle: timedelta | None = None,
         late: Late[Any, Any] = None,
+        retention: timedelta | None = None,
     ) -> Any:
         """Aggregate the records in each window separately.
 
@@ -122,6 +126,13 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
                 dead-letter topic; if none is set, the record is dropped and raises an alert. "drop" drops the
                 record without an alert, and "dead_letter" requires a dead-letter topic. A function is called
                 once per aggregation with a `Stream` of the late records, and adds steps to that stream.
+            retention: How long queries can read a window after its start, or a session after its end. It
+                follows stream time, not the wall clock, and doesn't keep windows open for longer. The default
+                is also the minimum: `size + grace`, `2 * difference + grace` or `gap + grace`. Like Java's
+                `Materialized.withRetention`.
+
+        Raises:
+            ValueError: `retention` is less than the minimum, or `idle` is set without `emit="close"`.
 
         Example:
             ```
@@ -131,7 +142,8 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
         """
         check_are_windows(windows)
         create = SessionStream if isinstance(windows, SessionWindows) else WindowedStream
-        return create(self.step, Windowing(windows, checked_emit(emit, idle), late))
+        extra_ms = extra_retention_ms(windows, retention)
+        return create(self.step, Windowing(windows, checked_emit(emit, idle), late, extra_ms))
 
 
 class WindowedStream(_FixedGroups[Windowed[K], V, *Key], Generic[K, V, *Key]):

@@ -29,6 +29,8 @@ class Windowing(NamedTuple):
     windows: Windows | None = None
     emit: Emit = Emit()
     late: Late[Any, Any] = None
+    extra_retention_ms: int = 0
+    """How much longer than necessary windows are kept, for queries."""
 
 
 NO_WINDOWS = Windowing()
@@ -196,7 +198,9 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
     def _aggregate(
         self, name: str, kind: str, aggregation: Aggregation, value: Format, ttl: timedelta | None = None
     ) -> dsl.Table[K, Any]:
-        windows, emit, late = self._windowing
-        step, values = aggregations.aggregate(self.step, windows, emit, name, kind, aggregation, value, ttl)
+        windows, emit, late, extra_ms = self._windowing
+        step, values = aggregations.aggregate(
+            self.step, windows, emit, name, kind, aggregation, value, ttl, extra_retention_ms=extra_ms
+        )
         add_late_step(late, self.step, step.name, name)
         return dsl.Table(step, values)

@@ -96,7 +96,8 @@ class _SlidingAggregate:
         seen = set()
         before = left = right = None
         has_left = False
-        near = self._store.fetch(key, timestamp - 2 * difference_ms, timestamp + 1)
+        first_start_ms = max(timestamp - 2 * difference_ms, self._store.segments.first_active_ms)
+        near = self._store.fetch(key, first_start_ms, timestamp + 1)
         for start_ms, found in reversed(list(near)):
             seen.add(start_ms)
             end_ms = start_ms + difference_ms
@@ -126,7 +127,9 @@ class _SlidingAggregate:
         """Add a record whose left window would begin before the time 0. All such records share one window."""
         shared = before = right = None
         seen = set()
-        for start_ms, found in list(self._store.fetch(key, 0, timestamp + 1)):
+        for start_ms, found in list(
+            self._store.fetch(key, self._store.segments.first_active_ms, timestamp + 1)
+        ):
             seen.add(start_ms)
             if start_ms == 0:
                 shared = found
@@ -151,8 +154,8 @@ class _SlidingAggregate:
         """Add a value to a window. `first` is the initial aggregate of a new window with earlier records."""
         window = self._window(key, start_ms)
         if window.end_ms >= self.closed_ms:
-            old = self.aggregation.old_value(self._store.get(window)) if self._sends_old else None
-            found = first or self._store.get(window)  # read again: the aggregation may change it
+            old = self.aggregation.old_value(self._store.get_active(window)) if self._sends_old else None
+            found = first or self._store.get_active(window)  # read again: the aggregation may change it
             self._put(window, Timestamped(*self.aggregation.add(found, value, timestamp)), old)
 
     def _put(self, window: Windowed[Any], new: Timestamped[Any], old: Any) -> None:

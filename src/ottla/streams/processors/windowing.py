@@ -41,7 +41,7 @@ def aggregate_windows(
                 if start_ms + size_ms > closed_ms:
                     # Takes half the time of `Windowed(…)`.
                     window = tuple.__new__(Windowed, (key, start_ms, start_ms + size_ms))
-                    old = aggregation.old_value(store.get(window)) if sends_old else None
+                    old = aggregation.old_value(store.get_active(window)) if sends_old else None
                     new, at = store.update(key, start_ms, add, value, timestamp)
                     forward(window, (new, old), at)
                 else:
@@ -78,7 +78,8 @@ def aggregate_sessions(
             total = of_key.initial()
             start_ms = timestamp
             end_ms = timestamp
-            near = list(store.find(key, max(timestamp - gap_ms, closed_ms), timestamp + gap_ms))
+            first_end_ms = max(timestamp - gap_ms, closed_ms, store.segments.first_active_ms)
+            near = list(store.find(key, first_end_ms, timestamp + gap_ms))
             for session, found in near:
                 assert of_key.merge is not None, "aggregations of sessions can merge them"
                 total = of_key.merge(total, found)

@@ -72,16 +72,19 @@ class ClosingWindowStore(WindowStore[K, V]):
         size_ms: int,
         retention_ms: int,
         *,
+        extra_ms: int = 0,
         is_joined: bool = False,
     ) -> None:
-        super().__init__(key, value, storage, log, size_ms, retention_ms, is_joined=is_joined)
+        super().__init__(
+            key, value, storage, log, size_ms, retention_ms, extra_ms=extra_ms, is_joined=is_joined
+        )
         self.index = WindowIndex(storage)
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
         super().restore(key, value, timestamp)
         record_key, start_ms = split_window_key(key)
         self.index.update(record_key, start_ms, start_ms + self._size_ms, exists=value is not None)
-        self.index.remove_before(self.segments.first_live_ms + self._size_ms)
+        self.index.remove_before(self.segments.first_active_ms + self._size_ms)
 
     def ending_before(self, time_ms: int) -> Iterator[FinalResult]:
         """Iterate over the windows of the index that end before this time."""
@@ -110,16 +113,17 @@ class ClosingSessionStore(SessionStore[K, V]):
         log: ChangelogWriter,
         retention_ms: int,
         *,
+        extra_ms: int = 0,
         is_joined: bool = False,
     ) -> None:
         # One more millisecond: a session is still open in the millisecond in which it would expire.
-        super().__init__(key, value, storage, log, retention_ms + 1, is_joined=is_joined)
+        super().__init__(key, value, storage, log, retention_ms + 1, extra_ms=extra_ms, is_joined=is_joined)
         self.index = WindowIndex(storage)
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
         super().restore(key, value, timestamp)
         self.index.update(*split_session_key(key), exists=value is not None)
-        self.index.remove_before(self.segments.first_live_ms)
+        self.index.remove_before(self.segments.first_active_ms)
 
     def ending_before(self, time_ms: int) -> Iterator[FinalResult]:
         """Iterate over the sessions of the index that end before this time."""

@@ -28,11 +28,16 @@ TIME_MAX: Final = 2**63 - 1
 
 
 class Segments:
-    """Values by time and key. An entry expires when another entry is `retention_ms` newer."""
+    """Values by time and key. An entry expires when another entry is `retention_ms` newer.
 
-    def __init__(self, storage: Storage, retention_ms: int) -> None:
+    An entry is *active* until the last `extra_ms` of its retention, during which it is only kept for queries.
+    Aggregations ignore inactive entries, so their results don't depend on the retention.
+    """
+
+    def __init__(self, storage: Storage, retention_ms: int, extra_ms: int = 0) -> None:
         self._storage = storage
         self._retention_ms = retention_ms
+        self._active_ms = retention_ms - extra_ms
         self._segment_ms = max(retention_ms // 2, _SEGMENT_MS_MIN)
         self.reload()
 
@@ -42,6 +47,8 @@ class Segments:
         self._latest_ms = -1 if latest is None else int.from_bytes(latest)
         self.first_live_ms = self.first_needed_ms
         """Entries before this time have expired."""
+        self.first_active_ms = self._latest_ms - self._active_ms + 1
+        """Entries before this time are inactive or have expired. It can be negative."""
         self._deleted_before = self._prefix(0)
         """All entries before this storage key are deleted."""
         self._expired_before = self._prefix(self.first_live_ms)
@@ -61,6 +68,7 @@ class Segments:
             self._latest_ms = time_ms
             self._storage.put(_LATEST, time_ms.to_bytes(8))
             self.first_live_ms = max(0, time_ms - self._retention_ms + 1)
+            self.first_active_ms = time_ms - self._active_ms + 1
             if before // self._segment_ms < self.first_live_ms // self._segment_ms:
                 self._expired_before = self._prefix(self.first_live_ms)
 
@@ -125,6 +133,7 @@ class JoinedSegments(Segments):
     def reload(self) -> None:
         super().reload()
         self.first_live_ms = 0
+        self.first_active_ms = 0
         self._expired_before = self._prefix(0)
 
     def put(self, time_ms: int, key: bytes, value: bytes | None) -> None:
@@ -157,13 +166,15 @@ class JoinedSegments(Segments):
 class SegmentedStore:
     """The base class of window stores and session stores."""
 
-    def __init__(self, storage: Storage, log: ChangelogWriter, retention_ms: int, *, is_joined: bool) -> None:
+    def __init__(
+        self, storage: Storage, log: ChangelogWriter, retention_ms: int, *, extra_ms: int, is_joined: bool
+    ) -> None:
         if is_joined:
             joined = JoinedSegments(storage, retention_ms, log)
             self.segments: Segments = joined
             self._log: ChangelogWriter = joined.log_and_clean
         else:
-            self.segments = Segments(storage, retention_ms)
+            self.segments = Segments(storage, retention_ms, extra_ms)
             self._log = log
 
     def reload(self) -> None:

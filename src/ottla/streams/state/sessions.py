@@ -30,9 +30,10 @@ class SessionStore(SegmentedStore, Generic[K, V]):
         log: ChangelogWriter,
         retention_ms: int,
         *,
+        extra_ms: int = 0,
         is_joined: bool = False,
     ) -> None:
-        super().__init__(storage, log, retention_ms, is_joined=is_joined)
+        super().__init__(storage, log, retention_ms, extra_ms=extra_ms, is_joined=is_joined)
         self._key = key
         self._value = value
         self.formats = key, value
@@ -43,7 +44,10 @@ class SessionStore(SegmentedStore, Generic[K, V]):
         return None if found is None else Timestamped(self._value.deserialize(found), end_ms)
 
     def put(self, session: Windowed[K], value: V | None, timestamp: int) -> None:
-        """Set the value of a session, or delete it with None."""
+        """Set the value of a session, or delete it with None. An inactive session is read-only."""
+        if session.end_ms < self.segments.first_active_ms and self.get(session) is not None:
+            return
+
         key_bytes = session_key(self._key.serialize(session.key) or b"", session.start_ms, session.end_ms)
         value_bytes = None if value is None else self._value.serialize(value)
         self.restore(key_bytes, value_bytes, timestamp)

@@ -180,6 +180,31 @@ def check_positive(duration: timedelta, name: str) -> None:
         raise ValueError(f"{name} is {duration}, but must be at least a millisecond.")
 
 
+def minimum_retention_ms(windows: Windows) -> int:
+    """Return how long an aggregation needs a window after its start, or a session after its end."""
+    match windows:
+        case TimeWindows():
+            return milliseconds(windows.size) + windows.closing_delay_ms
+        case SlidingWindows():  # new windows copy the aggregates of earlier ones
+            return 2 * milliseconds(windows.difference) + windows.closing_delay_ms
+        case SessionWindows():
+            return windows.closing_delay_ms
+
+
+def extra_retention_ms(windows: Windows, retention: timedelta | None) -> int:
+    """Return by how much `retention` exceeds the minimum. Raises ValueError if it is shorter."""
+    if retention is None:
+        return 0
+
+    minimum_ms = minimum_retention_ms(windows)
+    if milliseconds(retention) < minimum_ms:
+        raise ValueError(
+            f"retention is {retention}, but must be at least {timedelta(milliseconds=minimum_ms)} for these "
+            "windows. Otherwise, they would be deleted while the aggregation still needs them."
+        )
+    return milliseconds(retention) - minimum_ms
+
+
 def check_are_windows(windows: object) -> None:
     """Raise TypeError if `windows` is not a window definition, but for example a duration."""
     if not isinstance(windows, Windows):

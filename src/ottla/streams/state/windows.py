@@ -34,9 +34,10 @@ class WindowStore(SegmentedStore, Generic[K, V]):
         retention_ms: int,
         *,
         keeps_duplicates: bool = False,
+        extra_ms: int = 0,
         is_joined: bool = False,
     ) -> None:
-        super().__init__(storage, log, retention_ms, is_joined=is_joined)
+        super().__init__(storage, log, retention_ms, extra_ms=extra_ms, is_joined=is_joined)
         self._key = key
         self._value = value
         self._size_ms = size_ms
@@ -55,14 +56,21 @@ class WindowStore(SegmentedStore, Generic[K, V]):
         found = self.segments.get(start_ms, window_key(self._key.serialize(key) or b"", start_ms))
         return None if found is None else self._read(found)
 
+    def get_active(self, window: Windowed[K]) -> Timestamped[V] | None:
+        """Like `get`, but ignore a window that is only kept for queries."""
+        return self.get(window) if window.start_ms >= self.segments.first_active_ms else None
+
     def put(self, key: K, value: V | None, start_ms: int, timestamp: int) -> None:
-        """Set the value of a window, or delete it with None.
+        """Set the value of a window, or delete it with None. An inactive window is read-only.
 
         A store that retains duplicates keeps the earlier values too.
         """
         if self.keeps_duplicates:
             self._number = (self._number + 1) & 0x7FFFFFFF
         key_bytes = (self._key.serialize(key) or b"") + _SUFFIX.pack(start_ms, self._number)
+        if start_ms < self.segments.first_active_ms and self.segments.get(start_ms, key_bytes) is not None:
+            return
+
         value_bytes = None if value is None else self._value.serialize(value)
         self.restore(key_bytes, value_bytes, timestamp)
         self._log(key_bytes, value_bytes, timestamp)
@@ -76,6 +84,9 @@ class WindowStore(SegmentedStore, Generic[K, V]):
         """
         key_bytes = (self._key.serialize(key) or b"") + _SUFFIX.pack(start_ms, 0)
         found = self.segments.get(start_ms, key_bytes)
+        if found is not None and start_ms < self.segments.first_active_ms:
+            return add(None, value, timestamp)  # only a lagging stream of a cogroup reaches such a window
+
         new, latest = result = add(None if found is None else self._read(found), value, timestamp)
         value_bytes = None if new is None else self._value.serialize(new)
         if found is None or value_bytes is None:
