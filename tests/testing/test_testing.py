@@ -134,6 +134,31 @@ def test_the_error_of_a_service_is_raised_at_the_end_of_the_block(kafka: Kafka) 
         kafka.topic()
 
 
+@pytest.mark.parametrize("error", [NameError("typo"), SystemExit(2)], ids=repr)
+def test_a_waiting_read_raises_the_error_of_a_service(kafka: Kafka, error: BaseException) -> None:
+    async def serve() -> None:
+        await asyncio.to_thread(kafka.produce, "results", b"first")
+        raise error
+
+    with pytest.raises(type(error)), kafka.running(serve()), pytest.raises(type(error)) as raised:
+        kafka.read("results", 2, timeout_ms=5000)
+
+    assert raised.value is error
+    assert raised.value.__context__ is None
+    assert len(kafka.read("results")) == 1, "the failure ends with its block"
+
+
+def test_a_service_that_returns_does_not_fail_a_read(kafka: Kafka) -> None:
+    with kafka.running(asyncio.sleep(0)), pytest.raises(TimeoutError):
+        kafka.read("results", 1, timeout_ms=100)
+
+
+@pytest.mark.parametrize("value", [b"first", b"second"])
+def test_a_test_does_not_see_the_records_of_another_test(kafka: Kafka, value: bytes) -> None:
+    kafka.produce("fixed-name", value)
+    assert [record.value for record in kafka.read("fixed-name")] == [value]
+
+
 def test_a_record_for_a_missing_partition_is_refused(kafka: Kafka, kafka_topic: str) -> None:
     with pytest.raises(ApiError, match=r"Partition 5 of topic .* with partition count 1 is not present"):
         kafka.produce(kafka_topic, b"a", partition=5)

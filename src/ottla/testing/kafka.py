@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Coroutine, Iterator
+from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from typing import Any, overload
 from uuid import uuid4  # noqa: TID251  # a name that no other test has
@@ -17,7 +18,7 @@ from ottla.client.producer import Producer
 from ottla.client.topic import Key, Topic, UndecodableRecord, Value, load_and_deserialize, name_of
 from ottla.protocol.ids import TopicPartition
 from ottla.server.config.definitions import TOPIC
-from ottla.testing.loop_thread import LoopThread
+from ottla.testing.loop_thread import LoopThread, Result
 from ottla.testing.settings import Setting, properties
 
 _POLL_MS = 10
@@ -30,6 +31,8 @@ class Kafka:
         self.bootstrap = f"{host}:{port}"
         self._address = (host, port)
         self._loop = loop
+        self._failures: list[Future[BaseException]] = []
+        """A future for each running service, which resolves to its exception if the service fails."""
 
     @overload
     def topic(self, partitions: int = 1, *, like: None = None, **config: Setting) -> str: ...
@@ -86,23 +89,40 @@ class Kafka:
         """Return the first `count` records of the topic, or all current records, in order per partition.
 
         Records from open and aborted transactions are skipped. Waits up to `timeout_ms` for the topic and for
-        the records. The default is long enough to cover a record's default retries. Raises TimeoutError.
+        the records. The default is long enough to cover a record's default retries.
+
+        This method blocks. In an async test, use `await asyncio.to_thread(kafka.read, topic, count)`.
+
+        Raises:
+            TimeoutError: The topic or the records did not appear in time.
+            Exception: The error of a service that `running` started, as soon as that service fails.
         """
-        return self._loop.run(self._read(topic, count, timeout_ms / 1000))
+        failures = [*self._failures]
+        reading = self._loop.run(_run_until_failure(self._read(topic, count, timeout_ms / 1000), failures))
+
+        for failure in failures:
+            if failure.done():
+                raise failure.result()
+        return reading.result()
 
     @contextmanager
     def running(self, service: Coroutine[Any, Any, object]) -> Iterator[None]:
         """Run a service in the background during the `with` block, and cancel it at the end.
 
-        If the service fails, its error is raised.
+        If the service fails, `read` raises its error immediately, and so does the end of the block.
         """
+        failure = Future[BaseException]()
         loop = LoopThread()
         try:
-            task = loop.run(_start(service))
+            task = loop.run(_start(service, failure))
+            self._failures.append(failure)
             try:
                 yield
             finally:
+                self._failures.remove(failure)
                 loop.run(_stop(task))
+                if failure.done():
+                    raise failure.result()
         finally:
             loop.close()
 
@@ -166,8 +186,33 @@ async def _read_to_end(
         records += await consumer.poll(timeout_ms=_POLL_MS)
 
 
-async def _start(service: Coroutine[Any, Any, object]) -> "asyncio.Task[object]":
-    return asyncio.create_task(service)
+async def _run_until_failure(
+    work: Coroutine[Any, Any, Result], failures: list[Future[BaseException]]
+) -> "asyncio.Task[Result]":
+    """Run `work`, and cancel it if a service fails first. Return its finished task."""
+    task = asyncio.create_task(work)
+    outcomes: list[asyncio.Future[Any]] = [task, *(asyncio.wrap_future(each) for each in failures)]
+    await asyncio.wait(outcomes, return_when=asyncio.FIRST_COMPLETED)
+
+    task.cancel()
+    await asyncio.gather(task, return_exceptions=True)  # let it close its connections
+    return task
+
+
+async def _start(
+    service: Coroutine[Any, Any, object], failure: Future[BaseException]
+) -> "asyncio.Task[object]":
+    """Start a service, and report its exception to `failure`."""
+
+    async def serve() -> None:
+        try:
+            await service
+        except asyncio.CancelledError:
+            raise
+        except BaseException as error:  # noqa: BLE001  # SystemExit would otherwise stop the event loop
+            failure.set_result(error)
+
+    return asyncio.create_task(serve())
 
 
 async def _stop(service: "asyncio.Task[object]") -> None:

@@ -1,6 +1,6 @@
 """Fixtures for pytest, which are available when the package is installed.
 
-`kafka` is a broker in this process, `kafka_process` one in its own process. Each starts once for all tests.
+`kafka` is a new broker for each test. `kafka_process` runs in its own process, and is shared by all tests.
 `kafka_topic` is a new topic for each test, and `schema_registry_url` a new registry.
 `streams_driver` runs a Streams application, and needs the extra `streams`. The other fixtures need `server`.
 
@@ -64,9 +64,9 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         metafunc.parametrize("_ottla_seed", [None, *seeds], ids=ids)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture
 def kafka() -> Iterator[Kafka]:
-    """A running broker on a free port."""
+    """An empty broker on a free port, for this test only."""
     with _fails_without("server"):
         require_unix("The test broker")
         from ottla.testing.brokers import broker
@@ -77,7 +77,7 @@ def kafka() -> Iterator[Kafka]:
 
 @pytest.fixture(scope="session")
 def kafka_process() -> Iterator[Kafka]:
-    """A running broker in a process of its own."""
+    """A broker in its own process. All tests share it, so fixtures of any scope can use it."""
     with _fails_without("server"):
         require_unix("The test broker")
         check_server_is_installed()
