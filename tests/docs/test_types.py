@@ -30,10 +30,39 @@ async def main() -> None:
     blocking.Producer().send(pulses, "fast", key="ana")  # type: ignore
     from ottla.client import Prodcuer  # type: ignore
 """
+TYPE_FORMS = """
+from dataclasses import dataclass
+from typing import Annotated, Literal, assert_type
+
+from ottla.client import Topic, nullable
+
+
+@dataclass
+class Admitted:
+    bed: int
+
+
+@dataclass
+class Discharged:
+    reason: str
+
+
+assert_type(Topic("t"), Topic[bytes | None, bytes | None])
+assert_type(Topic("t", key=str, value=list[int]), Topic[str, list[int]])
+assert_type(Topic("t", value=Admitted | Discharged), Topic[bytes | None, Admitted | Discharged])
+assert_type(Topic("t", key=str, value=Admitted | None), Topic[str, Admitted | None])
+assert_type(Topic("t", key=str, value=Annotated[int, "bpm"]), Topic[str, int])
+assert_type(Topic("t", key=Literal["icu", "er"]), Topic[Literal["icu", "er"], bytes | None])
+assert_type(Topic("t", key=str | None, value=nullable(int)), Topic[str | None, int | None])
+assert_type(Topic("t", key=nullable(str), value=int | None), Topic[str | None, int | None])
+assert_type(Topic("t", key=Literal["icu"], value=int | None), Topic[Literal["icu"], int | None])
+Topic("t", value=72)  # type: ignore
+"""
 
 
 def test_mypy_accepts_each_example_and_records_have_the_types_of_their_topic(tmp_path: Path) -> None:
     (tmp_path / "typed_records.py").write_text(TYPED_RECORDS)
+    (tmp_path / "type_forms.py").write_text(TYPE_FORMS)
     for page in PAGES:
         for block in blocks(ROOT / f"docs/clients/{page}.md"):
             if block.language == "python":

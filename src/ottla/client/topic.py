@@ -1,7 +1,7 @@
 """Topics with the types of their keys and values."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
 from ottla.client.configuring.arguments import check_argument
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
@@ -17,6 +17,7 @@ from ottla.client.serdes.topic_schemas import TopicSchemas
 from ottla.protocol.errors import KafkaError
 
 if TYPE_CHECKING:  # the standard library has defaults for type variables from Python 3.13 on
+    from typing_extensions import TypeForm
     from typing_extensions import TypeVar as TypeVarWithDefault
 
     Key = TypeVarWithDefault("Key", default=bytes | None)
@@ -38,7 +39,31 @@ class Topic(Generic[Key, Value]):
         ```
     """
 
+    # `type[…]` only matches classes. `TypeForm` (PEP 747) also matches unions, `Literal` and `Annotated`, but
+    # type checkers infer it reliably only outside a union, so each combination needs an overload.
+    @overload
     def __init__(
+        self,
+        name: str,
+        *,
+        key: type[Key] | Serde[Key] | None = None,
+        value: type[Value] | Serde[Value] | None = None,
+    ) -> None: ...
+
+    @overload
+    def __init__(
+        self, name: str, *, key: type[Key] | Serde[Key] | None = None, value: "TypeForm[Value]"
+    ) -> None: ...
+
+    @overload
+    def __init__(
+        self, name: str, *, key: "TypeForm[Key]", value: type[Value] | Serde[Value] | None = None
+    ) -> None: ...
+
+    @overload
+    def __init__(self, name: str, *, key: "TypeForm[Key]", value: "TypeForm[Value]") -> None: ...
+
+    def __init__(  # type: ignore[misc]  # `help` shows this signature, and TypeForm isn't imported at runtime
         self,
         name: str,
         *,
