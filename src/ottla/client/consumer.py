@@ -387,7 +387,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
         Args:
             handler: A coroutine function, or a plain function, which runs in a thread.
-            producer: A started producer with a `transactional_id`.
+            producer: A started producer with a `transactional_id`. Only `handler` may write with it.
             max_records: The maximum number of records per transaction. A transaction also stops taking
                 records after 100 ms.
             retry_delays_ms: The delay before each retry of a failed record. Its partition is blocked in the

@@ -38,7 +38,13 @@ async def main(name: str) -> None:
     async with (
         Producer(properties=KAFKA) as producer,
         ShareConsumer(
-            events.prescriptions, properties=KAFKA, group_id="pharmacy", client_id=name, max_poll_records=1
+            events.prescriptions,
+            properties=KAFKA,
+            group_id="pharmacy",
+            client_id=name,
+            # Take one prescription at a time, even from a larger batch, so that idle pharmacies get the rest.
+            max_poll_records=1,
+            share_acquire_mode="record_limit",
         ) as consumer,
     ):
 
