@@ -70,8 +70,8 @@ def _records_are_missing_in_the_window_that_starts_with_them() -> Plant:
 def _expired_records_are_joined() -> Plant:
     create = Segments.__init__
 
-    def keep_longer(self: Segments, storage: Storage, retention_ms: int) -> None:
-        create(self, storage, 10 * retention_ms)
+    def keep_longer(self: Segments, storage: Storage, retention_ms: int, extra_ms: int = 0) -> None:
+        create(self, storage, 10 * retention_ms, extra_ms)
 
     return instead(Segments, "__init__", keep_longer)
 
