@@ -20,7 +20,8 @@ from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.json_serdes import PydanticJson, check_class, has_pydantic_model
-from ottla.client.serdes.round_trip import check_reads_back, from_msgspec, is_equal
+from ottla.client.serdes.pydantic_dataclasses import reject_pydantic_dataclasses
+from ottla.client.serdes.round_trip import Tolerance, check_reads_back, from_msgspec, is_equal
 
 T = TypeVar("T")
 _FLOAT_PRECISION: Final = 2**-23
@@ -60,6 +61,8 @@ class Avro(RegisteredSerde[T]):
         self._named: dict[str, Any] = {}
         self._type = type_
         self._models = PydanticJson(type_) if has_pydantic_model(type_) else None
+        if self._models is None:
+            reject_pydantic_dataclasses(type_)
         self._parsed = parse_schema(whole, self._named)
         named: dict[str, Any] = {}
         self._envelope = _parse_in_envelope(whole, named)
@@ -74,9 +77,12 @@ class Avro(RegisteredSerde[T]):
         name = parsed(schema).name
         return name == self.name or name in parsed(self.schema).model.aliases
 
-    def check_exact(self, data: T, encoded: bytes) -> None:
+    def check_exact(self, data: T, encoded: bytes, tolerates: Tolerance | None = None) -> None:
+        def is_acceptable(written: Any, read: Any) -> bool:
+            return _is_rounded(written, read) or (tolerates is not None and tolerates(written, read))
+
         if (read := self.deserialize(encoded)) != data:
-            check_reads_back(without_names(data), read, _is_rounded)
+            check_reads_back(without_names(data), read, is_acceptable)
 
     def _encode(self, data: T) -> bytes:
         out = BytesIO()

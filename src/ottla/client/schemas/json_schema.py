@@ -9,7 +9,7 @@ from ottla.client.schemas.registered import RegisteredSerde, SubjectStrategy
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, parsed
 from ottla.client.serdes.json_serdes import Json, PydanticJson, has_pydantic_model, model_serde
-from ottla.client.serdes.round_trip import check_reads_back
+from ottla.client.serdes.round_trip import Tolerance, check_reads_back
 
 T = TypeVar("T")
 _DRAFT: Final = "https://json-schema.org/draft/2020-12/schema"
@@ -57,8 +57,8 @@ class JsonSchema(RegisteredSerde[T]):
     def is_for_content(self, content: bytes, schema: ResolvedSchema) -> bool:
         return parsed(schema).name == self.name
 
-    def check_exact(self, data: T, encoded: bytes) -> None:
-        check_reads_back(data, self.deserialize(encoded))
+    def check_exact(self, data: T, encoded: bytes, tolerates: Tolerance | None = None) -> None:
+        check_reads_back(data, self.deserialize(encoded), tolerates)
 
     def _encode(self, data: T) -> bytes:
         return self._json.serialize(data)

@@ -5,6 +5,7 @@ from typing import Any, Generic, TypeVar, overload
 
 from ottla.client.schemas.registered import RegisteredSerde, written_with
 from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.round_trip import Tolerance
 
 T = TypeVar("T")
 A = TypeVar("A")
@@ -55,8 +56,8 @@ class OneOf(Generic[T]):
                 return serde.serialize(data)
         raise InvalidData(f"Expected `{self._names()}`, got `{type(data).__name__}`")
 
-    def check_exact(self, data: T, encoded: bytes) -> None:
-        self._serde_of(encoded).check_exact(data, encoded)
+    def check_exact(self, data: T, encoded: bytes, tolerates: Tolerance | None = None) -> None:
+        self._serde_of(encoded).check_exact(data, encoded, tolerates)
 
     def deserialize(self, data: bytes | None) -> T:
         found: T = self._serde_of(data).deserialize(data)

@@ -6,6 +6,7 @@ from typing import Any, Final, Generic, Literal, TypeVar, get_args
 from ottla.client.schemas.registry import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema, SchemaId
 from ottla.client.serdes.invalid_data import InvalidData
+from ottla.client.serdes.round_trip import Tolerance
 from ottla.client.serdes.schema_ids import id_prefix, split_id
 from ottla.client.serdes.serde import RegistryError
 
@@ -98,8 +99,8 @@ class RegisteredSerde(ABC, Generic[T]):
     def is_for_content(self, content: bytes, schema: ResolvedSchema) -> bool:
         """Return whether data of the same format was written with a type of this name."""
 
-    def check_exact(self, data: T, encoded: bytes) -> None:
-        """For state stores: raise InvalidData if `encoded` does not read back as `data`."""
+    def check_exact(self, data: T, encoded: bytes, tolerates: Tolerance | None = None) -> None:
+        """For stores and internal topics: raise InvalidData if `encoded` does not read back as `data`."""
 
     def is_mistaken_for(self, other: "RegisteredSerde[Any]") -> bool:
         """Return whether a serde with another type name would accept this serde's records as its own."""

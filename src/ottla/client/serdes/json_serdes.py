@@ -8,7 +8,8 @@ from operator import attrgetter
 from typing import Any, ClassVar, Generic, NamedTuple, TypeVar, cast, get_args, get_origin, get_type_hints
 
 from ottla.client.serdes.invalid_data import InvalidData
-from ottla.client.serdes.round_trip import check_reads_back, field_names, from_msgspec
+from ottla.client.serdes.pydantic_dataclasses import reject_pydantic_dataclasses
+from ottla.client.serdes.round_trip import ChangedData, Tolerance, check_reads_back, field_names, from_msgspec
 from ottla.client.serdes.type_hints import unwrap
 
 T = TypeVar("T")
@@ -30,6 +31,7 @@ class Json(Generic[T]):
     def __init__(self, type_: type[T]) -> None:
         from msgspec.json import Decoder, Encoder
 
+        reject_pydantic_dataclasses(type_)
         self.types = (type_,)
         self.serialize_unchecked = Encoder(enc_hook=_encode_unknown).encode
         """Like `serialize`, but faster, because it does not check that the data survives a round trip."""
@@ -38,7 +40,7 @@ class Json(Generic[T]):
         self._flat = _flat_dataclass(class_)
         self._may_lack_defaults = isinstance(class_, type) and any(_defaults_and_objects(class_))
 
-    def serialize(self, data: T, *, is_exact: bool = False) -> bytes:
+    def serialize(self, data: T, *, is_exact: bool = False, tolerates: Tolerance | None = None) -> bytes:
         """Raise InvalidData if the JSON can't be decoded or, with `is_exact`, decodes to another value."""
         if data is None:
             raise InvalidData("it is null")
@@ -62,7 +64,7 @@ class Json(Generic[T]):
             raise from_msgspec(error) from None
         check_class(data, read)
         if is_exact:
-            check_reads_back(data, read)
+            check_reads_back(data, read, tolerates)
         return encoded
 
     def deserialize(self, data: bytes | None) -> T:
@@ -94,11 +96,11 @@ class DataclassUnionJson:
         self._serdes: dict[str, Json[Any]] = {class_.__name__: Json(class_) for class_ in classes}
         self._tagged = Json(_Tagged)
 
-    def serialize(self, data: Any) -> bytes:
+    def serialize(self, data: Any, *, is_exact: bool = False, tolerates: Tolerance | None = None) -> bytes:
         name = type(data).__name__
         if type(data) not in self.types:
             raise InvalidData(f"Expected `{' | '.join(self._serdes)}`, got `{name}`")
-        encoded = self._serdes[name].serialize(data)
+        encoded = self._serdes[name].serialize(data, is_exact=is_exact, tolerates=tolerates)
         return b'{"type":"%s"%s%s' % (name.encode(), b"" if encoded == b"{}" else b",", encoded[1:])
 
     def deserialize(self, data: bytes | None) -> Any:
@@ -136,7 +138,7 @@ class PydanticJson(Generic[T]):
         """Return the JSON Schema of what `serialize` writes."""
         return self._adapter.json_schema(by_alias=self.by_alias, mode="serialization")
 
-    def serialize(self, data: T) -> bytes:
+    def serialize(self, data: T, *, is_exact: bool = False, tolerates: Tolerance | None = None) -> bytes:
         if data is None:
             raise InvalidData("it is null")
         try:
@@ -145,11 +147,15 @@ class PydanticJson(Generic[T]):
             raise InvalidData(f"pydantic can't write this `{type(data).__name__}` as JSON") from None
         try:
             read = self.deserialize(encoded)
-        except InvalidData:
+        except InvalidData as error:
+            if is_exact:
+                raise ChangedData(str(error)) from None
             if self.chooses_its_output(data):
                 return encoded
             raise
         check_class(data, read)
+        if is_exact:
+            check_reads_back(data, read, tolerates)
         return encoded
 
     def chooses_its_output(self, data: T) -> bool:

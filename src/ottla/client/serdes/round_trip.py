@@ -1,4 +1,4 @@
-"""The round-trip check of state stores and Avro: they refuse data that would not decode to an equal value."""
+"""Checks that data decodes to an equal value. State stores, internal topics and Avro require this."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -17,8 +17,12 @@ Tolerance = Callable[[Any, Any], bool]
 """Gets a written value and the differing value that was read back. Returns whether that is acceptable."""
 
 
+class ChangedData(InvalidData):
+    """Data can be encoded, but would not decode to an equal value."""
+
+
 def check_reads_back(written: Any, read: Any, tolerates: Tolerance | None = None) -> None:
-    """Raise InvalidData, with the path of the first difference, unless `read` has the content of `written`.
+    """Raise ChangedData, with the path of the first difference, unless `read` has the content of `written`.
 
     Objects are compared field by field, so their classes need no `__eq__`.
     """
@@ -60,13 +64,20 @@ def is_equal(written: Any, read: Any) -> bool:
         return not written - read
     try:
         return bool(written == read)
-    except InvalidOperation:  # a signaling NaN
+    except (InvalidOperation, ValueError):  # a signaling NaN, or a NumPy array, which has no truth value
         return False
+
+
+def _array_as_list(data: Any) -> Any:
+    """Return the items of a NumPy array, and any other object unchanged."""
+    return data.tolist() if hasattr(data, "__array__") and hasattr(data, "tolist") and data.ndim else data
 
 
 def _compare(written: Any, read: Any, path: str, tolerates: Tolerance | None) -> None:
     if is_equal(written, read):
         return
+
+    written, read = _array_as_list(written), _array_as_list(read)
     if type(written) is type(read) and (names := field_names(written)) is not None:
         for name in names:
             _compare(getattr(written, name, None), getattr(read, name, None), f"{path}.{name}", tolerates)
@@ -75,10 +86,10 @@ def _compare(written: Any, read: Any, path: str, tolerates: Tolerance | None) ->
             _compare(item, read_item, f"{path}[{index}]", tolerates)
     elif isinstance(written, Mapping) and isinstance(read, Mapping):
         if not written.keys() <= read.keys():
-            raise InvalidData(f"A key would be different when read back - at `{path}`")
+            raise ChangedData(f"A key would be different when read back - at `{path}`")
         for key, item in written.items():  # `read` can have more keys: the defaults of a schema
             _compare(item, read[key], f"{path}[...]", tolerates)
     elif tolerates is None or not tolerates(written, read):
         was = type(written).__name__
         becomes = type(read).__name__
-        raise InvalidData(f"`{was}` would be read back as a different `{becomes}` - at `{path}`")
+        raise ChangedData(f"`{was}` would be read back as a different `{becomes}` - at `{path}`")

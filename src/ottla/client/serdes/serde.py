@@ -15,7 +15,7 @@ from ottla.client.serdes.json_serdes import (
     has_pydantic_model,
     has_set,
 )
-from ottla.client.serdes.round_trip import check_reads_back
+from ottla.client.serdes.round_trip import Tolerance, check_reads_back
 from ottla.client.serdes.scalars import Converter, plain_class, plain_value, union_converter
 from ottla.client.serdes.type_hints import allows_none, union_members, unwrap, without_none
 from ottla.protocol.errors import KafkaError
@@ -230,8 +230,8 @@ class _Validated:
     def deserialize(self, data: bytes | None) -> Any:
         return self._convert(self.serde.deserialize(data))
 
-    def check_exact(self, data: Any, encoded: bytes | None) -> None:
-        check_reads_back(data, self.deserialize(encoded))
+    def check_exact(self, data: Any, encoded: bytes | None, tolerates: Tolerance | None = None) -> None:
+        check_reads_back(data, self.deserialize(encoded), tolerates)
 
 
 class _Nullable(Generic[T]):
@@ -309,24 +309,26 @@ def without_constraints(serde: Serde[Any]) -> Serde[Any]:
     return base_serde(serde)
 
 
-def exact_serializer(serde: "Serde[Any]") -> Callable[[Any], bytes | None]:
-    """Return a `serialize` for state stores. It refuses a value that would not read back equal."""
+def exact_serializer(
+    serde: "Serde[Any]", tolerates: Tolerance | None = None
+) -> Callable[[Any], bytes | None]:
+    """Return a `serialize` that rejects a value if it would not read back equal.
+
+    State stores and internal topics use it. User-defined serdes are trusted, so they aren't checked.
+    """
     if isinstance(serde, _Nullable):
-        serialize = exact_serializer(serde.serde)
+        serialize = exact_serializer(serde.serde, tolerates)
         return lambda data: None if data is None else serialize(data)
-    if isinstance(serde, Json):
-        return partial(serde.serialize, is_exact=True)
+    if isinstance(serde, Json | PydanticJson | DataclassUnionJson):
+        return partial(serde.serialize, is_exact=True, tolerates=tolerates)
 
-    def check_json(data: Any, encoded: bytes | None) -> None:
-        check_reads_back(data, serde.deserialize(encoded))
-
-    check = check_json if format_name(serde) == "JSON" else getattr(serde, "check_exact", None)
+    check = getattr(serde, "check_exact", None)
     if check is None:
         return serde.serialize
 
     def checked(data: Any) -> bytes | None:
         encoded = serde.serialize(data)
-        check(data, encoded)
+        check(data, encoded, tolerates)
         return encoded
 
     return checked

@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 from mmh3 import mmh3_x64_128_utupledigest
 
 from ottla.client.serdes.serde import Serde
+from ottla.streams.state.internal_values import internal_serializer
 from ottla.streams.state.key_value import TIMESTAMP, ChangelogWriter
 from ottla.streams.state.logged import LoggedStore
 from ottla.streams.state.storage import Storage
@@ -75,9 +76,10 @@ class ResponseSerde:
 
     def __init__(self, value: Serde[Any]) -> None:
         self._value = value
+        self._serialize = internal_serializer(value)
 
     def serialize(self, data: Response) -> bytes:
-        value = None if data.value is None else self._value.serialize(data.value)
+        value = None if data.value is None else self._serialize(data.value)
         return bytes([_WITHOUT_HASH if data.hash is None else 0]) + (data.hash or b"") + (value or b"")
 
     def deserialize(self, data: bytes | None) -> Response:

@@ -2,13 +2,15 @@
 
 from collections.abc import Callable
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from ottla.client.core.producer.batch import EncodedRecord
 from ottla.client.serdes.invalid_data import describe_error
+from ottla.client.serdes.round_trip import ChangedData
 from ottla.client.serdes.topic_schemas import TopicSchemas
 from ottla.protocol.murmur2 import key_hash
 from ottla.protocol.records.records import Header
+from ottla.streams.state.internal_values import internal_serializer
 from ottla.streams.state.subscriptions import Response
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.tasks.lanes import writer_header
@@ -17,6 +19,11 @@ from ottla.streams.topology.graph import ChoosingSink, Partitioner, RecordHandle
 from ottla.streams.topology.ordering import ordered_topics
 from ottla.streams.topology.types import check_is_topic
 from ottla.streams.topology.work import Current
+
+_CONVERT_FIRST: Final = (
+    ". Values must pass through an internal topic unchanged. Before this step, use `map_values` to convert "
+    "them to a plain type, such as a dataclass with a precise type for each field."
+)
 
 
 def start_sink(
@@ -28,12 +35,13 @@ def start_sink(
     """Return the function that encodes a record, with the `current` headers, and passes it to `add`."""
     if isinstance(sink, ChoosingSink):
         return _write_to_chosen(sink, partial(start_sink, topology=topology, current=current, add=add))
-    serialize_key = sink.key.serialize
-    serialize_value = sink.value.serialize
     topic = topology.topic(sink.topic)
-    partitioner = _partitioner(sink, is_output=topic == sink.topic)
+    is_internal = topic != sink.topic
+    serialize_key = sink.key.serialize
+    serialize_value = internal_serializer(sink.value) if is_internal else sink.value.serialize
+    partitioner = _partitioner(sink, is_output=not is_internal)
     schemas = TopicSchemas(topic, sink.key, sink.value)
-    if topic != sink.topic and topic in ordered_topics(topology):
+    if is_internal and topic in ordered_topics(topology):
         add = partial(_add_with_header, writer_header(current.partition), add)
     if schemas.id_headers:
         add = partial(_add_with_id_headers, schemas, add)
@@ -43,8 +51,9 @@ def start_sink(
             key_bytes = serialize_key(key)
             value_bytes = None if value is None else serialize_value(value)
         except (TypeError, ValueError, AttributeError) as error:
+            advice = _CONVERT_FIRST if is_internal and isinstance(error, ChangedData) else ""
             raise InvalidResult(
-                f"A result for the topic {topic} can't be encoded: {describe_error(error)}"
+                f"A result for the topic {topic} can't be encoded: {describe_error(error)}{advice}"
             ) from error
         if partitioner is not None:
             partition_hash: int | None = partitioner(key, value)

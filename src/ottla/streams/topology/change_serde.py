@@ -5,6 +5,7 @@ from typing import Any
 from ottla.client.serdes.serde import Serde
 from ottla.protocol.records.varints import read_varint
 from ottla.protocol.wire.primitives import put_varint
+from ottla.streams.state.internal_values import internal_serializer
 
 _OLD = 0
 _NEW = 1
@@ -17,9 +18,10 @@ class ChangeSerde:
 
     def __init__(self, value: Serde[Any]) -> None:
         self._value = value
+        self._serialize = internal_serializer(value)
 
     def serialize(self, data: tuple[Any, Any]) -> bytes:
-        new, old = (None if value is None else self._value.serialize(value) for value in data)
+        new, old = (None if value is None else self._serialize(value) for value in data)
         assert new is not None or old is not None, "a change has a value"
         if old is None:
             return (new or b"") + bytes([_NEW])

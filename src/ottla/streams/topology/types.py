@@ -2,11 +2,11 @@
 
 import sys
 from collections.abc import Callable
-from contextlib import suppress
 from inspect import isasyncgenfunction, iscoroutinefunction
 from types import FunctionType
 from typing import Any, NamedTuple, NewType, Protocol, TypeVar, get_args, get_type_hints
 
+from ottla.client.serdes.pydantic_dataclasses import UnsupportedDataclass
 from ottla.client.serdes.serde import Serde, serde_for
 from ottla.client.serdes.type_hints import unwrap
 from ottla.config.annotations import signature
@@ -26,6 +26,8 @@ class Unknown(NamedTuple):
     """The step that produces the keys or values of unknown type."""
     part: str
     """The part of the record whose type is unknown: `key` or `value`."""
+    rejection: str | None = None
+    """Why the annotated type can't be used, if it contains a pydantic dataclass."""
 
 
 Format = Serde[Any] | Unknown
@@ -53,17 +55,26 @@ def format_of(function: Callable[..., Any] | None, given: Any, step: str, part: 
         check_is_function(function, may_be_async=True)
     if given is not None:
         return serde_for(given)
+
     returned = _returned(function, items)
+    rejection = None
     if returned is not None:
-        with suppress(TypeError):  # raised for a type without a format, which the user may never write
+        try:
             return serde_for(returned)
-    return Unknown(f"{step} ({call_site()})", part)
+        except TypeError as error:  # a type without a format is fine, as long as no step writes it
+            rejection = str(error) if isinstance(error, UnsupportedDataclass) else None
+    return Unknown(f"{step} ({call_site()})", part, rejection)
 
 
 def require_serde(format_: Format, needed_by: str) -> Serde[Any]:
-    """Return the serde of a format. Raises TopologyError if the type is unknown."""
+    """Return the serde of a format.
+
+    Raises TopologyError if the type is unknown, and TypeError if it contains a pydantic dataclass.
+    """
     if isinstance(format_, Unknown):
-        step, part = format_
+        step, part, rejection = format_
+        if rejection is not None:
+            raise TypeError(f"{needed_by} ({call_site()}) writes the {part}s of {step}. {rejection}")
         raise TopologyError(
             f"{needed_by} ({call_site()}) writes the {part}s of {step}, but their type is not known. Pass "
             f"it to that step, for example {part}=str, or annotate its function's return type."
