@@ -32,7 +32,7 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
     """
 
     def __init__(self, step: Step, stores: tuple[str, ...]) -> None:
-        """Group the table whose values are in `stores`."""
+        """Group the table whose old values come from `stores`."""
         self._step = step
         self._stores = stores
 

@@ -168,7 +168,7 @@ class Table(TableJoins[K, V, *Key]):
         start = tables.without_late_changes(self.values, tables.group_by(selector, serialize))
         step = self.step.then("KTABLE-SELECT-", start)
         grouped = replace(step, key=format_of(function, key, step.name, "key"))
-        return dsl.GroupedTable(grouped, self.values.require_stores())
+        return dsl.GroupedTable(grouped, self.values.old_value_stores())
 
     @overload
     def to_stream(self) -> dsl.Stream[K, V]: ...

@@ -4,6 +4,8 @@ from collections.abc import Iterable, Sequence
 from enum import IntEnum
 from typing import Any, Final, NamedTuple
 
+from ottla.streams.topology.reset_advice import RESET_WARNING
+
 
 class ProblemCode(IntEnum):
     """Kinds of problems, with the numbers in Kafka's protocol."""
@@ -43,7 +45,7 @@ _ADVICE: Final = {
     ProblemCode.INCORRECTLY_PARTITIONED_TOPICS: (
         "Topics that are joined need the same number of partitions: call `repartition` on one of the "
         "streams. An internal topic's partition count can't be changed: give its step another name, or stop "
-        "all processes and run the `reset` command."
+        f"all processes and run the `reset` command. {RESET_WARNING}"
     ),
 }
 PROBLEM_TIMEOUT_MS: Final = {

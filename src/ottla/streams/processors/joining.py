@@ -133,6 +133,12 @@ class JoinedValues:
             else (self.store,)
         )
 
+    def old_value_stores(self) -> tuple[str, ...]:
+        # Even a join with its own store computes old results from one side's change and the other's value.
+        sides = self.left, self.right
+        stores = [store for side in sides for store in (*side.old_value_stores(), *side.require_stores())]
+        return tuple(dict.fromkeys(stores))
+
     def getter(self, context: ProcessorContext) -> ValueGetter:
         if self.store is not None:
             store: KeyValueStore[Any, Any] = context.store(self.store)

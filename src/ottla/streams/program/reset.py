@@ -12,6 +12,7 @@ from ottla.streams.runtime.state_directory import existing_state_directories, lo
 from ottla.streams.settings import StreamsSettings
 from ottla.streams.topics.upgrades import former_internal_topics
 from ottla.streams.topology.graph import Topology
+from ottla.streams.topology.reset_advice import RESET_WARNING
 
 
 async def reset(topology: Topology, settings: StreamsSettings, *, execute: bool) -> None:
@@ -40,6 +41,7 @@ async def reset(topology: Topology, settings: StreamsSettings, *, execute: bool)
         return
     sys.stdout.writelines(f"{'Deleted' if execute else 'Would delete'} {resource}\n" for resource in found)
     if not execute:
+        sys.stdout.write(f"{RESET_WARNING}\n")
         sys.stdout.write("Add --execute to delete them. Results in other topics are kept.\n")
 
 

@@ -39,6 +39,7 @@ from ottla.streams.topics.partition_counts import find_absent
 from ottla.streams.topics.start_offsets import StartOffsets, TaskStart
 from ottla.streams.topology.graph import Subtopology, Topology
 from ottla.streams.topology.offset_metadata import OffsetMetadata, decode_metadata
+from ottla.streams.topology.reset_advice import RESET_WARNING
 from ottla.streams.topology.stored_formats import check_formats
 
 _POLL_MS: Final = 20
@@ -46,7 +47,7 @@ _LIMITS_INTERVAL_S: Final = 1.0
 _NO_OFFSETS: Final = (
     "Task %s has state, but no committed offsets. It processes all records of its inputs again, and adds "
     "them to this state. If the offsets of %s have expired, or its input was deleted, stop all its processes "
-    "and run `reset`."
+    f"and run `reset`. {RESET_WARNING}"
 )
 _STALE: Final = (
     "The state of task %s does not fit its changelogs, so it is restored again. This happens if a topic was "

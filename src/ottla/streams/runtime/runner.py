@@ -77,6 +77,7 @@ from ottla.streams.topics.offset_ranges import POSITION_LOST
 from ottla.streams.topics.output_topics import OutputTopics
 from ottla.streams.topics.partition_counts import exists, refresh_regularly
 from ottla.streams.topics.start_offsets import StartOffsets
+from ottla.streams.topics.table_aggregations import check_table_aggregations
 from ottla.streams.topics.takeover import check_takeover, check_tasks
 from ottla.streams.topics.upgrades import (
     check_tables_are_complete,
@@ -392,6 +393,7 @@ class Runner:
         committed = await cluster_of(consumers[0]).call(fetch_offsets(self._topology.application_id, None))
         metadata = decode_metadata(commit.metadata for commit in committed.values())
         check_formats(self._topology, metadata)
+        check_table_aggregations(self._topology, committed)  # first: rewinding a table would count twice
         check_tables_are_complete(self._topology, committed, cluster_of(consumers[0]).address)
         await outlast_outages(
             partial(check_tasks, cluster_of(consumers[0]), self._topology, self._settings, committed)

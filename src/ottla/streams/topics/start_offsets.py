@@ -22,20 +22,23 @@ from ottla.streams.topics.partition_counts import count_tasks
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.offset_metadata import OffsetMetadata, decode_metadata, short_id
 from ottla.streams.topology.ordering import ordered_topics
+from ottla.streams.topology.reset_advice import RESET_WARNING
 
 _RECREATED: Final = (
     "The topic of %s was deleted and created again. Task %s reads it from its start. Its unread records are "
     "lost, and stores keep the effects of the others. To begin without state, stop all processes and run "
-    "`reset`."
+    f"`reset`. {RESET_WARNING}"
 )
 _CANT_SUBTRACT: Final = (
     "The topic {} was deleted and recreated. With a topology_optimization, its table has no changelog, so "
-    "`group_by` can't subtract the old values. Stop all processes and run `reset`."
+    "`group_by` can't subtract the old values. Stop all processes and run `reset`. "
+    f"{RESET_WARNING}"
 )
 _KEYS_MOVED: Final = (
     "The topic {} has {} partitions, but had {} when the table {} was created. Keys have moved to other "
     "partitions, so the table would contain them twice. Write the current values to a new topic, and read "
-    "it as a new table. Alternatively, delete the old records, stop all processes and run `reset`."
+    "it as a new table. Alternatively, delete the old records, stop all processes and run `reset`. "
+    f"{RESET_WARNING}"
 )
 _TOO_MANY_WRITERS: Final = (
     "The topic {} is written by {} tasks. Consumers can merge at most {} by timestamp, because they commit "
@@ -53,7 +56,7 @@ _ADDED_INPUT: Final = (
 _TRUNCATED: Final = "%s ends at offset %d, but task %s had read up to %d. It continues at the end."
 _STATE_LOST: Final = (
     "Task %s has lost the state in %s, because this topic was deleted. It continues without this state. To "
-    "process all records again, stop all processes and run `reset`."
+    f"process all records again, stop all processes and run `reset`. {RESET_WARNING}"
 )
 _log = logging.getLogger("ottla.streams")
 

@@ -92,8 +92,8 @@ def check_tables_are_complete(
             )
             raise TopologyError(
                 f"The new table {store.name} would be missing the records from {topic} that an earlier "
-                "version already read. To load them, and pass them to the table's later steps, stop all "
-                f"processes and run: {command}"
+                "version already read. To load those that haven't expired, and pass them to the table's "
+                f"later steps, stop all processes and run: {command}"
             )
 
 

@@ -12,8 +12,9 @@ from ottla.client.serdes.serde import format_name
 from ottla.streams.state.window_keys import SessionSerde, WindowSerde
 from ottla.streams.topology.graph import Store, Subtopology, Topology, TopologyError
 from ottla.streams.topology.offset_metadata import OffsetMetadata
+from ottla.streams.topology.reset_advice import RESET_OR_UNDO
 
-_ADVICE: Final = "Rename the step so that it starts with empty state, or undo the change."
+_RENAME_OR_UNDO: Final = "Rename the step so that it starts with empty state, or undo the change."
 _SAME_CHANGELOGS: Final = {"ExpiringStore": "KeyValueStore"}
 """Kinds of stores that share the changelog format of another kind, but differ on disk."""
 
@@ -33,6 +34,12 @@ def committed_formats(topology: Topology, subtopology: Subtopology) -> dict[str,
     return formats | {
         f"{store}/{name}": "grouped" for name, stores in grouped for store in stores if store in formats
     }
+
+
+def aggregated_stores(metadata: OffsetMetadata, aggregation: str) -> set[str]:
+    """Return the stores whose values an aggregation included when `metadata` was committed."""
+    suffix = f"/{aggregation}"
+    return {entry.removesuffix(suffix) for entry in metadata.formats if entry.endswith(suffix)}
 
 
 def kept_times(topology: Topology, stores: Iterable[str]) -> dict[str, int]:
@@ -59,26 +66,38 @@ def check_formats(topology: Topology, metadata: OffsetMetadata) -> None:
         if store is not None and (needed := _format(store)) != stored:
             raise TopologyError(
                 f"The step {name} is incompatible with its stored state: found {stored!r}, but expected "
-                f"{needed!r}. {_ADVICE}"
+                f"{needed!r}. {_advice(topology, name)}"
             )
     for store in topology.stores.values():
-        _check_times(store, metadata)
+        _check_times(store, metadata, _advice(topology, store.name))
     for name, stores in topology.grouped_stores.items():
         for table in stores:
-            if table in metadata.formats and f"{table}/{name}" not in metadata.formats:
-                raise TopologyError(
-                    f"The new step {name} would subtract values of {table} that it never added. Stop all "
-                    "processes and run `reset`, or undo the change."
-                )
+            # The contents of a copy depend on its topic, not on its name. See `topics/table_aggregations.py`.
+            is_copy = topology.stores[table].source_topic is not None
+            if not is_copy and table in metadata.formats and f"{table}/{name}" not in metadata.formats:
+                raise never_added(name, table)
 
 
-def _check_times(store: Store, metadata: OffsetMetadata) -> None:
+def never_added(aggregation: str, table: str) -> TopologyError:
+    """Return the error for an aggregation that doesn't include the values that its table already holds."""
+    return TopologyError(
+        f"The step {aggregation} would subtract values of {table} that it never added. {RESET_OR_UNDO}"
+    )
+
+
+def _advice(topology: Topology, store: str) -> str:
+    """Return how to replace a store's state. A table and its aggregation can only start over together."""
+    is_paired = any(store in (name, *tables) for name, tables in topology.grouped_stores.items())
+    return RESET_OR_UNDO if is_paired else _RENAME_OR_UNDO
+
+
+def _check_times(store: Store, metadata: OffsetMetadata, advice: str) -> None:
     name = store.name
     history_ms = metadata.times.get(f"{store.name}/kept", 0)
     if store.history_ms is not None and store.history_ms < history_ms:
         raise TopologyError(
             f"The step {name} has a history of {history_ms} ms. With a shorter one, it would lose values "
-            f"that arrived late. {_ADVICE}"
+            f"that arrived late. {advice}"
         )
     delay_ms = metadata.times.get(closing_delay_name(name))
     if delay_ms is None:
@@ -86,12 +105,12 @@ def _check_times(store: Store, metadata: OffsetMetadata) -> None:
     if store.closing_delay_ms is None:
         raise TopologyError(
             f"The step {name} is holding back the results of its open windows. Without emit='close', they "
-            f"would be lost. {_ADVICE}"
+            f"would be lost. {advice}"
         )
     if store.closing_delay_ms < delay_ms:
         raise TopologyError(
             f"The windows of {name} previously closed {delay_ms} ms after their end. With a shorter delay, "
-            f"open windows would expire without their final results. {_ADVICE}"
+            f"open windows would expire without their final results. {advice}"
         )
 
 

@@ -30,6 +30,9 @@ class Values(Protocol):
     def require_stores(self) -> tuple[str, ...]:
         """Return the stores that `getter` needs. Create them if a table has none yet."""
 
+    def old_value_stores(self) -> tuple[str, ...]:
+        """Return the stores that supply the old values in the table's changes. Create any missing ones."""
+
     def getter(self, context: ProcessorContext) -> ValueGetter: ...
 
     def require_old_values(self, *, if_stored: bool = False) -> bool:
@@ -49,6 +52,9 @@ class StoredValues:
         self.sends_old = False
 
     def require_stores(self) -> tuple[str, ...]:
+        return (self.store,)
+
+    def old_value_stores(self) -> tuple[str, ...]:
         return (self.store,)
 
     def getter(self, context: ProcessorContext) -> ValueGetter:
@@ -81,6 +87,9 @@ class SourceValues:
                 self._topology.table_serdes[self._step.name] = self._store.serdes
         return (self.store,)
 
+    def old_value_stores(self) -> tuple[str, ...]:
+        return self.require_stores()
+
     def getter(self, context: ProcessorContext) -> ValueGetter:
         get: ValueGetter = context.store(self._store.name).get
         return get
@@ -105,6 +114,9 @@ class ComputedValues:
 
     def require_stores(self) -> tuple[str, ...]:
         return self._parent.require_stores()
+
+    def old_value_stores(self) -> tuple[str, ...]:
+        return self._parent.old_value_stores()
 
     def getter(self, context: ProcessorContext) -> ValueGetter:
         return partial(self._get, self._parent.getter(context))
@@ -143,6 +155,9 @@ class SuppressedValues:
 
     def require_stores(self) -> tuple[str, ...]:
         return (self._pending, *self._parent.require_stores())
+
+    def old_value_stores(self) -> tuple[str, ...]:
+        return (self._pending, *self._parent.old_value_stores())
 
     def getter(self, context: ProcessorContext) -> ValueGetter:
         pending: PendingStore[Any, Any] = context.store(self._pending)
