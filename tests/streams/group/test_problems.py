@@ -1,6 +1,7 @@
 """Problems that the coordinator finds are printed with what to do."""
 
 from ottla.streams.group.problems import Problem, ProblemCode
+from ottla.streams.topology.reset_advice import RESET_WARNING
 
 
 def test_advice_is_a_sentence_of_its_own() -> None:
@@ -12,4 +13,4 @@ def test_advice_is_a_sentence_of_its_own() -> None:
     assert changed.text("ottla topics").startswith(
         "Existing topic c: expected 1, found 2. Topics that are joined"
     )
-    assert changed.text("ottla topics").endswith("run the `reset` command.")
+    assert changed.text("ottla topics").endswith(f"run the `reset` command. {RESET_WARNING}")

@@ -47,7 +47,7 @@ class Version:
     """A stream aggregation that comes first, so it shifts all generated names."""
 
     def create(self) -> App:
-        optimization = "all" if self.is_optimized else "none"
+        optimization: Any = "all" if self.is_optimized else "none"
         app = App("ward", bootstrap_servers=SERVERS, topology_optimization=optimization, state_store="memory")
         calls = app.stream(CALLS)
         if self.call_count:

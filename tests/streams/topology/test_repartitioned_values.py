@@ -172,6 +172,12 @@ class Case(NamedTuple):
     """Whether the value must be accepted."""
 
 
+def lossy_model(type_: Any, value: Any, field: Any = ...) -> Case:
+    """Return a pydantic model with one field that doesn't survive serialization."""
+    model: Any = create_model("Lossy", item=(type_, field))
+    return Case(model, model(item=value), is_ordinary=False)
+
+
 _LEAVES = [
     Case(str, "año"),
     Case(int, -(2**40)),
@@ -201,14 +207,10 @@ _LEAVES = [
     Case(list, [(1, 2)], is_ordinary=False),
     Case(list[Any], [b"abc", Decimal(1), {1}], is_ordinary=False),
     Case(str, Color.RED, is_ordinary=False),
+    lossy_model(int, 3, Field(0, exclude=True)),
+    lossy_model(SecretStr, "secret"),
+    lossy_model(Annotated[float, PlainSerializer(round)], 1.5),
 ]
-for _type, _field, _value in [
-    (int, Field(0, exclude=True), 3),
-    (SecretStr, ..., "secret"),
-    (Annotated[float, PlainSerializer(round)], ..., 1.5),
-]:
-    _model: Any = create_model("Lossy", item=(_type, _field))
-    _LEAVES.append(Case(_model, _model(item=_value), is_ordinary=False))
 
 
 def random_case(random: Random, depth: int) -> Case:
