@@ -213,6 +213,11 @@ def test_a_timestamp_can_end_with_the_hour(text: str) -> None:
     assert parse_instant(text) == datetime(2026, 2, 11, 21, tzinfo=UTC)
 
 
+def test_a_range_of_times_is_not_read_as_a_time_with_an_offset() -> None:
+    with pytest.raises(ValueError, match="ISO 8601"):
+        parse_iso_timestamp("2026-02-11 09:00-17:00")
+
+
 def test_milliseconds_since_1970_need_13_digits_in_a_command() -> None:
     assert parse_time("1770845415000", 0, UTC) == 1_770_845_415_000
     for text in ("202602112130", "20260211213015", "177084541500000"):

@@ -17,7 +17,11 @@ _TIME: Final = r"""
         (?: [01]\d | 2[0-3])
         (?: (?P<colon>:?) \d\d (?: (?P=colon) \d\d (?: [.,]\d+)? )? )?  # only seconds can have a fraction
     )
-    (?: [ ]? (?P<offset> [Zz] | [+-]\d\d (?: :[0-5]\d){0,2} | [+-]\d\d (?: [0-5]\d){1,2}) )?
+    (?: [ ]? (?P<offset>
+        [Zz]
+        | [+-] (?: 0\d | 1[0-5])  # PostgreSQL's limit, which rejects a range such as 09:00-17:00
+          (?: (?: :[0-5]\d){0,2} | (?: [0-5]\d){1,2})
+    ) )?
 """
 _DATE_FORM: Final = re.compile(_DATE, re.ASCII | re.VERBOSE)
 _TIME_FORM: Final = re.compile(f"T? {_TIME}", re.ASCII | re.VERBOSE)
