@@ -28,6 +28,12 @@ def delete_and_create(file: Path, text: str) -> None:
     file.write_text(text)
 
 
+def keep_a_backup(file: Path, text: str) -> None:
+    if file.exists():
+        file.replace(file.with_suffix(".bak"))
+    file.write_text(text)
+
+
 def states(source: SourceDriver) -> list[str]:
     return [row["isolation"] for row in values(source)]
 
@@ -71,6 +77,30 @@ def test_the_topic_ends_with_the_last_version_after_any_history(seed: int, tmp_p
                     source.restart()
                 found += states(source)
             assert found == expected
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_content_that_returns_is_not_mistaken_for_a_renamed_backup(restarts: bool, tmp_path: Path) -> None:
+    found = []
+    with watching(tmp_path, pattern="*.csv") as source:
+        for state in ("yes", "no", "yes", "no"):
+            keep_a_backup(tmp_path / "isolation.csv", f"{state}\n")
+            if restarts:
+                source.restart()
+            found += values(source)
+
+    assert found == ["yes", "no", "yes", "no"]
+
+
+def test_a_backup_that_is_restored_by_renaming_is_read_again(tmp_path: Path) -> None:
+    found = []
+    with watching(tmp_path, pattern="*.csv") as source:
+        for state in ("yes", "no"):
+            keep_a_backup(tmp_path / "isolation.csv", f"{state}\n")
+            found += values(source)
+        (tmp_path / "isolation.bak").replace(tmp_path / "isolation.csv")
+
+        assert found + values(source) == ["yes", "no", "yes"]
 
 
 def test_a_file_that_is_overwritten_with_a_change_in_the_middle_and_more_rows_is_read_again(

@@ -90,7 +90,7 @@ class Tracker:
             if "checksum" in offset
         ]
         self._changed: set[TrackedFile] = set()
-        """The files that have disappeared or reappeared since the last call of `take_changes`."""
+        """The files that were renamed, disappeared or reappeared since the last call of `take_changes`."""
         self._forgotten: list[TrackedFile] = []
         """The files whose offsets the next call of `take_changes` deletes."""
         self._uploading_since_s: dict[str, float] = {}
@@ -100,7 +100,7 @@ class Tracker:
         self._forget_replaced()
 
         listed = self._list()
-        found = self._match(listed)
+        found = self._without_backups(self._match(listed), is_wanted)
         present = set(found.values())
         absent = [file for file in self._files if file not in present]
         self._mark_missing(absent, listed, now_s)
@@ -109,7 +109,7 @@ class Tracker:
             found[name] = TrackedFile({"file": token_hex(8)}, name)
             self._files.append(found[name])
         for name, file in found.items():
-            if file.missing_since_s is not None:
+            if file.missing_since_s is not None or file.name != name:
                 self._changed.add(file)
             file.name = name
             file.seen = listed[name]
@@ -118,10 +118,9 @@ class Tracker:
         return [found[name] for name in sorted(unread, key=lambda name: (listed[name].st_mtime_ns, name))]
 
     def take_changes(self, now_s: float) -> list[tuple[Position, Position | None]]:
-        """Return the offsets of files that disappeared or reappeared. None deletes an offset."""
-        self._forget(
-            {file for file in self._files if (file.missing_since_s or now_s) < now_s - _FORGET_AFTER_S}
-        )
+        """Return the offsets that changed without a read. None deletes an offset."""
+        cutoff_s = now_s - _FORGET_AFTER_S
+        self._forget({file for file in self._files if (file.missing_since_s or now_s) < cutoff_s})
         self._files = [file for file in self._files if file.position or file.seen]
 
         deleted = [(file.partition, None) for file in self._forgotten if file.position]
@@ -133,8 +132,26 @@ class Tracker:
     def _forget_replaced(self) -> None:
         """Forget the missing files under whose names other content has been read since."""
         missing = {file for file in self._files if file.missing_since_s is not None}
-        read_names = {file.name for file in self._files if file.position and file not in missing}
+        read_names = self._read_names()
         self._forget({file for file in missing if file.name in read_names})
+
+    def _without_backups(
+        self, found: dict[str, TrackedFile], is_wanted: Callable[[str], bool]
+    ) -> dict[str, TrackedFile]:
+        """Drop the matches in which a backup, such as `a.csv.bak`, takes the place of a file that was read.
+
+        Rotation only moves files away from the watched names, so this is a new version, not a rename.
+        """
+        read_names = self._read_names()
+        return {
+            name: file
+            for name, file in found.items()
+            if is_wanted(file.name) or not (name in read_names and is_wanted(name))
+        }
+
+    def _read_names(self) -> set[str]:
+        """Return the names of the files that existed at the last scan, and have been read from."""
+        return {file.name for file in self._files if file.position and file.missing_since_s is None}
 
     def _forget(self, files: set[TrackedFile]) -> None:
         self._files = [file for file in self._files if file not in files]
