@@ -44,6 +44,8 @@ RUN_BY_OTHER_TESTS = {
     "docs/installation.md",
     "docs/operations/starting.md",
     "docs/connectors/tutorial.md",
+    "docs/connectors/cdc.md",
+    "docs/connectors/files.md",
     "docs/connectors/hl7.md",
     "docs/clients/testing.md",
     "docs/operations/image.md",
@@ -59,7 +61,7 @@ RUN_BY_OTHER_TESTS = {
     "docs/streams/windows.md",
     "docs/streams/joins.md",
 }
-"""Other files of this folder, test_securing.py and test_hl7_rows.py run them."""
+"""Other files in this folder, test_securing.py and the connectors' system tests run them."""
 WITH_FRAGMENTS = {
     "docs/clients/error-handling.md",
     "docs/clients/reference.md",
