@@ -118,7 +118,9 @@ class FolderSource(Source, PatientKey):
         self._tracker = Tracker(self.folder, self.task.offsets())
         self._unread: deque[TrackedFile] = deque()
         self._unfinished: TrackedFile | None = None
-        """The file whose last HL7 message waits for `last.line.wait.ms`. Newer files must not overtake it."""
+        """The file whose last record waits for `last.line.wait.ms`. Newer files must not overtake it."""
+        self._growing: set[TrackedFile] = set()
+        """The files that have changed while they had unread bytes."""
         self._changed_s: dict[TrackedFile, tuple[os.stat_result, float]] = {}
         """When each file with unread bytes was last seen to change.
 
@@ -140,7 +142,13 @@ class FolderSource(Source, PatientKey):
 
     def _scan(self, now_s: float) -> None:
         self._unread += self._tracker.scan(self._is_wanted, now_s)
+        before = self._changed_s
         self._changed_s = {file: self._last_change(file, now_s) for file in self._unread}
+        self._growing = {
+            file
+            for file, change in self._changed_s.items()
+            if file in self._growing or before.get(file, change) != change
+        }
 
     def _next_records(self, now_s: float) -> list[SourceRecord]:
         """Read the next records from the oldest file that has an unread record."""
@@ -182,6 +190,10 @@ class FolderSource(Source, PatientKey):
             has_waited = 0 <= self.last_line_wait_ms <= (now_s - changed_s) * 1000
             records = self._records(file, descriptor, is_finished=has_waited and is_unchanged(seen, now))
             file.edges = file.read_edges(descriptor)
+            if self.format in ("csv", "json"):
+                # A growing file may never be finished, so it could hold up the others forever.
+                waits = file.position < seen.st_size and self.last_line_wait_ms >= 0 and not has_waited
+                self._unfinished = file if waits and file not in self._growing else None
         except ConnectError as error:
             raise ConnectError(f"{path}: {error} Correct the file, or move it away.") from None
         finally:
