@@ -55,7 +55,7 @@ WRONG_CLOCKS = [
 SEPARATORS = ["T", "t", " ", "_"]
 WRONG_SEPARATORS = ["", "-", "+", ":", ".", "0"]
 ZONES = ["{zone}", "{t:%z}", " {zone}", " {t:%z}", "{zone}:00"]
-UTC_ZONES = ["Z", "+00", "-00:00"]
+UTC_ZONES = ["Z", " UTC", "+00", "-00:00"]
 
 
 def written(style: str, moment: datetime) -> str:
@@ -216,6 +216,17 @@ def test_a_timestamp_can_end_with_the_hour(text: str) -> None:
 def test_a_range_of_times_is_not_read_as_a_time_with_an_offset() -> None:
     with pytest.raises(ValueError, match="ISO 8601"):
         parse_iso_timestamp("2026-02-11 09:00-17:00")
+
+
+@pytest.mark.parametrize("clock", ["00:00", "00:00:00", "00:00:00.000", "00:00:00Z"])
+def test_a_date_column_accepts_a_date_that_was_exported_with_midnight(clock: str) -> None:
+    assert sql_sink(sa.Date(), f"1980-05-17 {clock}") == "1980-05-17"
+
+
+@pytest.mark.parametrize("clock", ["23:00", "00:00:01", "00:00:00.001"])
+def test_a_date_column_rejects_any_other_time_of_day(clock: str) -> None:
+    with pytest.raises(DataError, match="would drop the time of day"):
+        sql_sink(sa.Date(), f"1980-05-17 {clock}")
 
 
 def test_milliseconds_since_1970_need_13_digits_in_a_command() -> None:

@@ -3,7 +3,7 @@
 Python's `fromisoformat` silently misreads strings that only resemble ISO 8601. It accepts any character
 between the date and the time, so HL7's `20260211213015-0500` becomes 13:01, and it reads `14.30` as 14:00.
 The functions here check the form of the whole string first. They also accept the variations that databases
-print: a space instead of the `T`, and a space before the offset.
+print: a space instead of the `T`, a space before the offset, and `UTC` instead of `Z`.
 """
 
 import re
@@ -18,7 +18,7 @@ _TIME: Final = r"""
         (?: (?P<colon>:?) \d\d (?: (?P=colon) \d\d (?: [.,]\d+)? )? )?  # only seconds can have a fraction
     )
     (?: [ ]? (?P<offset>
-        [Zz]
+        [Zz] | UTC
         | [+-] (?: 0\d | 1[0-5])  # PostgreSQL's limit, which rejects a range such as 09:00-17:00
           (?: (?: :[0-5]\d){0,2} | (?: [0-5]\d){1,2})
     ) )?
@@ -54,4 +54,5 @@ def parse_iso_timestamp(text: str) -> datetime:
 
 
 def _time_of(found: re.Match[str]) -> time:
-    return time.fromisoformat(found["time"] + (found["offset"] or "").upper())
+    offset = (found["offset"] or "").upper().replace("UTC", "Z")
+    return time.fromisoformat(found["time"] + offset)

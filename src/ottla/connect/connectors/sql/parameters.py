@@ -22,7 +22,7 @@ from ottla.connect.connectors.typed_fields.logical_types import Bits, Convert, P
 from ottla.connect.converters.values.invalid_value import InvalidValue
 from ottla.connect.converters.values.numbers import DIGITS_MAX, fits, scale_of
 from ottla.java.double import double_text, short_float32
-from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
+from ottla.schemas.iso_times import parse_iso_time, parse_iso_timestamp
 
 INVALID_VALUE: Final = (ValueError, TypeError, ArithmeticError, KeyError, RecursionError, msgspec.DecodeError)
 _JSON: Final = msgspec.json.Encoder(decimal_format="number")
@@ -219,11 +219,10 @@ def _infinite(text: str, binding: Binding) -> str:
 def _date(value: Any, binding: Binding) -> str:
     if value in _INFINITE:
         return _infinite(value, binding)
-    if isinstance(value, datetime):
-        if value.time() != time():
-            raise InvalidValue("The column would drop the time of day. Use a timestamp column.")
-        value = value.date()
-    return str(parse_iso_date(str(value)))
+    moment = value if isinstance(value, datetime) else parse_iso_timestamp(str(value))
+    if moment.time() != time():
+        raise InvalidValue("The column would drop the time of day. Use a timestamp column.")
+    return str(moment.date())
 
 
 def _time(value: Any, binding: Binding) -> str:
