@@ -22,6 +22,7 @@ from ottla.connect.connectors.sql.parameters import Binding
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
 from ottla.schemas.avro.types import Type as AvroType
+from ottla.schemas.iso_times import parse_iso_timestamp
 from tests.support.seeded import blocks
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
