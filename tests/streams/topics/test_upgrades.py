@@ -94,6 +94,33 @@ def test_a_change_that_would_give_wrong_results_is_refused(old: Steps, new: Step
 
 
 @pytest.mark.parametrize(
+    ("unreadable", "advice"),
+    [("latest", "run `reset`"), ("sums", "run `reset`"), ("highest", "Rename the step")],
+)
+def test_unreadable_state_of_a_table_or_its_aggregation_needs_a_reset(unreadable: str, advice: str) -> None:
+    def version(changed: str | None) -> Steps:
+        def type_of(store: str) -> Any:
+            return dict[str, int] if store == changed else list[int]
+
+        def steps(app: App) -> None:
+            pulses = app.stream(PULSES)
+            latest = pulses.map_values(lambda pulse: [pulse], value=type_of("latest")).to_table("latest")
+            groups = latest.group_by(lambda _: "all", key=str)
+            groups.aggregate("sums", list, lambda *_: [1], lambda *_: [0], value=type_of("sums"))
+            pulses.group_by_key().aggregate("highest", list, lambda *_: [1], value=type_of("highest"))
+
+        return steps
+
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PULSES.name)
+        await run_version(node, version(None))
+        with pytest.raises(TopologyError, match=f"{unreadable} can't read its stored state.*{advice}"):
+            await run_version(node, version(unreadable))
+
+    with_a_node(check)
+
+
+@pytest.mark.parametrize(
     ("old", "new", "config", "expected"),
     [
         (windows(), windows(grace=9 * DAY - 2 * MINUTE), "retention.ms", "864000000"),

@@ -44,8 +44,9 @@ _ADVICE: Final = {
     ProblemCode.MISSING_SOURCE_TOPICS: "Create them first, for example with {topics_command} --create.",
     ProblemCode.INCORRECTLY_PARTITIONED_TOPICS: (
         "Topics that are joined need the same number of partitions: call `repartition` on one of the "
-        "streams. An internal topic's partition count can't be changed: give its step another name, or stop "
-        f"all processes and run the `reset` command. {RESET_WARNING}"
+        "streams. An internal topic's partition count can't be changed: if it belongs to a `repartition` "
+        "step, rename that step. Otherwise, stop all processes and run the `reset` command. "
+        f"{RESET_WARNING}"
     ),
 }
 PROBLEM_TIMEOUT_MS: Final = {

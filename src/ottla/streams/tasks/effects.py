@@ -41,14 +41,15 @@ class Effects:
         """Sinks append to this list, so it is only changed in place. The same holds for `changes`."""
         self.changes: list[ChangelogEntry] = []
 
-    def open_store(self, store: Store, changelog: TopicPartition) -> None:
+    def open_store(self, store: Store, changelog: TopicPartition, advice: str) -> None:
+        """Open a store. `advice` ends the error message if its state has another type."""
         add = self.changes.append
 
         def log(key: bytes, value: bytes | None, timestamp: int) -> None:
             add((changelog, key, value, timestamp))
 
         writer = log if store.source_topic is None else log_nothing
-        self.stores[store.name] = open_checked(store, self.state.storage(store.name), writer)
+        self.stores[store.name] = open_checked(store, self.state.storage(store.name), writer, advice)
 
     def take(self) -> tuple[list[EncodedRecord], list[ChangelogEntry]]:
         """Return the records to write and the changes of stores since the last call of this method."""

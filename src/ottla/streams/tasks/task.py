@@ -32,6 +32,7 @@ from ottla.streams.topology.failures import SkipPolicy
 from ottla.streams.topology.graph import RecordHandler, Source, Subtopology, TimestampExtractor, Topology
 from ottla.streams.topology.offset_metadata import OffsetMetadata
 from ottla.streams.topology.ordering import tables_first
+from ottla.streams.topology.stored_formats import empty_state_advice
 from ottla.streams.topology.work import CacheFlush, Current, Position
 
 _Decoder = Callable[[bytes | None], Any]
@@ -106,7 +107,8 @@ class StreamTask:
 
     def _open_stores(self) -> None:
         for name, changelog in zip(self.subtopology.stores, self.changelogs(), strict=True):
-            self.effects.open_store(self.topology.stores[name], changelog)
+            advice = empty_state_advice(self.topology, name)
+            self.effects.open_store(self.topology.stores[name], changelog, advice)
         for name, store in self.stores.items():
             if joined := self.topology.stores[name].joined:
                 store.segments.joined = [self.stores[other].segments for other in joined]

@@ -18,6 +18,7 @@ from ottla.streams.group.topology_message import changelog_configs
 from ottla.streams.topics.offset_ranges import find_offset_ranges
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.offset_metadata import OffsetMetadata, decode_metadata
+from ottla.streams.topology.reset_advice import RESET_WARNING
 from ottla.streams.topology.stored_formats import kept_times
 
 _POLL_MS: Final = 100
@@ -92,8 +93,10 @@ def check_tables_are_complete(
             )
             raise TopologyError(
                 f"The new table {store.name} would be missing the records from {topic} that an earlier "
-                "version already read. To load those that haven't expired, and pass them to the table's "
-                f"later steps, stop all processes and run: {command}"
+                "version already read. If an existing step aggregates this topic as a stream, use `reset`, "
+                f"because a rewind would count the records twice. {RESET_WARNING} Otherwise, to load the "
+                "records that haven't expired, and pass them to the table's later steps, stop all processes "
+                f"and run: {command}"
             )
 
 

@@ -66,10 +66,10 @@ def check_formats(topology: Topology, metadata: OffsetMetadata) -> None:
         if store is not None and (needed := _format(store)) != stored:
             raise TopologyError(
                 f"The step {name} is incompatible with its stored state: found {stored!r}, but expected "
-                f"{needed!r}. {_advice(topology, name)}"
+                f"{needed!r}. {empty_state_advice(topology, name)}"
             )
     for store in topology.stores.values():
-        _check_times(store, metadata, _advice(topology, store.name))
+        _check_times(store, metadata, empty_state_advice(topology, store.name))
     for name, stores in topology.grouped_stores.items():
         for table in stores:
             # The contents of a copy depend on its topic, not on its name. See `topics/table_aggregations.py`.
@@ -85,7 +85,7 @@ def never_added(aggregation: str, table: str) -> TopologyError:
     )
 
 
-def _advice(topology: Topology, store: str) -> str:
+def empty_state_advice(topology: Topology, store: str) -> str:
     """Return how to replace a store's state. A table and its aggregation can only start over together."""
     is_paired = any(store in (name, *tables) for name, tables in topology.grouped_stores.items())
     return RESET_OR_UNDO if is_paired else _RENAME_OR_UNDO

@@ -13,6 +13,7 @@ from ottla.client.serdes.serde import Bytes, Long, RegistryError, Serde, Text, e
 from ottla.streams.state.key_value import ChangelogWriter, log_nothing
 from ottla.streams.state.storage import Storage
 from ottla.streams.topology.graph import Store, TopologyError
+from ottla.streams.topology.reset_advice import RESET_OR_UNDO
 
 _CHECKED_AT_START: Final = 100
 """How many entries of each store are decoded before a task starts."""
@@ -21,32 +22,36 @@ _CHECKED_AT_START: Final = 100
 class UnreadableState(TopologyError):
     """Stored state does not have the type of its step."""
 
-    def __init__(self, store: str, error: Exception) -> None:
+    def __init__(self, store: str, error: Exception, advice: str) -> None:
         super().__init__(
-            f"The step {store} can't read its stored state: {describe_error(error)}. Give new fields a "
-            "default, rename the step so that it starts with empty state, or undo the change."
+            f"The step {store} can't read its stored state: {describe_error(error)}. If you added a field, "
+            f"give it a default. Otherwise: {advice}"
         )
 
 
-def open_checked(store: Store, storage: Storage, log: ChangelogWriter) -> Any:
-    """Open a store that raises UnreadableState for undecodable values. The first values are checked now."""
+def open_checked(store: Store, storage: Storage, log: ChangelogWriter, advice: str = RESET_OR_UNDO) -> Any:
+    """Open a store that raises UnreadableState for undecodable values. The first values are checked now.
+
+    The errors end with `advice`, which says how to start over with empty state.
+    """
     assert isinstance(store.create, partial), "all steps create their stores in this way"
     key, *values = store.create.args
     checked = [
-        serde if type(serde) in (Bytes, Text, Long) else _Checked(store.name, serde) for serde in values
+        serde if type(serde) in (Bytes, Text, Long) else _Checked(store.name, serde, advice)
+        for serde in values
     ]
     opened = store.create.func(key, *checked, storage, log, **store.create.keywords)
     if hasattr(opened, "formats"):  # buffers can't be read without emptying them
         try:
             list(islice(opened.items(), _CHECKED_AT_START))
             if format_name(key) == "JSON":
-                keys = _SameFields(store.name, key)
+                keys = _SameFields(store.name, key, advice)
                 reader = store.create.func(keys, *checked, storage, log_nothing, **store.create.keywords)
                 list(islice(reader.items(), 1))
         except TopologyError:
             raise
         except (TypeError, ValueError) as error:  # of a key
-            raise UnreadableState(store.name, error) from None
+            raise UnreadableState(store.name, error, advice) from None
     return opened
 
 
@@ -56,9 +61,10 @@ def stored_format_name(serde: Serde[Any]) -> str:
 
 
 class _Checked:
-    def __init__(self, store: str, serde: Serde[Any]) -> None:
+    def __init__(self, store: str, serde: Serde[Any], advice: str) -> None:
         self.format_name = format_name(serde)
         self._store = store
+        self._advice = advice
         self._deserialize = serde.deserialize
         self.serialize = exact_serializer(serde)
         self.serialize_unchecked = getattr(serde, "serialize_unchecked", serde.serialize)
@@ -69,7 +75,7 @@ class _Checked:
         except RegistryError:
             raise
         except Exception as error:  # noqa: BLE001  # serdes of users can raise any
-            raise UnreadableState(self._store, error) from None
+            raise UnreadableState(self._store, error, self._advice) from None
 
 
 class _SameFields:
@@ -78,8 +84,9 @@ class _SameFields:
     A store looks up keys by their bytes, so it would never find a key with other fields.
     """
 
-    def __init__(self, store: str, serde: Serde[Any]) -> None:
+    def __init__(self, store: str, serde: Serde[Any], advice: str) -> None:
         self._store = store
+        self._advice = advice
         self._deserialize = serde.deserialize
         self.serialize = serde.serialize
 
@@ -88,8 +95,7 @@ class _SameFields:
         if _fields(data) != _fields(self.serialize(key)):
             raise TopologyError(
                 f"The keys of the step {self._store} have different fields from its stored keys, so it "
-                "would not find them. Rename the step so that it starts with empty state, or undo the "
-                "change."
+                f"would not find them. {self._advice}"
             )
         return key
 
