@@ -209,8 +209,9 @@ def test_an_aggregation_that_no_longer_matches_its_table_needs_a_reset(old: Vers
         (Version(middle="left_join"), {"middle": None}),
         (Version(), {"middle": "left_join"}),
         (Version(middle="left_join", middle_store="a"), {"middle_store": "b"}),
+        (Version(is_optimized=True), {"table": "residents", "middle": "left_join"}),
     ],
-    ids=["unrelated step", "removed join", "added join", "renamed join"],
+    ids=["unrelated step", "removed join", "added join", "renamed join", "renamed copy and added join"],
 )
 def test_a_change_that_keeps_the_rows_of_an_aggregation_needs_no_repair(old: Version, changes: Any) -> None:
     assert upgrade(old, replace(old, **changes)) == []
@@ -238,5 +239,35 @@ def test_a_removed_aggregation_cannot_return_with_a_new_table() -> None:
             await (await node.start(version.create())).stop()
         assert await start_as_advised(node, Version(table="residents")) == ["reset"]
         assert dict(await node.read(OCCUPIED)) == Counter(BEFORE.values())
+
+    with_a_node(check)
+
+
+@dataclass(frozen=True)
+class CountingUpdates(Version):
+    """An application that counts the updates of a table, as a stream."""
+
+    def create(self) -> App:
+        app = App("ward", bootstrap_servers=SERVERS, state_store="memory")
+        updates = app.table(PATIENTS, name=self.table).to_stream()
+        if self.count:
+            updates.group_by(str, key=str).count(self.count).to(OCCUPIED)
+        return app
+
+
+@pytest.mark.parametrize(
+    ("old_count", "advice"), [("occupied", "reset"), pytest.param(None, "rewind", marks=pytest.mark.slow)]
+)
+def test_a_rewind_is_only_advised_if_no_stream_aggregation_would_count_twice(
+    old_count: str | None, advice: str
+) -> None:
+    async def check(node: SimulatedNode) -> None:
+        await node.create(PATIENTS.name, OCCUPIED.name)
+        await node.send(PATIENTS, **BEFORE)
+        await (await node.start(CountingUpdates(count=old_count).create())).stop()
+
+        followed = await start_as_advised(node, CountingUpdates(table="residents"))
+        assert dict(await node.read(OCCUPIED)) == Counter(BEFORE.values())
+        assert followed == [advice]
 
     with_a_node(check)

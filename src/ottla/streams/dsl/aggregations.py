@@ -57,6 +57,7 @@ def aggregate(
     before = step.partitioned_by_key(name)
     store, key, start = _results(step.key, value, windows, emit, ttl, values, extra_retention_ms)
     step.topology.add_store(store)
+    step.topology.stream_aggregations.add(name)
     table = replace(before.then_named(last, start(aggregation), (name,)), key=key, value=value)
     return table if emit.on_close else table.cached(), values
 
@@ -80,6 +81,7 @@ def aggregate_cogrouped(
     topology.copartitioned += [(steps[0].name, step.name) for step in steps[1:]]
     store, key, start = _results(steps[0].key, value, windows, Emit(), ttl, values, extra_retention_ms)
     topology.add_store(store)
+    topology.stream_aggregations.add(name)
     aggregated = [
         step.then("COGROUPKSTREAM-AGGREGATE-", start(_cogrouping(initial, add, merge, number)), (name,))
         for number, (step, (_, add)) in enumerate(zip(steps, parts, strict=True))

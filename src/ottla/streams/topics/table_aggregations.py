@@ -28,7 +28,11 @@ def check_table_aggregations(topology: Topology, committed: Commits) -> None:
     for name, tables in topology.grouped_stores.items():
         # The commits of an input that was removed can describe a much older version, so they come second.
         previous = aggregated_stores(current, name) or aggregated_stores(everything, name)
-        is_replaced = bool(previous - set(tables))
+        # A copy of the same topic has the same rows, whatever its name.
+        is_replaced = any(
+            all(f"{store}/{topic}" not in everything.first_counts for topic in topology.grouped_copies[name])
+            for store in previous - set(tables)
+        )
 
         for table in tables:
             _check_copy(topology, name, table, committed)

@@ -18,7 +18,7 @@ from ottla.streams.group.topology_message import changelog_configs
 from ottla.streams.topics.offset_ranges import find_offset_ranges
 from ottla.streams.topology.graph import Topology, TopologyError
 from ottla.streams.topology.offset_metadata import OffsetMetadata, decode_metadata
-from ottla.streams.topology.reset_advice import RESET_WARNING
+from ottla.streams.topology.reset_advice import RESET_OR_UNDO
 from ottla.streams.topology.stored_formats import kept_times
 
 _POLL_MS: Final = 100
@@ -87,17 +87,26 @@ def check_tables_are_complete(
         metadata = decode_metadata([commit.metadata])
         is_our_commit = bool(metadata.topic_ids)  # those of tools and of Java don't list the stores
         if store and store.source_topic is None and is_our_commit and store.name not in metadata.formats:
-            options = f"--group {topology.application_id} --reset-offsets --input-topic {topic} --to-earliest"
-            command = tool_command(
-                "streams-groups", "--bootstrap-server", bootstrap, *options.split(), "--execute"
-            )
             raise TopologyError(
                 f"The new table {store.name} would be missing the records from {topic} that an earlier "
-                "version already read. If an existing step aggregates this topic as a stream, use `reset`, "
-                f"because a rewind would count the records twice. {RESET_WARNING} Otherwise, to load the "
-                "records that haven't expired, and pass them to the table's later steps, stop all processes "
-                f"and run: {command}"
+                f"version already read. {_loading_advice(topology, committed, topic, bootstrap)}"
             )
+
+
+def _loading_advice(
+    topology: Topology, committed: Mapping[TopicPartition, CommittedOffset], topic: str, bootstrap: str
+) -> str:
+    """Return how to read a topic again: by rewinding it, unless existing state would count it twice."""
+    existing = decode_metadata(commit.metadata for commit in committed.values()).formats
+    if counting := topology.accumulating_stores(topic) & existing.keys():
+        return f"If you rewound the topic, {min(counting)} would count them twice. {RESET_OR_UNDO}"
+
+    options = f"--group {topology.application_id} --reset-offsets --input-topic {topic} --to-earliest"
+    command = tool_command("streams-groups", "--bootstrap-server", bootstrap, *options.split(), "--execute")
+    return (
+        "To load those that haven't expired, and pass them to the table's later steps, stop all processes "
+        f"and run: {command}"
+    )
 
 
 def removed_repartitions(

@@ -258,6 +258,8 @@ class Topology:
     """The input topics that supply the keys of each `app.table` and `to_table` store, by store name."""
     grouped_stores: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """For each table aggregation, the stores that supply the old values to subtract."""
+    stream_aggregations: set[str] = field(default_factory=set)
+    """The stores of the aggregations of streams."""
     is_optimized: bool = False
     """Whether steps share repartition topics and stores where they can."""
     shared_repartitions: dict[str, str] = field(default_factory=dict)
@@ -378,6 +380,24 @@ class Topology:
             if not reached.isdisjoint(node.parents):
                 reached.add(node.name)
         return {store for name in reached - {step} for store in self.nodes[name].stores}
+
+    def accumulating_stores(self, topic: str) -> set[str]:
+        """Return the stores that would count a record twice if an input topic were read again.
+
+        These belong to stream aggregations and to the processors that users write. A table only replaces its
+        rows, and a table aggregation subtracts the replaced ones.
+        """
+        nodes = self.nodes.values()
+        reached = {node.name for node in nodes if isinstance(node, Source) and topic in node.topics}
+        stores: set[str] = set()
+        for node in nodes:  # parents are added before their children, and sinks before their sources
+            if node.name in reached or not reached.isdisjoint(node.parents):
+                reached.add(node.name)
+                if isinstance(node, Sink):
+                    reached.update(self._repartition_sources(node))
+                is_processor = node.name in self.timed_steps
+                stores.update(node.stores if is_processor else self.stream_aggregations & set(node.stores))
+        return stores
 
     def cached_serdes(self, step: str) -> tuple[Serde[Any], Serde[Any]] | None:
         """Return the serdes of a step's changes, or None if they do not pass through the record cache."""
