@@ -31,7 +31,20 @@ def test_an_administrator_logs_in_and_manages_a_user_with_an_acl(page: Page) -> 
         page.keyboard.type("eve")
         page.get_by_role("textbox", name="Resource name").press_sequentially("vitals\n")
         expect(page.get_by_role("row", name="User:eve")).to_contain_text("ALLOW")
+
+        page.get_by_role("button", name="Add an ACL").click()
+        page.keyboard.type("eve")
+        page.get_by_role("combobox", name="Resource type").select_option("CLUSTER")
+        page.get_by_role("combobox", name="Operation").select_option("DESCRIBE")
+        expect(page.get_by_label("I understand the risk")).to_be_hidden()
+        page.get_by_role("button", name="Create").click()
+        page.get_by_label("I understand the risk").check()
+        page.get_by_role("button", name="Create").click()
+        expect(page.get_by_role("row", name="CLUSTER")).to_contain_text("DESCRIBE")
         check_page(page, "acls")
+        page.get_by_role("button", name="Delete DESCRIBE").click()
+        page.get_by_role("dialog").get_by_role("button", name="Delete").click()
+        expect(page.get_by_role("row", name="CLUSTER")).to_have_count(0)
 
         for tab in ("ACLs", "Users"):
             page.get_by_role("link", name=tab, exact=True).click()

@@ -17,10 +17,9 @@ from ottla.cli.toolkit.output import Screen, render, table
 from ottla.cli.toolkit.permissions import require_cluster_permission
 from ottla.client.administering.passwords import ScramMechanism, delete_password, set_password
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.acls import describe_acls
 from ottla.client.core.admin.scram import describe_credentials
 from ottla.operations.apply.users import export_users
-from ottla.operations.lockout import password_lockout
+from ottla.overview.lockout import existing_acls, own_deletion_lockout, own_password_warning, password_lockout
 from ottla.protocol.acls import Acl, AclFilter
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -101,14 +100,14 @@ def change_password(target: TargetCluster, name: str, **flags: bool) -> None:
             changes = [f"--add-config={mechanism}=[password=PASSWORD]" for mechanism in iterations]
             raise _lockout_error(target, name, reason, changes)
         effect: Screen = [f"Changes the password of user {name} for {' and '.join(iterations)}."]
-        if is_own := name == cluster.settings.sasl_username:
-            effect.append("You are logged in as this user. Your client configuration will stop working.")
+        if warning := own_password_warning(name, cluster.settings):
+            effect.append(warning)
         await Confirmation(target, **flags).carry_out(
             lambda: _store_password(cluster, name, _read_password(), iterations),
             effect=effect,
             fields={"name": name, "mechanisms": list(iterations)},
             done="Changed the password. Open connections stay open.",
-            is_risky=is_own,
+            is_risky=warning is not None,
         )
 
     run_connected(target, change)
@@ -121,10 +120,8 @@ def delete(target: TargetCluster, name: str, **flags: bool) -> None:
     """Delete a user's passwords, and show the ACLs that remain."""
 
     async def change(cluster: Cluster) -> None:
-        if name == cluster.settings.sasl_username:
-            raise click.ClickException(
-                f"You are logged in as {name}, so this change would lock you out. Log in as another user."
-            )
+        if reason := own_deletion_lockout(name, cluster.settings):
+            raise click.ClickException(reason)
         mechanisms = list(await _changeable_credentials(cluster, target, name))
         if reason := await password_lockout(cluster, name, mechanisms):
             changes = [f"--delete-config={mechanism}" for mechanism in mechanisms]
@@ -171,12 +168,7 @@ def _lockout_error(
 
 
 async def _user_acls(cluster: Cluster, name: str) -> list[Acl]:
-    try:
-        return await cluster.call(describe_acls(AclFilter(principal=f"User:{name}")))
-    except ApiError as error:
-        if error.code is ErrorCode.SECURITY_DISABLED:
-            return []
-        raise
+    return await existing_acls(cluster, AclFilter(principal=f"User:{name}"))
 
 
 async def _store_password(

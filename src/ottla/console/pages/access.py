@@ -1,19 +1,20 @@
 """Users with passwords (SCRAM), and ACLs."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from http import HTTPStatus
 from ipaddress import ip_network
-from typing import Final, TypeVar
+from typing import Final, NamedTuple, TypeVar
 
 from ottla.client.administering import passwords
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
 from ottla.client.core.admin.scram import alter_credentials, describe_credentials
 from ottla.client.core.call import Call
 from ottla.console.rendering.listing import listing
-from ottla.console.request import ConsoleRequest, Page
+from ottla.console.request import ConsoleRequest, InvalidFields, Page
+from ottla.overview import lockout
 from ottla.overview.text import Text
 from ottla.protocol import acls
-from ottla.protocol.acls import Acl, AclFilter
+from ottla.protocol.acls import Acl, AclFilter, PermissionType
 from ottla.protocol.authorization import CLUSTER
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.scram import ITERATIONS_MIN
@@ -37,6 +38,20 @@ Filter values such as ANY are left out, so that a deletion matches only one ACL.
 """
 
 
+class ResourceAcls(NamedTuple):
+    """One user's ACLs for one resource pattern."""
+
+    principal: str
+    resource_type: str
+    resource_name: str
+    pattern_type: str
+    acls: list[dict[str, str]]
+
+    @property
+    def searchable_text(self) -> str:
+        return " ".join(text for acl in self.acls for text in acl.values())
+
+
 async def list_users(request: ConsoleRequest) -> Response:
     users, error = await _unless_refused(request, describe_credentials(), {})
     rows = listing(request.query, sorted(users.items()), lambda user: user[0])
@@ -45,27 +60,27 @@ async def list_users(request: ConsoleRequest) -> Response:
 
 async def list_acls(request: ConsoleRequest) -> Response:
     found, error = await _unless_refused(request, describe_acls(AclFilter()), [])
-    rows = listing(
-        request.query,
-        sorted(map(_named, found), key=lambda acl: (acl["principal"], *acl.values())),
-        lambda acl: " ".join(acl.values()),
-        principal=lambda acl: acl["principal"],
-        resource=lambda acl: (acl["resource_type"], acl["resource_name"]),
-    )
+    rows = listing(request.query, _by_resource(found), lambda row: row.searchable_text)
     is_off = error is not None and error.code is ErrorCode.SECURITY_DISABLED
     return request.render("acls.html", listing=rows, error=error, is_off=is_off, names=_NAMES)
 
 
 async def set_password(request: ConsoleRequest) -> Response:
-    """Set a password, also for the user's other SCRAM mechanisms, so that the old password stops working."""
+    """Add a user, or change a password for all its SCRAM mechanisms, so that the old one stops working."""
     name = request.form["name"].strip()
     password = request.form["password"]
     mechanism = request.form["mechanism"]
     if mechanism not in _MECHANISMS:
         raise HttpError(HTTPStatus.BAD_REQUEST)
+
     await request.audit("user.password", name=name, mechanism=mechanism)
     old = (await request.cluster.call(describe_credentials([name]))).get(name) if name else None
     iterations = old if isinstance(old, dict) else {}
+    if iterations:
+        await _check_password_change(request, name, iterations)
+    else:
+        await _check_new_user(request, name)
+
     for candidate in _MECHANISMS:
         if candidate == mechanism or candidate in iterations:
             count = iterations.get(candidate, ITERATIONS_MIN)
@@ -81,6 +96,12 @@ async def delete_user(request: ConsoleRequest) -> Response:
     mechanisms = (await request.cluster.call(describe_credentials([name]))).get(name)
     if not isinstance(mechanisms, dict):
         raise HttpError(HTTPStatus.NOT_FOUND, Text("The user {name} has no password.", name=name))
+
+    if reason := lockout.own_deletion_lockout(name, request.cluster.settings):
+        raise HttpError(HTTPStatus.CONFLICT, reason)
+    if reason := await lockout.password_lockout(request.cluster, name, mechanisms):
+        raise _lockout_error(reason, "kafka-configs.sh")
+
     for mechanism in mechanisms:  # a request may name a user only once
         await request.cluster.call(alter_credentials(name, (), [mechanism]))
     return request.redirect(
@@ -96,7 +117,13 @@ async def create_acl(request: ConsoleRequest) -> Response:
         acl = acl._replace(resource_name=CLUSTER.name)
     if mistake := _mistake(acl):
         raise HttpError(HTTPStatus.BAD_REQUEST, mistake)
+
     await request.audit("acl.create", **_named(acl))
+    existing = await request.cluster.call(describe_acls(AclFilter()))
+    if acl.permission_type == PermissionType.DENY:
+        _check_revocation(request, acl, existing)
+    _require_confirmation(request, lockout.first_cluster_acl_warning([acl], existing))
+
     await request.cluster.call(create_acls([acl]))
     return request.redirect(request.url("access", "acls"), Text("The ACL was created."))
 
@@ -104,9 +131,62 @@ async def create_acl(request: ConsoleRequest) -> Response:
 async def delete_acl(request: ConsoleRequest) -> Response:
     acl = _acl(request.form)
     await request.audit("acl.delete", **_named(acl))
+    existing = await request.cluster.call(describe_acls(AclFilter()))
+    if acl.permission_type == PermissionType.ALLOW and acl in existing:
+        _check_revocation(request, acl, existing)
+
     if not await request.cluster.call(delete_acls([AclFilter(*acl)])):
         raise HttpError(HTTPStatus.NOT_FOUND, Text("There is no such ACL. Nothing was deleted."))
     return request.redirect(request.url("access", "acls"), Text("The ACL was deleted."))
+
+
+async def _check_new_user(request: ConsoleRequest, name: str) -> None:
+    if name == "*" or name.startswith("User:"):
+        text = Text("Enter a plain name such as ana, not a principal such as User:ana.")
+        raise HttpError(HTTPStatus.BAD_REQUEST, text)
+
+    if inherited := await lockout.existing_acls(request.cluster, AclFilter(principal=f"User:{name}")):
+        warning = Text(
+            "{n} existing ACL will apply to the new user.|{n} existing ACLs will apply to the new user.",
+            n=len(inherited),
+        )
+        _require_confirmation(request, warning)
+
+
+async def _check_password_change(request: ConsoleRequest, name: str, mechanisms: Iterable[str]) -> None:
+    if request.form.get("is_new"):
+        text = Text("The user {name} already exists. To change the password, click New password.", name=name)
+        raise HttpError(HTTPStatus.CONFLICT, text)
+
+    if reason := await lockout.password_lockout(request.cluster, name, mechanisms):
+        raise _lockout_error(reason, "kafka-configs.sh")
+    _require_confirmation(request, lockout.own_password_warning(name, request.cluster.settings))
+
+
+def _check_revocation(request: ConsoleRequest, acl: Acl, existing: list[Acl]) -> None:
+    if reason := lockout.acl_lockout([acl], existing, request.cluster.settings):
+        raise _lockout_error(reason, "kafka-acls.sh")
+
+
+def _lockout_error(reason: Text, tool: str) -> HttpError:
+    text = Text("{reason} Nothing was changed. If you are sure, use {tool}.", reason=reason, tool=tool)
+    return HttpError(HTTPStatus.CONFLICT, text)
+
+
+def _require_confirmation(request: ConsoleRequest, warning: Text | None) -> None:
+    """Reject a risky change once. The error makes the dialog show its confirmation box."""
+    if warning and not request.form.get("confirmed"):
+        text = Text("{warning} To continue anyway, tick the box and submit again.", warning=warning)
+        raise InvalidFields(text, {"confirmed": ""})
+
+
+def _by_resource(found: Iterable[Acl]) -> list[ResourceAcls]:
+    """Group ACLs into rows, sorted by user and then by resource."""
+    rows: dict[tuple[str, str, str, str], list[dict[str, str]]] = {}
+    for acl in map(_named, sorted(found)):
+        key = acl["principal"], acl["resource_type"], acl["resource_name"], acl["pattern_type"]
+        rows.setdefault(key, []).append(acl)
+    return [ResourceAcls(*key, rows[key]) for key in sorted(rows)]
 
 
 async def _unless_refused(

@@ -77,7 +77,7 @@ function showFieldErrors(form, page) {
     const error = page?.querySelector(`[data-error-for="${CSS.escape(input.dataset.field)}"]`);
     input.ariaInvalid = error ? "true" : null;
     if (!error) continue;
-    input.after(note(error.textContent));
+    if (error.textContent) input.after(note(error.textContent));
     input.closest("details")?.setAttribute("open", "");
   }
   form.querySelector("[aria-invalid]")?.focus();
@@ -96,7 +96,9 @@ function open(dialog, fields) {
   const selected = [...document.querySelectorAll("[data-selects]:checked")].map((box) => box.value);
   for (const field of form.querySelectorAll("[data-selection]")) field.value = selected.join(" ");
   for (const [name, value] of Object.entries(fields)) form.elements[name].value = value;
+  if (form.elements.confirmed) form.elements.confirmed.checked = false;
   document.getElementById("refusal")?.remove();
+  showFieldErrors(form, null);
   dialog.showModal();
 }
 

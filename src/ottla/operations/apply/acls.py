@@ -11,9 +11,9 @@ from typing import Any, Final
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.connecting.security import user_of
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
-from ottla.client.core.settings import ClientSettings
 from ottla.operations.apply.change import ApplyRefused, PlannedChange, naming, refusal_without_alter
 from ottla.operations.apply.declarations import AclRule
+from ottla.overview.lockout import possible_own_principals
 from ottla.protocol.acls import (
     ALL_OPERATIONS,
     ANY,
@@ -25,7 +25,7 @@ from ottla.protocol.acls import (
     PatternType,
     PermissionType,
 )
-from ottla.protocol.authorization import CLUSTER, Operation, ResourceType
+from ottla.protocol.authorization import CLUSTER, ResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
 
 _OPERATIONS: Final = {name.replace("_", ""): code for code, name in OPERATION_NAMES.items() if code != ANY}
@@ -86,28 +86,9 @@ async def plan_acls(cluster: Cluster, rules: Mapping[str, Sequence[AclRule]]) ->
             )
 
 
-def possible_own_principals(settings: ClientSettings, existing: Iterable[Acl]) -> set[str]:
-    """Return the administrators that this client could be, or an empty set if its principal is known.
-
-    Brokers can map a certificate or a token to any name, and no API reveals the result.
-    """
-    user = user_of(settings)
-    administrators = {acl.principal for acl in existing if _allows_changing_acls(acl)}
-    is_known = user is not None and (user == settings.sasl_username or f"User:{user}" in administrators)
-    return set() if is_known else administrators
-
-
 def principal_of(name: str) -> str:
     """Add `User:` to a name that has no principal type."""
     return name if ":" in name else f"User:{name}"
-
-
-def _allows_changing_acls(acl: Acl) -> bool:
-    return (
-        acl.resource_type == ResourceType.CLUSTER
-        and acl.permission_type == PermissionType.ALLOW
-        and acl.operation in (ALL_OPERATIONS, Operation.ALTER)
-    )
 
 
 def acls_of(principal: str, rule: AclRule) -> Iterator[Acl]:

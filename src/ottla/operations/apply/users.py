@@ -7,14 +7,11 @@ from typing import Final, get_args
 
 from ottla.client.administering.passwords import ScramMechanism, delete_password, set_password
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.configs import describe_configs
 from ottla.client.core.admin.scram import describe_credentials
 from ottla.client.core.call import ANYONE
-from ottla.operations.apply.acls import export_acls
 from ottla.operations.apply.change import ApplyRefused, PlannedChange, refusal_without_alter
 from ottla.operations.apply.declarations import UserDeclaration
-from ottla.overview.brokers import call_each
-from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
+from ottla.overview.lockout import application_principals, broker_mechanisms
 from ottla.protocol.errors import KafkaError
 
 _MAY_BE_BROKER: Final = (
@@ -66,22 +63,6 @@ async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) ->
             yield PlannedChange(
                 "delete", f"user {name}", delete, details=[f"- {mechanism}"], refusal=forbidden or refusal
             )
-
-
-async def application_principals(cluster: Cluster) -> set[str]:
-    """Return the principals that have ACLs, but none on the cluster. A broker has one, or is a super user."""
-    acls = await export_acls(cluster) or {}
-    return {principal for principal, rules in acls.items() if not any(rule.cluster for rule in rules)}
-
-
-async def broker_mechanisms(cluster: Cluster) -> set[str | None]:
-    """Return the SASL mechanisms that brokers authenticate with. No API reveals their user names."""
-    brokers = [
-        ConfigResource(ConfigResourceType.BROKER, str(id_)) for id_ in (await cluster.refresh([])).nodes
-    ]
-    names = ["sasl.mechanism.inter.broker.protocol", "sasl.mechanism.controller.protocol"]
-    responses = await call_each(cluster, (describe_configs([broker], names=names) for broker in brokers))
-    return {entry.value for found in responses if found for entries in found.values() for entry in entries}
 
 
 async def _can_log_in(cluster: Cluster, user: str, password: str, mechanism: ScramMechanism) -> bool:

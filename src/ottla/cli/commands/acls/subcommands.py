@@ -1,6 +1,7 @@
 """The subcommands of `ottla acls`."""
 
 import json
+import textwrap
 from collections.abc import Sequence
 from functools import partial
 from typing import Any
@@ -24,10 +25,10 @@ from ottla.cli.toolkit.output import Screen, printable, render
 from ottla.cli.toolkit.permissions import require_cluster_permission
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.acls import create_acls, delete_acls, describe_acls
-from ottla.operations.lockout import acl_lockout
 from ottla.ottla_command import ottla_command
+from ottla.overview.lockout import acl_lockout, first_cluster_acl_warning
 from ottla.protocol.acls import MATCH, Acl, AclFilter, PatternType, PermissionType
-from ottla.protocol.authorization import Operation, ResourceType
+from ottla.protocol.authorization import Operation
 
 _creation_options = combined(
     click.argument("principal", shell_complete=complete_users),
@@ -130,13 +131,8 @@ def _create(
         if permission == "deny":
             _check_lockout(cluster, acls, existing)
         effect: Screen = ["Creates these ACLs:", acls_table(acls)]
-        on_cluster = [AclFilter(ResourceType.CLUSTER)]
-        closes_cluster = bool(_matching(acls, on_cluster)) and not _matching(existing, on_cluster)
-        if closes_cluster:
-            effect.append(
-                "This is the first ACL for the cluster resource. It locks out any administrator or broker\n"
-                "that relies on allow.everyone.if.no.acl.found. Super users are not affected."
-            )
+        if warning := first_cluster_acl_warning(acls, existing):
+            effect.append(textwrap.fill(warning, width=90))
         elif _has_uncovered_resource(acls, existing):
             effect.append(
                 "This is a resource's first ACL. If allow.everyone.if.no.acl.found is true,\n"
@@ -147,7 +143,7 @@ def _create(
             effect=effect,
             fields={"acls": acls_json(acls)},
             done="Created the ACLs.",
-            is_risky=permission == "deny" or closes_cluster,
+            is_risky=permission == "deny" or warning is not None,
         )
 
     run_connected(target, change)

@@ -5,7 +5,7 @@ import pytest
 from ottla.client.core.settings import ClientSettings
 from ottla.operations.apply.acls import acls_of
 from ottla.operations.apply.declarations import AclRule
-from ottla.operations.lockout import acl_lockout
+from ottla.overview.lockout import acl_lockout
 
 EXISTING = [
     *acls_of("User:eva", AclRule(allow="alter", cluster=True)),
