@@ -26,11 +26,14 @@ def directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def url(kafka: Kafka, directory: Path) -> Iterator[str]:
-    with (
-        WorkerProcess(directory, kafka.bootstrap, distributed("forms")).start() as worker,
-        console(kafka.bootstrap, {"connect.url": worker.url}) as visitor,
-    ):
+def worker(kafka: Kafka, directory: Path) -> Iterator[WorkerProcess]:
+    with WorkerProcess(directory, kafka.bootstrap, distributed("forms")).start() as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def url(kafka: Kafka, worker: WorkerProcess) -> Iterator[str]:
+    with console(kafka.bootstrap, {"connect.url": worker.url}) as visitor:
         yield visitor.url
 
 
@@ -43,7 +46,10 @@ def fill_form(page: Page, url: str, plugin: str, values: dict[str, str]) -> None
     page.get_by_role("link", name=plugin).click()
     page.get_by_text("Common", exact=True).click()
     for name, value in values.items():
-        field(page, name).fill(value)
+        if field(page, name).evaluate("input => input.tagName") == "SELECT":
+            field(page, name).select_option(value)
+        else:
+            field(page, name).fill(value)
 
 
 @pytest.mark.slow
@@ -106,3 +112,42 @@ def test_the_json_view_contains_only_what_was_entered(page: Page, url: str) -> N
 def test_the_list_of_plugins_is_accessible_and_fits_a_phone(page: Page, url: str) -> None:
     page.goto(f"{url}/connectors/new/form", timeout=60_000)
     check_page(page, "connector-plugins")
+
+    expect(page.get_by_text("Receives HL7 v2 messages over MLLP.")).to_be_visible()
+
+
+def test_fixed_choices_are_drop_downs_and_rare_settings_are_folded(page: Page, url: str) -> None:
+    page.goto(f"{url}/connectors/new/form?plugin=JdbcSinkConnector", timeout=60_000)
+
+    expect(field(page, "insert.mode").get_by_role("option")).to_contain_text(["Default (insert)", "upsert"])
+    expect(field(page, "delete.cascade.tables")).to_be_hidden()
+    page.get_by_text("Advanced", exact=True).click()
+    expect(field(page, "delete.cascade.tables")).to_be_visible()
+
+
+def test_editing_keeps_secrets_and_settings_that_the_form_cannot_show(
+    page: Page, url: str, worker: WorkerProcess, directory: Path
+) -> None:
+    note = {"transforms": "note", "transforms.note.type": "InsertField$Value"}
+    note |= {"transforms.note.static.field": "note", "transforms.note.static.value": "two\nlines"}
+    login = {"connection.url": f"jdbc:sqlite:{directory}/edited.db", "connection.password": "tell-nobody"}
+    worker.put("edited", "JdbcSinkConnector", topics="none", **login, **note)
+
+    page.goto(f"{url}/connectors/edited/config", timeout=60_000)
+    assert "tell-nobody" not in page.content()
+    page.get_by_text("Common", exact=True).click()
+    field(page, "tasks.max").fill("many")
+    page.get_by_role("button", name="Save").click()
+    expect(field(page, "tasks.max").locator("..").get_by_role("alert")).to_contain_text("many")
+
+    field(page, "tasks.max").fill("2")
+    page.get_by_role("button", name="Save").click()
+    expect(page.get_by_text("The configuration was saved.")).to_be_visible()
+
+    config = worker.request("GET", "/connectors/edited/config")[1]
+    assert config.items() >= (note | {"tasks.max": "2"}).items()
+    validation = worker.request(
+        "PUT", "/connector-plugins/JdbcSinkConnector/config/validate?compare=true", config | login
+    )[1]
+    assert validation["comparison"]["changed"] == []
+    worker.request("DELETE", "/connectors/edited")

@@ -59,7 +59,15 @@ def test_a_connector_is_managed_and_its_dead_letters_are_found(
         assert "tell-nobody" not in page.content()
         check_page(page, "connector")
 
-        click(page, "Change")
+        page.get_by_role("link", name="Change").click()
+        expect(page.get_by_label("topics", exact=True)).to_have_value(topic)
+        assert "tell-nobody" not in page.content()
+        check_page(page, "connector-change")
+        page.get_by_label("errors.deadletterqueue.topic.replication.factor").fill("-1")
+        click(page, "Save")
+        expect(page.get_by_role("row", name="replication.factor")).to_contain_text("-1")
+
+        click(page, "Edit as JSON")
         text = page.get_by_role("textbox")
         text.fill(text.input_value().replace('"all"', '"none"'))
         click(page, "Save")

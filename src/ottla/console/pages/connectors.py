@@ -7,11 +7,18 @@ from http import HTTPStatus
 from typing import Final
 
 from ottla.client.core.dead_letter import reader_name
+from ottla.console.pages.connector_descriptions import DESCRIPTIONS
 from ottla.console.pages.connector_form import connector_form
 from ottla.console.rendering.listing import listing
 from ottla.console.request import ConsoleRequest, InvalidFields, Page
 from ottla.console.watching.connector_plugins import fetch_errors, fetch_plugins, validate
-from ottla.console.watching.connectors import Connector, fetch_config, fetch_connectors, fetch_topics
+from ottla.console.watching.connectors import (
+    Connector,
+    fetch_config,
+    fetch_connectors,
+    fetch_topics,
+    is_ottla_worker,
+)
 from ottla.console.watching.services import RestService
 from ottla.overview.readers import NEEDS_DEAD_LETTERS
 from ottla.overview.text import Text
@@ -87,14 +94,24 @@ async def show_connector(request: ConsoleRequest) -> Response:
 
 async def show_connector_form(request: ConsoleRequest) -> Response:
     """Show the form for the plug-in that the query names, or else the list of installed plug-ins."""
-    _check_no_masks(request)
-    if request.config.is_read_only:
-        raise HttpError(HTTPStatus.FORBIDDEN, Text("This console is read-only."))
-    connect = await _connect(request)
+    connect = await _connect_for_form(request)
     if not (plugin := request.query.get("plugin")):
-        return request.render("connector_plugins.html", plugins=await fetch_plugins(connect))
+        plugins = await fetch_plugins(connect)
+        return request.render("connector_plugins.html", plugins=plugins, descriptions=DESCRIPTIONS)
+
     settings = await validate(connect, {"connector.class": plugin})
-    return request.render("connector_form.html", plugin=plugin, form=connector_form(settings))
+    return request.render("connector_form.html", plugin=plugin, form=connector_form(settings, {}))
+
+
+async def show_change_form(request: ConsoleRequest) -> Response:
+    """Show the form with a connector's current settings, without its secrets."""
+    name = request.parts["name"]
+    connect = await _connect_for_form(request)
+    config = await fetch_config(connect, name)
+
+    plugin = config.get("connector.class", "")
+    form = connector_form(await validate(connect, {"connector.class": plugin}), config)
+    return request.render("connector_change.html", name=name, plugin=plugin, form=form)
 
 
 async def create_connector(request: ConsoleRequest) -> Response:
@@ -108,10 +125,7 @@ async def create_connector(request: ConsoleRequest) -> Response:
     except HttpError as error:
         if error.status != HTTPStatus.BAD_REQUEST:
             raise
-        field_errors: dict[str, str] = {}
-        with suppress(HttpError):  # the first error says what is wrong; validation only adds where
-            field_errors = await fetch_errors(connect, {**config, "name": name})
-        raise InvalidFields(str(error), field_errors) from None
+        raise await _with_field_errors(error, connect, {**config, "name": name}) from None
     return request.redirect(request.url("connectors", name), Text("The connector was created."))
 
 
@@ -124,7 +138,14 @@ async def configure_connector(request: ConsoleRequest) -> Response:
     new = _config(request.form["config"])
     changes = {key: new.get(key) for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
     await request.audit("connector.configure", connector=name, settings=sorted(changes))
-    await connect.call("PATCH", "connectors", name, "config", body=changes)
+
+    try:
+        await connect.call("PATCH", "connectors", name, "config", body=changes)
+    except HttpError as error:
+        # Java's worker would validate by logging in with "[hidden]" as the password.
+        if error.status != HTTPStatus.BAD_REQUEST or not await is_ottla_worker(connect):
+            raise
+        raise await _with_field_errors(error, connect, {**new, "name": name}) from None
     return request.redirect(request.url("connectors", name), Text("The configuration was saved."))
 
 
@@ -174,6 +195,23 @@ async def _connect(request: ConsoleRequest, operation: Operation = Operation.ALT
     return connect
 
 
+async def _connect_for_form(request: ConsoleRequest) -> RestService:
+    """Like `_connect`, but also reject the request if the form could never be submitted."""
+    _check_no_masks(request)
+    if request.config.is_read_only:
+        raise HttpError(HTTPStatus.FORBIDDEN, Text("This console is read-only."))
+    return await _connect(request)
+
+
+async def _with_field_errors(
+    error: HttpError, connect: RestService, config: dict[str, object]
+) -> InvalidFields:
+    field_errors: dict[str, str] = {}
+    with suppress(HttpError):  # the first error says what is wrong; validation only adds where
+        field_errors = await fetch_errors(connect, config)
+    return InvalidFields(str(error), field_errors)
+
+
 def _check_no_masks(request: ConsoleRequest) -> None:
     """Refuse the request if any topic is masked, because a connector could copy the unmasked data.
 
@@ -206,6 +244,7 @@ PAGES: Final = [
     Page("GET", "/connectors/new/form", show_connector_form),  # "/connectors/new" could be a connector
     Page("GET", "/connectors/{name}", show_connector),
     Page("POST", "/connectors/{name}", control_connector),
+    Page("GET", "/connectors/{name}/config", show_change_form),
     Page("POST", "/connectors/{name}/config", configure_connector),
     Page("POST", "/connectors/{name}/requests", request_snapshot),
     Page("POST", "/connectors/{name}/delete", delete_connector),

@@ -23,9 +23,15 @@ additional.addEventListener("input", () => {
   additional.setCustomValidity(additionalSettings().every(Boolean) ? "" : additional.dataset.invalid);
 });
 
-form.addEventListener("formdata", ({ formData }) => formData.set("config", configuration()));
+// The server saves only the differences from the initial values, so untouched secrets are kept.
+const shown = configuration();
 
-document.querySelector("[data-opens=create]").addEventListener("click", (event) => {
+form.addEventListener("formdata", ({ formData }) => {
+  formData.set("shown", shown);
+  formData.set("config", configuration());
+});
+
+document.querySelector("[data-opens=create]")?.addEventListener("click", (event) => {
   if (!additional.reportValidity()) return event.stopPropagation();
   const jsonView = document.querySelector("#create form").elements;
   jsonView.name.value = name.value;

@@ -24,6 +24,7 @@ class Definition(Struct):
     type: str = "STRING"
     required: bool = False
     default_value: str | None = None
+    importance: str = "MEDIUM"
     documentation: str | None = None
     group: str | None = None
 

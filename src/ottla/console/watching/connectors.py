@@ -140,8 +140,13 @@ async def fetch_config(connect: RestService, name: str) -> dict[str, str]:
     """Return the configuration without secrets, which Java's workers send in clear text. Raises HttpError."""
     config = await connect.get(dict[str, str | None], "connectors", name, "config")
     texts = {key: text or "" for key, text in sorted(config.items())}
+    return texts if await is_ottla_worker(connect) else without_secrets(texts)
+
+
+async def is_ottla_worker(connect: RestService) -> bool:
+    """Return whether the worker hides secrets itself, and accepts `[hidden]` for a stored one."""
     versions = await connect.get(dict[str, object])
-    return texts if is_ottla(str(versions.get("commit"))) else without_secrets(texts)
+    return is_ottla(str(versions.get("commit")))
 
 
 async def fetch_topics(connect: RestService, name: str) -> list[str]:
