@@ -93,10 +93,53 @@ def test_records_before_the_position_are_skipped(split: int, position: int) -> N
     assert found.position == max(10, position)
 
 
-def test_the_position_advances_with_each_batch() -> None:
-    found = fetched(a_batch(0, b"a", b"b"), a_batch(5, b"c"))
+def test_the_position_advances_with_each_list_of_small_batches() -> None:
+    found = fetched(*(a_batch(offset, b"a") for offset in range(200)), a_batch(205, b"b", b"c"))
     seen = [(len(found.next_records()), found.position, found.is_decoded) for _ in range(2)]
-    assert seen == [(2, 2, False), (1, 6, True)]
+    assert seen == [(200, 200, False), (2, 207, True)]
+
+
+@pytest.mark.parametrize(
+    ("batches", "lengths"),
+    [([[b"x" * 20_000]] * 7, [3, 3, 1]), ([[b"x"], [b"x"] * 600, [b"x"]], [1, 500, 101])],
+    ids=["bytes", "records"],
+)
+def test_batches_are_joined_only_up_to_a_limit(batches: list[list[bytes]], lengths: list[int]) -> None:
+    found = fetched(*(a_batch(1000 * number, *batch) for number, batch in enumerate(batches)))
+    assert list(map(len, iter(found.next_records, []))) == lengths
+
+
+def test_small_transactions_are_joined_across_their_markers() -> None:
+    data = []
+    for offset in range(0, 6, 2):
+        data += [a_batch(offset, b"a", producer=ONE, transactional=True)]
+        data += [a_marker(offset + 1, ONE, ControlType.COMMIT)]
+    found = fetched(*data)
+
+    seen = [(len(found.next_records()), found.position, found.is_decoded) for _ in range(2)]
+
+    assert seen == [(3, 5, False), (0, 6, True)]
+
+
+@pytest.mark.parametrize("damaged", [1, 100, 199, 200])
+def test_a_flipped_bit_that_lowers_an_offset_skips_no_other_record(damaged: int) -> None:
+    offsets = [offset ^ 1024 if offset == 1024 + damaged else offset for offset in range(1024, 1424)]
+    found = fetched(*(a_batch(offset, b"a") for offset in offsets), position=1024)
+
+    assert [record.offset for record in all_records(found)] == [
+        offset for offset in offsets if offset >= 1024
+    ]
+
+
+def test_the_records_before_a_corrupt_batch_are_returned_before_the_error() -> None:
+    corrupt = bytearray(a_batch(2, b"c"))
+    corrupt[-1] ^= 1
+    found = fetched(a_batch(0, b"a"), a_marker(1, ONE, ControlType.COMMIT), bytes(corrupt))
+
+    assert [record.value for record in found.next_records()] == [b"a"]
+    with pytest.raises(CorruptBatch):
+        found.next_records()
+    assert found.position == 2
 
 
 @pytest.mark.parametrize("calls", [0, 1, 2, 3])

@@ -1,6 +1,7 @@
 """Reads the records of a fetch response, without control records and aborted transactions."""
 
 from collections.abc import Iterator
+from typing import Final
 
 from ottla.client.core.consumer.decoding import decoded
 from ottla.client.core.consumer.record import RawRecord
@@ -10,6 +11,12 @@ from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.control import ControlType, control_type
 from ottla.protocol.records.records import record_bytes, records
 from ottla.protocol.wire.messages.fetch_response import PartitionData
+
+_JOINED_RECORDS_MAX: Final = 200
+_JOINED_BYTES_MAX: Final = 64 * 1024
+
+_Part = tuple[BatchHeader, list[RawRecord], int, bool]
+"""Some records, with their last batch's header, its uncompressed size, and whether it ends the response."""
 
 
 class FetchedPartition:
@@ -35,16 +42,15 @@ class FetchedPartition:
         self.leader_epoch = leader_epoch
         self.is_decoded = False
         """Whether all records were returned."""
-        self._parts = _Reader(data, read_committed=read_committed, check_crcs=check_crcs).parts(
-            partition, headers_max
-        )
+        reader = _Reader(data, read_committed=read_committed, check_crcs=check_crcs)
+        self._parts = _join_small_batches(reader.parts(partition, headers_max))
 
     def next_records(self) -> list[RawRecord]:
         """Return the next few hundred records, or [] after the last one.
 
         Raises CorruptBatch, InvalidRecord.
         """
-        for header, found, is_last_batch in self._parts:
+        for header, found, _, is_last_batch in self._parts:
             end = found[-1].offset + 1 if found else header.last_offset + 1
             if end <= self.position:
                 continue
@@ -60,6 +66,51 @@ class FetchedPartition:
                 )
         self.is_decoded = True
         return []
+
+
+def _join_small_batches(parts: Iterator[_Part]) -> Iterator[_Part]:
+    """Join consecutive parts, because each list has a fixed cost, and live producers write tiny batches.
+
+    A list always has ascending offsets. No checksum covers a batch's offset, and if a damaged one ended a
+    list, the whole list would seem to lie before the position.
+    """
+    joined: list[RawRecord] = []
+    joined_bytes = 0
+    newest: _Part | None = None  # the last part in `joined`
+    trailing: _Part | None = None  # a later part without records, which only advances the position
+
+    def flush() -> Iterator[_Part]:
+        nonlocal joined, joined_bytes, newest, trailing
+        if newest is not None:
+            header, _, size, is_last = newest
+            yield header, joined, size, is_last
+        if trailing is not None:
+            yield trailing
+        joined, joined_bytes, newest, trailing = [], 0, None, None
+
+    try:
+        for part in parts:
+            _, found, size, _ = part
+            if not found:
+                trailing = part
+                continue
+
+            fits = (
+                len(joined) + len(found) <= _JOINED_RECORDS_MAX and joined_bytes + size <= _JOINED_BYTES_MAX
+            )
+            if joined and not (fits and joined[-1].offset < found[0].offset):
+                yield from flush()
+
+            joined += found
+            joined_bytes += size
+            newest = part
+            trailing = None
+            if len(joined) >= _JOINED_RECORDS_MAX or joined_bytes >= _JOINED_BYTES_MAX:
+                yield from flush()  # at once, so that a large batch isn't decoded ahead
+    except Exception:
+        yield from flush()  # the records before a damaged batch are still good
+        raise
+    yield from flush()
 
 
 class _Reader:
@@ -78,18 +129,17 @@ class _Reader:
         )
         self._aborting: set[int] = set()
 
-    def parts(
-        self, partition: TopicPartition, headers_max: int | None
-    ) -> Iterator[tuple[BatchHeader, list[RawRecord], bool]]:
-        """Yield a header, some of its records, and whether it is the last. An empty list ends each batch."""
+    def parts(self, partition: TopicPartition, headers_max: int | None) -> Iterator[_Part]:
+        """Yield the records of each batch in lists of a few hundred. An empty list ends each batch."""
         for at, header in batches(self._buffer):
             if self._check_crcs:
                 validate(self._buffer, at, header)
             is_last = at + header.size >= len(self._buffer)
             if not self._is_hidden(at, header):
-                for found in decoded(record_bytes(self._buffer, at, header), header, partition, headers_max):
-                    yield header, found, is_last
-            yield header, [], is_last
+                data = record_bytes(self._buffer, at, header)
+                for found in decoded(data, header, partition, headers_max):
+                    yield header, found, len(data), is_last
+            yield header, [], 0, is_last
 
     def _is_hidden(self, at: int, header: BatchHeader) -> bool:
         """Return whether to skip the batch: a control batch or, with read_committed, an aborted one."""
