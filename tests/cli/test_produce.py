@@ -12,8 +12,10 @@ from ottla.client import TopicPartition
 from ottla.client.blocking import Admin, Producer
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema
+from ottla.overview.records.drafts import Draft, encode
+from ottla.overview.records.registered import Schemas
 from ottla.protocol.murmur2 import partition_for_key
-from ottla.testing import Kafka, broker
+from ottla.testing import Kafka, broker, schema_registry
 
 pytestmark = pytest.mark.integration
 
@@ -87,6 +89,16 @@ def test_nobody_is_advised_to_create_an_internal_topic(ottla: Ottla) -> None:
 def test_json_is_encoded_with_the_schema_of_the_topic(ottla: Ottla, kafka: Kafka, avro_topic: str) -> None:
     assert ottla(f"produce {avro_topic} --registry {REGISTRY}", b'{"bpm": 1}')[0] == 0
     assert [record.value for record in kafka.read(avro_topic)] == [b"\0\0\0\0\1\2"]
+
+
+def test_further_lines_are_encoded_without_asking_the_registry_again(kafka: Kafka) -> None:
+    with schema_registry(kafka) as url:
+        schemas = Schemas(SchemaRegistry(url, timeout_ms=30_000))
+        id_ = SchemaRegistry(url).register_blocking("pulse-value", ResolvedSchema("AVRO", '"int"'))
+        line = Draft("schema", "72", str(id_.number))
+        first = encode(line, schemas)
+
+    assert encode(line, schemas) == first
 
 
 def test_writing_stops_at_the_first_invalid_line(ottla: Ottla, kafka: Kafka, avro_topic: str) -> None:

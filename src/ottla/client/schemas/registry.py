@@ -82,6 +82,8 @@ class SchemaRegistry:
         self._auto_register = auto_register
         self._normalize = normalize
         self._schemas: dict[int | str, ResolvedSchema] = {}
+        self._writable_ids: set[int] = set()
+        """The schemas that are known to have no rules for writers."""
         self._ids: dict[tuple[str, ResolvedSchema], SchemaId] = {}
 
     @classmethod
@@ -133,7 +135,9 @@ class SchemaRegistry:
         :meta private:
         """
         schema = self.find_blocking(schema_id)
-        without_rules(self._backend.find(schema_id))
+        if schema_id not in self._writable_ids:
+            without_rules(self._backend.find(schema_id))
+            self._writable_ids.add(schema_id)
         return schema
 
     def latest_blocking(self, subject: str) -> tuple[SchemaId, ResolvedSchema]:
