@@ -3,6 +3,7 @@
 import os
 import platform
 import re
+import shutil
 import sys
 import sysconfig
 import tempfile
@@ -19,7 +20,7 @@ from bench.before import Before
 from bench.cases.case import BOTH, Case
 from bench.comparison import Comparison
 from bench.contenders import Contender, build
-from bench.results import FASTSTREAM, POSTGRES, QUIX, Results
+from bench.results import FASTSTREAM, KCAT, POSTGRES, QUIX, Results
 from bench.table import table
 from ottla.host.system_calls import raise_open_files_limit
 
@@ -69,6 +70,8 @@ def absent_peers() -> dict[str, str]:
         absent[QUIX] = absent[FASTSTREAM] = "it is not installed: run `make build/frameworks/frameworks`"
     if postgres.programs() is None:
         absent[POSTGRES] = "it is not installed"
+    if shutil.which("kcat") is None:
+        absent[KCAT] = "it is not installed"
     return absent
 
 

@@ -17,6 +17,7 @@ CONFLUENT = "confluent-kafka"
 QUIX = "Quix Streams"
 FASTSTREAM = "FastStream"
 POSTGRES = "PostgreSQL"
+KCAT = "kcat"
 AGING = "Aging"
 """The section for which reports show all figures."""
 _FURTHER_MAIN_FIGURES = {
