@@ -1,6 +1,6 @@
 """Converts a command line to ACLs or ACL filters, with the same meaning as a rule in `ottla apply`."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import product
 from typing import Any
@@ -13,7 +13,7 @@ from ottla.operations.apply.acls import acls_of, check_acl, operation_code, patt
 from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.declarations import AclRule
 from ottla.protocol.acls import ANY, OPERATION_NAMES, WILDCARD, Acl, AclFilter, PermissionType
-from ottla.protocol.authorization import ResourceType
+from ottla.protocol.authorization import Operation, ResourceType
 from ottla.protocol.topics import name_refusal
 
 OPERATIONS = [name.lower() for code, name in OPERATION_NAMES.items() if code != ANY]
@@ -39,6 +39,10 @@ filter_options = combined(
 )
 
 
+class UnsupportedOperation(click.UsageError):
+    """One of the resources doesn't have the operation Read or Write."""
+
+
 def complete_operations(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
     """Complete the last operation in a comma-separated list."""
     earlier, comma, last = incomplete.rpartition(",")
@@ -53,7 +57,7 @@ def parse_acls(principal: str, permission: str, operations: str, options: Mappin
     with _usage_errors():
         acls = sorted(set(acls_of(_principal(principal), rule)))
         for acl in acls:
-            check_acl(acl)
+            _check_operation(acl)
             if not rule.literal:
                 _check_names(acl)
     return acls
@@ -76,6 +80,31 @@ def parse_filters(
         )
         for pattern, code in product(patterns or [(ANY, None, ANY)], codes)
     ]
+
+
+def usual_commands(principal: str, options: Mapping[str, Any]) -> tuple[list[str], list[str]]:
+    """Return the `acls allow` arguments for consuming, and for producing, with the given resources."""
+
+    def repeat(option: str, names: Sequence[str]) -> list[str]:
+        return [word for name in names for word in (option, name)]
+
+    topics = repeat("--topic", options["topic"] or ["TOPIC"])
+    groups = repeat("--group", options["group"] or ["GROUP"])
+    transactional_ids = repeat("--transactional-id", options["transactional_id"])
+    limits = (["--host", options["host"]] if options["host"] else []) + ["--literal"] * options["literal"]
+    return (
+        [principal, "read", *topics, *groups, *limits],
+        [principal, "write", *topics, *transactional_ids, *limits],
+    )
+
+
+def _check_operation(acl: Acl) -> None:
+    try:
+        check_acl(acl)
+    except ApplyRefused as error:
+        if acl.operation in (Operation.READ, Operation.WRITE):
+            raise UnsupportedOperation(str(error)) from None
+        raise
 
 
 def _check_names(acl: Acl) -> None:

@@ -10,11 +10,13 @@ import click
 
 from ottla.cli.commands.acls.arguments import (
     EPILOG,
+    UnsupportedOperation,
     complete_operations,
     filter_options,
     parse_acls,
     parse_filters,
     rule_options,
+    usual_commands,
 )
 from ottla.cli.toolkit.acl_display import acls_json, acls_table
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
@@ -44,11 +46,15 @@ _creation_options = combined(
 @filter_options
 @json_option
 def list_acls(target: TargetCluster, *words: str, as_json: bool, **options: Any) -> None:
-    """List ACLs. A resource name also finds the prefixes and wildcards that cover it."""
+    """List ACLs. A resource name also finds the prefixes and wildcards that cover it.
+
+    The ACLs for everyone (User:*) apply to each PRINCIPAL, so they are listed too.
+    """
     filters = [
         wanted._replace(pattern_type=MATCH) if wanted.pattern_type == PatternType.LITERAL else wanted
         for wanted in parse_filters(*words, **options)
     ]
+    filters += [wanted._replace(principal="User:*") for wanted in filters if wanted.principal]
     acls = _matching(run_connected(target, partial(_all_acls, needed=Operation.DESCRIBE)), filters)
     if as_json:
         print(json.dumps({"acls": acls_json(acls)}, indent=2))
@@ -61,8 +67,13 @@ def list_acls(target: TargetCluster, *words: str, as_json: bool, **options: Any)
 def allow(target: TargetCluster, **options: Any) -> None:
     """Allow operations on resources.
 
-    Example: allow billing read --topic admissions --group billing
-    """
+    Each operation must exist for each resource, so an application that consumes and produces needs two
+    commands:
+
+    \b
+      allow ward read --topic vitals --group ward
+      allow ward write --topic vitals --transactional-id ward
+    """  # noqa: D301  # click keeps the lines after \b as they are
     _create(target, "allow", **options)
 
 
@@ -83,6 +94,7 @@ def delete(
     """Show the ACLs that match, and delete them.
 
     Names match exactly: --topic lab-1 doesn't delete an ACL for 'lab-*', and neither does --topic '*'.
+    Likewise, a user's name doesn't match the ACLs for everyone (User:*).
     """
     filters = parse_filters(*words, **options)
     if filters == [AclFilter()]:
@@ -124,7 +136,17 @@ def _create(
     as_json: bool,
     **options: Any,
 ) -> None:
-    acls = parse_acls(principal, permission, operations, options)
+    try:
+        acls = parse_acls(principal, permission, operations, options)
+    except UnsupportedOperation as error:
+        if permission == "deny":
+            raise
+        consume, produce = (
+            target.command("acls", "allow", *words) for words in usual_commands(principal, options)
+        )
+        raise click.UsageError(
+            f"{error.message}\nTo allow consuming: {consume}\nTo allow producing: {produce}"
+        ) from None
 
     async def change(cluster: Cluster) -> None:
         existing = await _all_acls(cluster, Operation.ALTER)
