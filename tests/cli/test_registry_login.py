@@ -1,4 +1,4 @@
-"""Commands send a user's Kafka login to a registry only with TLS, or on loopback."""
+"""Commands send a user's Kafka login to a registry only on request, and only with TLS or on loopback."""
 
 from collections.abc import Callable
 from email.message import Message
@@ -15,6 +15,7 @@ from ottla.web.users import Credentials
 SASL = """security.protocol=SASL_PLAINTEXT
 sasl.mechanism=PLAIN
 sasl.jaas.config=PlainLoginModule required username="ana" password="secret";
+basic.auth.credentials.source=SASL_INHERIT
 """
 Logins = Callable[..., list[str | None]]
 
@@ -58,3 +59,28 @@ def test_a_typed_password_is_not_sent_unencrypted(logins: Logins) -> None:
 def test_a_login_that_is_configured_for_the_registry_is_always_sent(logins: Logins) -> None:
     sent = logins("http://registry.example", settings=f"{SASL}basic.auth.user.info=own:key")
     assert sent == [Credentials("own", "key").authorization]
+
+
+@pytest.mark.parametrize(
+    ("settings", "advice"),
+    [
+        (
+            SASL.replace("=PLAIN\n", "=OAUTHBEARER\n"),
+            "set bearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT",
+        ),
+        (SASL.replace("=PLAIN\n", "=GSSAPI\n"), "can't inherit a Kerberos login"),
+        (SASL.replace("SASL_INHERIT", "INHERIT"), "must be URL, USER_INFO or SASL_INHERIT"),
+        (SASL.replace("SASL_INHERIT", "USER_INFO"), "basic.auth.user.info is missing"),
+        ("basic.auth.credentials.source=SASL_INHERIT", "needs a Kafka login"),
+    ],
+)
+def test_a_source_that_does_not_fit_the_login_is_refused(
+    settings: str, advice: str, logins: Logins, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert logins("https://registry.example", settings=settings) == []
+    assert advice in capsys.readouterr().err
+
+
+def test_the_user_option_replaces_the_configured_credentials(logins: Logins) -> None:
+    sent = logins("https://registry.example", "--user=bob", settings=f"{SASL}bearer.auth.token=fixed")
+    assert sent == [Credentials("bob", "secret").authorization]

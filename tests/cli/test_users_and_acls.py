@@ -2,8 +2,10 @@
 
 import io
 import json
+import re
 import shlex
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -13,6 +15,7 @@ import pytest
 from ottla.cli.main import run
 from ottla.client.admin import AclFilter
 from ottla.client.blocking import Admin
+from ottla.protocol.errors import TopicAlreadyExists
 from tests.cli.completing import candidates
 from tests.support.guarded import guarded_broker
 from tests.support.waiting import wait_until
@@ -202,3 +205,54 @@ def test_the_command_that_status_suggests_grants_the_permission(shell: Shell) ->
 @pytest.mark.parametrize("command", ["users delete", "acls allow"])
 def test_user_names_are_completed(shell: Shell, command: str) -> None:
     assert candidates(["ottla", *command.split(), "--command-config", str(shell.config), "a"]) == ["ana"]
+
+
+def test_a_rule_for_consuming_and_producing_is_refused_with_two_commands_that_work(shell: Shell) -> None:
+    line = "acls allow ward read,write --topic vitals --group ward --transactional-id ward --host 10.0.0.1"
+    for suggestion in re.findall(r"To allow \w+: .*? (acls .*)", shell.run(line, code=2)):
+        shell.run(suggestion)
+
+    assert {(acl["operation"], acl["resourceType"], acl["host"]) for acl in shell.listed("acls", 4)} == {
+        ("read", "topic", "10.0.0.1"),
+        ("read", "group", "10.0.0.1"),
+        ("write", "topic", "10.0.0.1"),
+        ("write", "transactional_id", "10.0.0.1"),
+    }
+
+
+@pytest.mark.parametrize("user", ["ana", "User:40417"])
+def test_the_acls_for_everyone_are_listed_for_a_user_but_not_deleted(user: str, shell: Shell) -> None:
+    for principal in ("'*'", user, "other"):
+        shell.run(f"acls allow {principal} read --topic vitals")
+    shell.listed("acls", 3)
+    assert shell.listed("acls", 2, user)[0]["principal"] == "User:*"
+
+    shell.run(f"acls delete {user} --yes")
+    assert [acl["principal"] for acl in shell.listed("acls", 2)] == ["User:*", "User:other"]
+
+
+@pytest.mark.parametrize(
+    ("line", "granted", "missing"),
+    [
+        ("tail beds --no-follow", None, "read"),
+        ("tail beds --no-follow", "write", "read"),
+        ("tail beds,cots --no-follow", "write", "read"),
+        ("produce beds", None, "write"),
+        ("produce beds", "read", "write"),
+        ("produce beds", "write", "read"),
+        ("produce beds --tombstone", "read", "write"),
+    ],
+)
+def test_a_denied_command_prints_the_acl_that_helps(
+    line: str, granted: str | None, missing: str, node: Broker, shell: Shell
+) -> None:
+    with suppress(TopicAlreadyExists):
+        node[0].create_topic("beds", partitions=1)
+    shell.run("produce beds", "first\n")
+    if granted:
+        shell.run(f"acls allow ana {granted} --topic beds")
+        shell.listed("acls", 1)
+
+    shell.log_in("ana")
+    error = shell.run(line, "second\n", code=3 if "," in line else 1)
+    assert f"acls allow User:ana {missing} --topic beds " in error

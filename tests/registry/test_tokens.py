@@ -58,7 +58,7 @@ def test_an_identity_provider_that_is_away_is_a_temporary_failure_with_its_reaso
         ("issuer.endpoint.url", "file:///etc/passwd", "cannot be accessed"),
         ("issuer.endpoint.url", "", "endpoint.url is missing"),
         ("credentials.source", "STATIC_TOKEN", "bearer.auth.token is missing"),
-        ("credentials.source", "CUSTOM", "must be STATIC_TOKEN or OAUTHBEARER"),
+        ("credentials.source", "CUSTOM", "must be STATIC_TOKEN, OAUTHBEARER or SASL_OAUTHBEARER_INHERIT"),
     ],
 )
 def test_keys_that_give_no_token_are_refused(key: str, text: str, error: str) -> None:

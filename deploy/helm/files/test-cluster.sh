@@ -7,6 +7,8 @@ ssl.truststore.location=/etc/kafka/secrets/ca.crt
 sasl.mechanism=SCRAM-SHA-512
 sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
   username="admin" password="$(</etc/kafka/secrets/admin.password)";
+basic.auth.credentials.source=SASL_INHERIT
+schema.registry.ssl.truststore.location=/etc/kafka/secrets/ca.crt
 END
 cluster=(--bootstrap-server "$1" --command-config /tmp/client.properties)
 topic=helm-test-$RANDOM$RANDOM

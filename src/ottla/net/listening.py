@@ -3,6 +3,7 @@
 import asyncio
 from functools import lru_cache
 from ipaddress import ip_address
+from urllib.parse import urlsplit
 
 from ottla.host.system_calls import stop_watching
 
@@ -48,3 +49,9 @@ def _has_ipv6_loopback() -> bool:
     except OSError:
         return False
     return True
+
+
+def is_private(url: str) -> bool:
+    """Return whether a user's credentials may be sent to a URL: only with TLS, or on loopback."""
+    parts = urlsplit(url)
+    return parts.scheme == "https" or is_loopback(parts.hostname or "")

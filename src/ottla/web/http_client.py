@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 from ottla.client.core.settings import ClientSettings
 from ottla.host.system_calls import error_text
-from ottla.net.listening import is_loopback
+from ottla.net.listening import is_private as is_private
 from ottla.net.tls.settings import TlsError
 from ottla.web.messages import Response
 from ottla.web.users import Credentials
@@ -137,12 +137,6 @@ def _reason(error: BaseException) -> str:
     if isinstance(error, OSError) and error.errno:
         return error_text(error)
     return type(error).__name__
-
-
-def is_private(url: str) -> bool:
-    """Return whether a user's credentials may be sent to a URL: only with TLS, or on loopback."""
-    parts = urlsplit(url)
-    return parts.scheme == "https" or is_loopback(parts.hostname or "")
 
 
 async def own_authorization(settings: ClientSettings) -> dict[str, str]:

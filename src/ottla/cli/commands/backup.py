@@ -70,7 +70,7 @@ def _own_topic(name: str) -> str:
 
 
 @command.command()
-@cluster_options("URL")
+@cluster_options("URL", service_flag="follow")
 @click.option("--follow", is_flag=True, help="Keep running, and create a restore point every 5 seconds.")
 @key_option
 @click.option(
@@ -105,6 +105,8 @@ def run(
     """Copy new records and create a restore point.
 
     The exit code is 3 if the restore point is incomplete or may be unreliable.
+
+    With --follow, the command runs as a service, and ignores OTTLA_COMMAND_CONFIG.
     """
     key = _required_key(key_file, is_declined=options["no_encryption"])
     mirror = _mirror_stores(options["tier"], options["mirror"], takes_over=options["take_over_mirror"])

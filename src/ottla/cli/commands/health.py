@@ -2,7 +2,7 @@
 
 import click
 
-from ottla.cli.toolkit.options import FILE, config_option
+from ottla.cli.toolkit.options import FILE, explicit_config_option
 from ottla.host.health_socket import ask_for_problem, is_in_container
 
 _CONFIG = "/opt/kafka/config/server.properties"
@@ -10,7 +10,7 @@ _CONFIG = "/opt/kafka/config/server.properties"
 
 @click.command()
 @click.argument("node", required=False, type=FILE, metavar="[FILE | HOST:PORT]")
-@config_option
+@explicit_config_option
 def command(node: str | None, command_config: str | None) -> int:
     """Check whether a node accepts clients. The exit code is 0 if it does, and 1 if it does not.
 

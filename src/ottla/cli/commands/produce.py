@@ -5,7 +5,7 @@ import os
 import sys
 from codecs import BOM_UTF8
 from collections.abc import Iterator
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -16,6 +16,7 @@ from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.options import pairs_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, progress, progress_bar
+from ottla.cli.toolkit.permissions import describe_denial, explaining_denial
 from ottla.cli.toolkit.record_schemas import record_schemas
 from ottla.client.blocking import Producer
 from ottla.client.configuring.properties import client_properties
@@ -28,6 +29,7 @@ from ottla.overview.records.registered import Schemas
 from ottla.overview.records.schema_use import parts_with_schema
 from ottla.overview.records.tombstones import plan_tombstones
 from ottla.overview.topics import fetch_topics
+from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import AuthorizationFailed, RecordTooLarge
 from ottla.schemas.errors import Code
 
@@ -71,7 +73,8 @@ def command(
     source = _Input(**layout)
     if no_schema and subject:
         raise click.UsageError("Specify either --subject or --no-schema.")
-    run_connected(target, lambda cluster: fetch_topics(cluster, topic))  # a typo must not create a topic
+    with explaining_denial(target, topic, Operation.WRITE):
+        run_connected(target, lambda cluster: fetch_topics(cluster, topic))  # a typo must not create a topic
     schemas = None if no_schema else record_schemas(target)
     keys = _Serializer(schemas, f"{topic}-key")
     values = _Serializer(schemas, subject or f"{topic}-value")
@@ -86,7 +89,7 @@ def command(
     count = 0
     if is_typed := sys.stdin.isatty():
         click.echo(f"Type one record per line, {values}. {END_OF_INPUT} ends the input.", err=True)
-    with nullcontext() if is_typed else progress(f"Writing to {topic}"), _producer(target) as producer:
+    with nullcontext() if is_typed else progress(f"Writing to {topic}"), _producer(target, topic) as producer:
         write = producer.send if is_typed else producer.enqueue
         for number, line in _numbered_lines():
             try:
@@ -178,7 +181,10 @@ def _check_schemas(target: TargetCluster, topic: str, written: dict[str, _Serial
         return
     try:
         registered = run_connected(target, lambda cluster: parts_with_schema(cluster, topic))
-    except (AuthorizationFailed, ReadRefused) as error:
+    except AuthorizationFailed:
+        denial = describe_denial(target, topic, Operation.READ, subject="The check")
+        raise click.ClickException(f"Can't check whether {topic} uses schemas. {denial}\n{_REMEDY}") from None
+    except ReadRefused as error:
         raise click.ClickException(f"Can't check whether {topic} uses schemas: {error}\n{_REMEDY}") from None
     if parts := sorted(plain & registered):
         raise click.ClickException(f"The newest {parts[-1]} in {topic} has a schema id.\n{_REMEDY}")
@@ -201,9 +207,12 @@ def _write_tombstones(
     target: TargetCluster, topic: str, keys: list[bytes], *, headers: list[tuple[str, bytes]]
 ) -> int:
     """Delete keys from all partitions, and return the exit code."""
-    with progress_bar(f"Finding the keys in {topic}") as on_progress:
+    with (
+        explaining_denial(target, topic, Operation.READ),
+        progress_bar(f"Finding the keys in {topic}") as on_progress,
+    ):
         plan = run_connected(target, lambda cluster: plan_tombstones(cluster, topic, keys, on_progress))
-    with progress(f"Writing to {topic}"), _producer(target) as producer:
+    with progress(f"Writing to {topic}"), _producer(target, topic) as producer:
         for key, partitions in plan.partitions.items():
             for partition in partitions:
                 producer.enqueue(topic, None, key=key, headers=headers, partition=partition)
@@ -215,11 +224,16 @@ def _write_tombstones(
     return EXIT_PROBLEMS if plan.gaps else 0
 
 
-def _producer(target: TargetCluster) -> Producer:
+@contextmanager
+def _producer(target: TargetCluster, topic: str) -> Iterator[Producer]:
     try:
-        return Producer(bootstrap_servers=target.bootstrap, properties=client_properties(target.properties()))
+        producer = Producer(
+            bootstrap_servers=target.bootstrap, properties=client_properties(target.properties())
+        )
     except ValueError as error:
         raise click.ClickException(str(error)) from None
+    with explaining_denial(target, topic, Operation.WRITE), producer:
+        yield producer
 
 
 def _numbered_lines() -> Iterator[tuple[int, bytes]]:

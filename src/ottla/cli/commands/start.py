@@ -136,6 +136,8 @@ def _start(given: StartArguments) -> None:
 
     def on_started(node: "Node") -> None:
         services = _open_services(given, _addresses(node), node.config.log_dirs[0])
+        if given.secure:
+            services += f"  login    {_export_line(node.config.log_dirs[0])}\n"
         _warn_about_open_listeners(node.config)
         if on_terminal:
             (_print_secure_welcome if given.secure else _print_welcome)(node, services)
@@ -224,7 +226,7 @@ def _open_services(given: StartArguments, brokers: list[str], directory: str) ->
     is_plain = given.port == 9092 and given.properties_file is None and not given.environment
     registry_port = 8081 * is_plain if given.registry_port is None else given.registry_port
     console_port = 9021 * is_plain if given.console_port is None else given.console_port
-    if not (registry_port or console_port) or not brokers:
+    if not brokers or not (registry_port or console_port or given.secure):
         return ""
     from ottla.cli.toolkit.on_demand import serve_on_demand
 
@@ -241,12 +243,30 @@ def _open_services(given: StartArguments, brokers: list[str], directory: str) ->
         return url if port and serve_on_demand(command, port, arguments) else ""
 
     registry = serve("registry", registry_port)
+    if given.secure:
+        _update_client_file(directory, brokers[0], registry)
     connect = "http://localhost:8083" if is_plain and not given.secure else "none"
     audit = f"--override=audit.file={directory}/console-audit.log"
     console = serve(
         "console", console_port, f"--registry={registry or 'none'}", f"--connect={connect}", audit
     )
     return "".join(f"  {name}  {url}\n" for name, url in (("console", console), ("schemas", registry)) if url)
+
+
+def _update_client_file(directory: str, bootstrap: str, registry_url: str) -> None:
+    """Record the node's addresses in the client file. The node can run even if that file is read-only."""
+    import logging
+
+    from ottla.server.node.first_start.client_file import update_client_file
+    from ottla.server.node.first_start.secure_start import CLIENT_FILE
+
+    path = f"{directory}/{CLIENT_FILE}"
+    try:
+        update_client_file(path, bootstrap=bootstrap, registry_url=registry_url or "none")
+    except OSError as error:
+        logging.getLogger("kafka.server.KafkaRaftServer").warning(
+            "Can't update the addresses in %s: %s.", path, error.strerror
+        )
 
 
 def _metrics_port(given: StartArguments) -> int:
@@ -334,15 +354,18 @@ def _print_welcome(node: "Node", services: str) -> None:
 def _print_secure_welcome(node: "Node", services: str) -> None:
     """Print how to connect to a node that requires authentication, and how to add users."""
     from ottla.ottla_command import ottla_command
-    from ottla.server.node.first_start.secure_start import CLIENT_FILE
 
     _print_welcome(node, services)
-    client = node.config.advertised[0]
-    directory = node.config.log_dirs[0]
-    server = ["--bootstrap-server", f"{client.host}:{client.port}"]
-    server += ["--command-config", f"{directory}/{CLIENT_FILE}"]
     write_or_drop(
-        f"  login    with the configuration {directory}/{CLIENT_FILE}\n\n"
-        f"List topics:  {ottla_command('topics', *server, '--list')}\n"
-        f"Add a user:   {ottla_command('users', 'create', 'alice', *server)}\n"
+        "\nRun the export line in another terminal. Then you can:\n"
+        f"List topics:  {ottla_command('topics', 'list')}\n"
+        f"Add a user:   {ottla_command('users', 'create', 'alice')}\n"
     )
+
+
+def _export_line(directory: str) -> str:
+    """Return the shell command that makes Ottla's commands use the node's client file."""
+    from ottla.ottla_command import shell_command
+    from ottla.server.node.first_start.secure_start import CLIENT_FILE
+
+    return f"export OTTLA_COMMAND_CONFIG={shell_command(os.path.abspath(f'{directory}/{CLIENT_FILE}'))}"

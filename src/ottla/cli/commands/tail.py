@@ -17,11 +17,13 @@ from ottla.cli.toolkit.addresses import REGISTRY
 from ottla.cli.toolkit.cluster_access import TargetCluster, cluster_options, run_connected
 from ottla.cli.toolkit.name_completion import complete_topics
 from ottla.cli.toolkit.output import EXIT_PROBLEMS
+from ottla.cli.toolkit.permissions import explaining_denial
 from ottla.cli.toolkit.record_output import FieldTable, as_blocks, as_json, as_values
 from ottla.cli.toolkit.record_schemas import record_schemas
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
+from ottla.operations.missing_permission import missing_permission
 from ottla.overview.findings import NotFound
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import Shown
@@ -33,6 +35,7 @@ from ottla.overview.records.timeline import Timeline
 from ottla.overview.records.times import parse_time
 from ottla.overview.records.topic_patterns import parse_topic_patterns, resolve_topics
 from ottla.overview.topics import fetch_topics
+from ottla.protocol.authorization import Operation
 
 _POLL_S: Final = 0.2
 _EXIT_S: Final = 1
@@ -117,7 +120,8 @@ def command(target: TargetCluster, topics: str, from_beginning: bool, **given: A
             raise
 
     try:
-        return run_connected(target, tail)
+        with explaining_denial(target, options.topics[0], Operation.READ):
+            return run_connected(target, tail)
     except ReadRefused as error:
         raise click.ClickException(error.text) from None
     except KeyboardInterrupt:
@@ -248,6 +252,8 @@ class _Tail:
     def _report_gaps(self, notices: Sequence[str]) -> None:
         self._has_gaps |= bool(notices)
         self._report(notices)
+        for topic in sorted(self._timeline.denied_topics) if notices else ():
+            self._report([missing_permission(self._cluster, Operation.READ, topic, subject="This command")])
 
     def _report(self, notices: Iterable[str]) -> None:
         """Print each notice once."""

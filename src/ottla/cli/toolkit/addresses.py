@@ -2,9 +2,13 @@
 
 Each address comes from its option, or else from the file of `--command-config`, or else from its variable.
 The local defaults apply only if no other address is named, so that a command never mixes two installations.
+
+`OTTLA_COMMAND_CONFIG` names a default file. Because it is easy to forget that the variable is set, that
+file's credentials are only used for the addresses that the file itself contains.
 """
 
 import os
+import re
 from codecs import BOM_UTF8
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -15,7 +19,7 @@ import click
 
 from ottla.cli.shared.files import UnreadableFile, read_bytes
 from ottla.cli.toolkit.options import Callback
-from ottla.client.configuring.properties import environment_properties
+from ottla.client.configuring.properties import environment_properties, without_other_services
 from ottla.config.config_exception import ConfigException
 from ottla.config.properties_file import parse_properties
 from ottla.config.providers import resolve_variables
@@ -24,6 +28,7 @@ from ottla.ottla_command import ottla_command
 
 NONE: Final = "none"
 """The address that turns a service off."""
+_DEFAULT_FILE: Final = "OTTLA_COMMAND_CONFIG"
 
 
 class Service(NamedTuple):
@@ -91,6 +96,8 @@ class TargetCluster:
     _named: Mapping[Service, str]
     _properties: Mapping[str, str] = field(repr=False)
     command_config: str | None
+    _has_default_worker: bool = False
+    """Whether the file only repeats Connect's local default, where a worker may or may not be running."""
 
     @property
     def is_local_default(self) -> bool:
@@ -98,6 +105,8 @@ class TargetCluster:
 
     def names(self, service: Service) -> bool:
         """Return whether the user has named an address for a service."""
+        if service is CONNECT and self._has_default_worker:
+            return False
         return self._named.get(service, NONE) != NONE
 
     @property
@@ -137,7 +146,7 @@ class TargetCluster:
 
     def announce(self, service: Service = BROKERS) -> None:
         """Print the address at which the command makes its change."""
-        click.echo(f"{service.title}: {self.address(service)}", err=True)
+        click.echo(f"{service.title}: {_without_logins(self.address(service))}", err=True)
 
     def command(self, *words: str) -> str:
         """Return an `ottla` command for the same cluster and credentials."""
@@ -145,22 +154,40 @@ class TargetCluster:
         return ottla_command(*words, BROKERS.flag, self.bootstrap, *config)
 
     def properties(self) -> dict[str, str]:
-        """Return the client properties, without the addresses."""
-        keys = {service.key for service in _SERVICES}
-        return {key: value for key, value in self._properties.items() if key not in keys}
+        """Return the properties for Kafka clients, without the addresses."""
+        properties = without_other_services(self._properties)
+        return {key: value for key, value in properties.items() if key != BROKERS.key}
+
+    def registry_properties(self) -> dict[str, str]:
+        """Return the properties for the registry's client. Raises UsageError and ConfigException."""
+        return resolve_variables(self._properties) | {REGISTRY.key: self.address(REGISTRY)}
 
 
-def resolve_target(options: dict[str, Any], configured: Mapping[Service, str] | None = None) -> TargetCluster:
+def resolve_target(
+    options: dict[str, Any], configured: Mapping[Service, str] | None = None, *, is_service: bool = False
+) -> TargetCluster:
     """Remove the addresses and `command_config` from a command's options, and return what they name.
 
     Args:
         configured: The addresses in a service's own file. They override only the variables.
+        is_service: True for a long-running service. It ignores `OTTLA_COMMAND_CONFIG`, so that it never
+            runs with the login of the administrator who happened to start it.
 
     Raises:
         ClickException: The file is invalid, or an address is empty, as after an unset variable of a shell.
     """
     path = options.pop("command_config", None)
-    properties = {} if path is None else _read_command_config(path)
+    if path is None and not is_service and (path := os.environ.get(_DEFAULT_FILE) or None):
+        properties = _read_default_file(path)
+        _check_addresses_are_in_file(options, properties, path)
+    else:
+        properties = {} if path is None else _read_command_config(path)
+
+    has_default_worker = (
+        options.get(CONNECT.parameter) is None
+        and CONNECT.key in properties
+        and not CONNECT.is_elsewhere(properties[CONNECT.key].strip())
+    )
     named = dict(configured or {})
     for service in _SERVICES:
         if (given := options.pop(service.parameter, None)) is not None:
@@ -169,10 +196,52 @@ def resolve_target(options: dict[str, Any], configured: Mapping[Service, str] | 
             named[service] = properties[service.key].strip()
         if named.get(service) == "":
             raise click.UsageError(f"The address in {service.flag} or {service.key} is empty.")
+
     variables = {service: text for service in _SERVICES if (text := os.environ.get(service.variable))}
     if BROKERS in variables and (variables | named)[BROKERS] == variables[BROKERS]:
         properties = environment_properties() | properties  # no other cluster may get these credentials
-    return TargetCluster(variables | named, properties, path)
+    return TargetCluster(variables | named, properties, path, has_default_worker)
+
+
+def _read_default_file(path: str) -> dict[str, str]:
+    try:
+        properties = _read_command_config(path)
+    except click.ClickException as error:
+        raise click.ClickException(f"{error.message}\nCorrect the file, or unset {_DEFAULT_FILE}.") from None
+    if not _addresses_in(properties.get(BROKERS.key, "")):
+        raise click.ClickException(
+            f"{_DEFAULT_FILE} names {path}, which doesn't contain {BROKERS.key}. Add that setting, or pass "
+            "the file with --command-config."
+        )
+    return properties
+
+
+def _check_addresses_are_in_file(
+    options: Mapping[str, Any], properties: Mapping[str, str], path: str
+) -> None:
+    """Reject an option or variable that would send the default file's credentials somewhere else."""
+    for service in _SERVICES:
+        option = options.get(service.parameter)
+        given = os.environ.get(service.variable, "") if option is None else option
+        if others := _addresses_in(given) - _addresses_in(properties.get(service.key, "")):
+            source = service.variable if option is None else "The command"
+            raise click.ClickException(
+                f"{source} names {min(others)}, but {service.key} in {path} ({_DEFAULT_FILE}) doesn't "
+                f"contain that address. Choose the file for it with --command-config, or unset "
+                f"{_DEFAULT_FILE}."
+            )
+
+
+def _addresses_in(text: str) -> set[str]:
+    """Return the addresses in a comma-separated list, in a comparable form and without credentials."""
+    without_logins = _without_logins(text).lower()
+    addresses = (address.strip().removeprefix("http://").rstrip("/") for address in without_logins.split(","))
+    return {re.sub(r"(^|/)127\.0\.0\.1:", r"\1localhost:", address) for address in addresses} - {"", NONE}
+
+
+def _without_logins(urls: str) -> str:
+    """Remove `NAME:PASSWORD@` from each URL in a comma-separated list."""
+    return re.sub(r"(^|://)(?:(?!://).)*@", r"\1", urls)
 
 
 def _read_command_config(path: str) -> dict[str, str]:

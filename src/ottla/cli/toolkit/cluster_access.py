@@ -29,26 +29,29 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 from ottla.web.cluster_wait import serve_when_cluster_is_ready
 
 _TIMEOUTS: Final = {"default.api.timeout.ms": "10000", "request.timeout.ms": "5000"}
+_ADDRESS: Final = re.compile(r"(?!User:|Group:).+:\d+")
+"""HOST:PORT, but not a principal with a numeric name, such as `User:40417`."""
 Completer = Callable[[click.Context, click.Parameter, str], list[str]]
 Result = TypeVar("Result")
 
 
-def target_of(words: Sequence[str], options: dict[str, Any]) -> TargetCluster:
+def target_of(words: Sequence[str], options: dict[str, Any], *, is_service: bool = False) -> TargetCluster:
     """Resolve the addresses in `options`. The last HOST:PORT in `words` is short for `--bootstrap-server`."""
     if options.get(BROKERS.parameter) is None:
-        addresses = (word for word in reversed(words) if re.fullmatch(r".+:\d+", word))
+        addresses = (word for word in reversed(words) if _ADDRESS.fullmatch(word))
         options[BROKERS.parameter] = next(addresses, None)
-    return resolve_target(options)
+    return resolve_target(options, is_service=is_service)
 
 
 def cluster_options(
-    name: str = "", complete: Completer | None = None, *, is_change: bool = False
+    name: str = "", complete: Completer | None = None, *, is_change: bool = False, service_flag: str = ""
 ) -> Decorator:
     """Add `[HOST:PORT]` and the options for a `TargetCluster`, and report the failures of that cluster.
 
     `name` declares one argument, such as `TOPIC` or the optional `[TOPIC]`, before or after the address.
     More optional arguments may follow it. The command receives the target, and then the given arguments.
-    With `is_change`, the cluster's address is printed first.
+    With `is_change`, the cluster's address is printed first. `service_flag` names the option that turns the
+    command into a long-running service.
     """
     is_required = name[:1].isalpha()
 
@@ -59,7 +62,8 @@ def cluster_options(
         @wraps(callback)
         def with_target(words: Sequence[str], **options: Any) -> Any:
             is_only_name = is_required and len(words) == 1  # a group id can look like an address
-            target = target_of(() if is_only_name else words, options)
+            is_service = bool(options.get(service_flag))
+            target = target_of(() if is_only_name else words, options, is_service=is_service)
             names = [word for word in words if word != target.bootstrap]
             if is_required and not names:
                 raise click.UsageError(f"Missing argument {name}.")

@@ -65,9 +65,12 @@ def check_json_needs_no_prompt(*, as_json: bool, **waivers: bool) -> None:
 
 FILE = click.Path(readable=False)
 """A parameter type that shells complete as a path. The code that opens the file reports errors."""
+_CONFIG_HELP = "Client properties: addresses, TLS and SASL."
 config_option = click.option(
-    "--command-config", type=FILE, metavar="FILE", help="Client properties: addresses, TLS and SASL."
+    "--command-config", type=FILE, metavar="FILE", help=f"{_CONFIG_HELP} Default: $OTTLA_COMMAND_CONFIG."
 )
+explicit_config_option = click.option("--command-config", type=FILE, metavar="FILE", help=_CONFIG_HELP)
+"""The option for services and health checks, which ignore `OTTLA_COMMAND_CONFIG`."""
 json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 override_option = pairs_option("--override", "overrides", help="Set a property, overriding FILE.")
 yes_option = click.option("--yes", is_flag=True, help="Do not ask for confirmation.")

@@ -1,14 +1,51 @@
-"""Checks a permission in advance, because Kafka's errors don't say which one is missing."""
+"""Names a missing permission, because Kafka's errors don't say which one it is."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 import click
 
+from ottla.cli.toolkit.cluster_access import TargetCluster, run_connected
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.permissions import cluster_permissions
+from ottla.client.core.admin.permissions import cluster_permissions, hidden_topics
+from ottla.client.producing.deliveries import EarlierRecordFailed
 from ottla.operations.missing_permission import missing_permission
+from ottla.overview.findings import NotFound
 from ottla.protocol.authorization import Operation
+from ottla.protocol.errors import AuthorizationFailed
 
 
 async def require_cluster_permission(cluster: Cluster, operation: Operation) -> None:
     """Raise a ClickException with the command that grants the permission, unless the user has it."""
     if operation not in await cluster.call(cluster_permissions()):
         raise click.ClickException(missing_permission(cluster, operation, subject="This command"))
+
+
+@contextmanager
+def explaining_denial(target: TargetCluster, topic: str, operation: Operation) -> Iterator[None]:
+    """Convert a denied operation on a topic to a ClickException with the command that allows it."""
+    try:
+        yield
+    except AuthorizationFailed:
+        pass
+    except EarlierRecordFailed as error:
+        if not isinstance(error.__cause__, AuthorizationFailed):
+            raise
+    except NotFound:
+        # Brokers don't list a topic that the user may not describe, so it looks as if it didn't exist.
+        if not run_connected(target, lambda cluster: cluster.call(hidden_topics([topic]))):
+            raise
+    else:
+        return
+    raise click.ClickException(describe_denial(target, topic, operation))
+
+
+def describe_denial(
+    target: TargetCluster, topic: str, operation: Operation, *, subject: str = "This command"
+) -> str:
+    """Return a message that names a permission on a topic, and the command that grants it."""
+
+    async def describe(cluster: Cluster) -> str:
+        return missing_permission(cluster, operation, topic, subject=subject)
+
+    return run_connected(target, describe)

@@ -1,5 +1,7 @@
 """Finds the schema registry for the commands that read and write records."""
 
+from functools import cache
+
 import click
 
 from ottla.cli.toolkit.addresses import REGISTRY, TargetCluster
@@ -8,15 +10,18 @@ from ottla.overview.records.registered import Schemas
 
 def record_schemas(target: TargetCluster) -> Schemas:
     """Return the schemas of the target's registry, if it has one."""
-    if (url := target.find(REGISTRY)) is None:
+    if target.find(REGISTRY) is None:
         return Schemas(None)
-    properties = target.properties()
-    settings = {key: value for key, value in properties.items() if not key.startswith("ssl.")}  # for brokers
+
+    @cache  # prints each piece of advice only once
+    def advise(advice: str) -> None:
+        click.echo(advice, err=True)
+
     try:
         from ottla.client.schemas import SchemaRegistry
 
-        registry = SchemaRegistry.from_properties(settings | {"schema.registry.url": url})
-        return Schemas(registry, is_optional=not target.names(REGISTRY))
+        registry = SchemaRegistry.from_properties(target.registry_properties())
+        return Schemas(registry, is_optional=not target.names(REGISTRY), advise=advise)
     except ModuleNotFoundError:
         if target.names(REGISTRY):
             raise

@@ -24,7 +24,7 @@ from ottla.cli.toolkit.options import (
     FILE,
     Decorator,
     combined,
-    config_option,
+    explicit_config_option,
     override_option,
 )
 from ottla.config.config_exception import ConfigException
@@ -46,7 +46,7 @@ def service_options(port: int) -> Decorator:
             metavar="PORT",
             help=f"The port to listen on at localhost (default: {port}). 0 selects a free port.",
         ),
-        config_option,
+        explicit_config_option,
         override_option,
     )
 
@@ -60,9 +60,8 @@ def service_target(
 ) -> TargetCluster:
     """Resolve the addresses of a service, whose own `properties` and overrides can have them under `keys`."""
     own = properties | dict(options["overrides"])
-    return resolve_target(
-        dict(options), {service: own[key].strip() or NONE for service, key in keys.items() if key in own}
-    )
+    configured = {service: own[key].strip() or NONE for service, key in keys.items() if key in own}
+    return resolve_target(dict(options), configured, is_service=True)
 
 
 class ServiceCommand(NamedTuple):

@@ -30,6 +30,8 @@ _NAMES_WITHOUT_FIELD: Final = (PROVIDERS, "sasl.jaas.config", "ssl.keystore.type
 _RENAMED: Final = {"errors.dead.letter.queue.topic.name": "dead_letter_topic"}
 """The keys of Kafka whose settings have another name."""
 _PREFIXES: Final = (f"{PROVIDERS}.", "sasl.oauthbearer.")
+_OTHER_SERVICES: Final = ("schema.registry.", "basic.auth.", "bearer.auth.", "connect.url")
+"""The prefixes of the settings in a client file that are for the schema registry and Connect."""
 SECRET_NAMES: Final = frozenset(
     (
         *("sasl.jaas.config", "sasl.password", "sasl.oauth.token"),
@@ -67,6 +69,11 @@ def client_properties(properties: Mapping[str, str]) -> dict[str, str]:
     return {key: value for key, value in properties.items() if _is_known(key)}
 
 
+def without_other_services(properties: Mapping[str, str]) -> dict[str, str]:
+    """Remove the settings for the schema registry and Connect, which may share a file with a client's."""
+    return {key: value for key, value in properties.items() if not key.startswith(_OTHER_SERVICES)}
+
+
 def with_properties(
     given: dict[str, Any], properties: Properties, types: Mapping[str, Any]
 ) -> dict[str, Any]:
@@ -89,7 +96,7 @@ def with_properties(
         | {key for key, name in _RENAMED.items() if name in types}
     )
     others = {key: text for key, text in texts.items() if key.replace("_", ".") not in known}
-    check_keys("The client", others, CLIENT_RULES)
+    check_keys("The client", without_other_services(others), CLIENT_RULES)
     settings = dict[str, Any]()
     for key, text in texts.items():
         name = _RENAMED.get(key, key.replace(".", "_"))

@@ -4,17 +4,19 @@ import asyncio
 from collections.abc import Callable, Mapping
 from typing import Any, Self
 
+from ottla.client.schemas.access import configured_client, registry_settings
 from ottla.client.schemas.mock_client import MockClient
 from ottla.client.schemas.references import with_references
 from ottla.client.schemas.rest_client import Found, Login, RegistryClient
 from ottla.client.schemas.rules import without_rules
 from ottla.client.schemas.schema import ResolvedSchema, SchemaId
-from ottla.client.schemas.tokens import configured_token
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.client.serdes.serde import RegistryError
-from ottla.net.tls.settings import CLIENT_KEYS, TlsSettings
+from ottla.net.tls.settings import TlsSettings
 from ottla.schemas.errors import Code
 from ottla.schemas.schema import LATEST, Reference, SchemaDefinition
+
+_TIMEOUT_S = 10
 
 
 class SchemaRegistry:
@@ -90,22 +92,30 @@ class SchemaRegistry:
     def from_properties(cls, properties: Mapping[str, str]) -> Self:
         """Return a client for the settings of Confluent's serializers, such as `schema.registry.url`.
 
-        The other settings are `basic.auth.user.info`, `bearer.auth.*`, `auto.register.schemas`,
-        `normalize.schemas` and `schema.registry.ssl.*`. Raises ValueError.
+        The other settings are `basic.auth.*`, `bearer.auth.*`, `auto.register.schemas`, `normalize.schemas`
+        and `schema.registry.ssl.*`. The Kafka login in `sasl.*` is sent only with
+        `basic.auth.credentials.source=SASL_INHERIT` or
+        `bearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT`, and only over TLS or to localhost.
+
+        Raises:
+            ValueError: A setting is invalid.
         """
-        keys = {key.removeprefix("schema.registry."): text.strip() for key, text in properties.items()}
+        keys = registry_settings(properties)
         if "url" not in keys:
             raise ValueError(
                 'Missing required configuration "schema.registry.url" which has no default value.'
             )
-        arguments: dict[str, Any] = {key.replace(".", "_"): keys[key] for key in CLIENT_KEYS if key in keys}
-        if login := keys.get("basic.auth.user.info"):
-            arguments["username"], _, arguments["password"] = login.partition(":")
+
+        arguments: dict[str, Any] = {}
         for key, name in (("auto.register.schemas", "auto_register"), ("normalize.schemas", "normalize")):
             if keys.get(key, "true").lower() not in ("true", "false"):
                 raise ValueError(f"{key} must be true or false.")
             arguments |= {name: keys[key].lower() == "true"} if key in keys else {}
-        return cls(keys["url"], token=configured_token(keys), **arguments)
+
+        registry = cls(keys["url"], **arguments)
+        if isinstance(registry._backend, RegistryClient):
+            registry._backend = configured_client(properties, timeout_s=_TIMEOUT_S)
+        return registry
 
     def __contains__(self, schema_id: int | str) -> bool:
         """Return whether a schema is loaded, so that `find` needs no request."""

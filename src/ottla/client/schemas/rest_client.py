@@ -1,5 +1,6 @@
 """Calls a registry with Confluent's REST interface."""
 
+import ssl
 import time
 from base64 import b64encode
 from collections.abc import Callable
@@ -14,8 +15,8 @@ from urllib.request import OpenerDirector, Request
 
 from msgspec import MsgspecError, Struct, json
 
-from ottla.client.serdes.serde import RegistryError
-from ottla.net.tls.settings import TlsSettings
+from ottla.client.serdes.serde import RegistryAccessError, RegistryError
+from ottla.net.tls.settings import TlsError, TlsSettings
 from ottla.net.url_opener import url_opener
 from ottla.schemas.parsed import Kind
 from ottla.schemas.schema import Reference, SchemaDefinition
@@ -27,6 +28,20 @@ _BUSY_PAUSE_S: Final = 1
 """The back-off before further rounds while the registry is overloaded, as when many clients authenticate."""
 _BYTES_MAX: Final = 2**28
 _TEXT_MAX: Final = 5_000
+_LOGIN_ADVICE: Final = (
+    "The registry requires valid credentials. Set basic.auth.user.info=NAME:PASSWORD or bearer.auth.token. "
+    "To send your Kafka login instead, over TLS or to localhost, set "
+    "basic.auth.credentials.source=SASL_INHERIT, or bearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT "
+    "for a token."
+)
+_TRUST_ADVICE: Final = (
+    "The registry's certificate was rejected. Check the host name, and set "
+    "schema.registry.ssl.truststore.location to the authority that signed it."
+)
+_KEY_ADVICE: Final = (
+    "If the registry requires a client certificate, check schema.registry.ssl.keystore.location."
+)
+_STORES_ADVICE: Final = "Check the registry's TLS settings, which begin with schema.registry.ssl."
 
 
 class Found(Struct, rename={"kind": "schemaType", "text": "schema", "rule_set": "ruleSet"}):
@@ -89,7 +104,7 @@ class RegistryClient:
         self._login = login
         self._tls = tls
         self._timeout_s = timeout_s
-        for url in map(_parse_url, urls.split(",")):
+        for url in map(parse_url, urls.split(",")):
             if url.username is not None and login.username is None:
                 self._login = Login(unquote(url.username), unquote(url.password or ""), login.token)
             self._urls.append(url._replace(netloc=url.netloc.rpartition("@")[2]).geturl())
@@ -141,7 +156,11 @@ class RegistryClient:
             reason = getattr(error, "reason", error) if isinstance(error, OSError) else error
             is_temporary = not isinstance(reason, ValueError)  # such as a certificate that is not trusted
             text = f"The schema registry {url} can't be reached: {reason}"
+            if url.startswith("https") and (advice := _tls_advice(reason)):
+                raise RegistryAccessError(text, advice, is_temporary=is_temporary) from error
             raise RegistryError(text, is_temporary=is_temporary) from error
+        if status == HTTPStatus.UNAUTHORIZED:
+            raise _unauthorized(f"The schema registry rejected {method} {path}", response)
         is_temporary = _is_temporary(status)
         with suppress(MsgspecError):  # a proxy can respond with a web page
             if status == HTTPStatus.OK:
@@ -173,6 +192,24 @@ class RegistryClient:
         return lambda: opener(context())
 
 
+def _tls_advice(reason: object) -> str | None:
+    if isinstance(reason, ssl.SSLCertVerificationError):
+        return _TRUST_ADVICE
+    if isinstance(reason, TlsError):
+        return _STORES_ADVICE
+    # With TLS 1.3, a server that rejects the client's certificate may just close the connection.
+    return _KEY_ADVICE if isinstance(reason, ssl.SSLError | ConnectionResetError | BrokenPipeError) else None
+
+
+def _unauthorized(what: str, response: bytes) -> RegistryAccessError:
+    try:
+        refusal = json.decode(response, type=_Error)
+    except MsgspecError:  # a proxy can respond with a web page
+        refusal = _Error(HTTPStatus.UNAUTHORIZED.value, "HTTP 401")
+    text = f"{what}: {refusal.message[:_TEXT_MAX]}"
+    return RegistryAccessError(text, _LOGIN_ADVICE, error_code=refusal.error_code)
+
+
 def _is_temporary(status: int) -> bool:
     return status >= HTTPStatus.INTERNAL_SERVER_ERROR or status in (408, 429)
 
@@ -181,7 +218,7 @@ def subject_path(subject: str, resource: str = "subjects") -> str:
     return f"/{resource}/{quote(subject, safe='')}"
 
 
-def _parse_url(text: str) -> SplitResult:
+def parse_url(text: str) -> SplitResult:
     """Parse a registry's URL. Raises ValueError."""
     with suppress(ValueError):  # urllib's message quotes a part of the URL, which may be the password
         url = urlsplit(text.strip().rstrip("/"))

@@ -5,19 +5,20 @@ from typing import Final
 
 from ottla.config.config_exception import ConfigException
 
-_SOURCE: Final = "bearer.auth.credentials.source"
+TOKEN_SOURCE: Final = "bearer.auth.credentials.source"  # noqa: S105
+INHERIT_TOKEN: Final = "SASL_OAUTHBEARER_INHERIT"  # noqa: S105
 _ENDPOINT: Final = "bearer.auth.issuer.endpoint.url"
 
 
 def configured_token(keys: Mapping[str, str]) -> str | Callable[[], str] | None:
     """Return a fixed token, or a function that gets one from an identity provider. Raises ValueError."""
-    source = keys.get(_SOURCE)
-    if not source:
+    source = keys.get(TOKEN_SOURCE)
+    if not source or source == INHERIT_TOKEN:  # an explicit token wins over the Kafka login
         return keys.get("bearer.auth.token") or None
     if source == "STATIC_TOKEN":
         return _required(keys, "bearer.auth.token")
     if source != "OAUTHBEARER":
-        raise ValueError(f"{_SOURCE} must be STATIC_TOKEN or OAUTHBEARER.")
+        raise ValueError(f"{TOKEN_SOURCE} must be STATIC_TOKEN, OAUTHBEARER or {INHERIT_TOKEN}.")
     from ottla.net.access_token_source import AccessTokenSource  # imports cryptography
     from ottla.net.provider_endpoint import configured_endpoint
 
@@ -32,5 +33,5 @@ def configured_token(keys: Mapping[str, str]) -> str | Callable[[], str] | None:
 
 def _required(keys: Mapping[str, str], key: str) -> str:
     if not keys.get(key):
-        raise ValueError(f"{key} is missing. {keys[_SOURCE]} requires it.")
+        raise ValueError(f"{key} is missing. {keys[TOKEN_SOURCE]} requires it.")
     return keys[key]

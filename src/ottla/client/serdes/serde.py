@@ -66,6 +66,16 @@ class RegistryError(KafkaError):
         """Whether the same request can succeed later."""
 
 
+class RegistryAccessError(RegistryError):
+    """A failure of authentication or TLS. `advice` names the settings to check."""
+
+    def __init__(
+        self, message: str, advice: str = "", *, error_code: int | None = None, is_temporary: bool = False
+    ) -> None:
+        super().__init__(f"{message}\n{advice}".rstrip(), error_code=error_code, is_temporary=is_temporary)
+        self.advice = advice
+
+
 @runtime_checkable
 class UsesSchemas(Protocol):
     """A serde that needs a schema registry before it converts anything."""

@@ -3,10 +3,11 @@
 import errno
 import json
 import time
+from collections.abc import Callable
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final
 
-from ottla.client.serdes.serde import RegistryError
+from ottla.client.serdes.serde import RegistryAccessError, RegistryError
 from ottla.overview.text import Text
 
 if TYPE_CHECKING:
@@ -42,8 +43,20 @@ class NoSchema(Exception):
 class Schemas:
     """A registry client that caches failures for a few seconds, so that an outage delays only one record."""
 
-    def __init__(self, registry: "SchemaRegistry | None", *, is_optional: bool = False) -> None:
-        """`is_optional` is true for a default registry, which the user has not named."""
+    def __init__(
+        self,
+        registry: "SchemaRegistry | None",
+        *,
+        is_optional: bool = False,
+        advise: Callable[[str], None] | None = None,
+    ) -> None:
+        """Wrap a client.
+
+        Args:
+            is_optional: True for a default registry, which the user has not named.
+            advise: Called with the settings to check when authentication or TLS fails.
+        """
+        self._advise = advise
         self.registry = registry
         self._is_optional = is_optional
         self._failures: dict[int | str | None, tuple[float, Text]] = {}
@@ -75,6 +88,8 @@ class Schemas:
             error = NoSchema(_UNKNOWN)
             key = id_
         except RegistryError as refusal:
+            if self._advise and isinstance(refusal, RegistryAccessError):
+                self._advise(refusal.advice)
             if refusal.error_code is None or refusal.is_temporary:
                 error = NoSchema(NO_REGISTRY if self.is_absent(refusal) else _NO_RESPONSE)
                 key = None

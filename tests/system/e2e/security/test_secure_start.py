@@ -40,6 +40,16 @@ def test_tools_log_in_with_the_configuration_for_clients(node: SecureNode) -> No
     assert node.run("kafka-topics", "--create", "--topic", "orders").out == "Created topic orders.\n"
 
 
+def test_one_variable_is_enough_for_ottlas_commands(
+    node: SecureNode, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setenv("OTTLA_COMMAND_CONFIG", f"{node.directory}/data/client.properties")
+    assert run(["topics", "create", "beds"]) == 0
+    assert run(["tail", "beds", "--no-follow"]) == 0
+    assert run(["export", str(tmp_path / "exported")]) == 0
+    assert "ignores" not in capsys.readouterr().err
+
+
 def test_clients_without_encryption_are_refused(node: SecureNode) -> None:
     connection = Connection(node.port)
     connection.send_raw(bytes(100))  # begins with a frame of 0 bytes

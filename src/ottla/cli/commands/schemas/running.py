@@ -11,13 +11,12 @@ from ottla.cli.toolkit.addresses import REGISTRY
 from ottla.cli.toolkit.http_access import HttpEndpoint, endpoint_options
 from ottla.cli.toolkit.options import Callback, json_option
 from ottla.cli.toolkit.output import EXIT_PROBLEMS, Screen, printable, render
-from ottla.client.configuring.security_properties import sasl_arguments
+from ottla.client.schemas.access import configured_client
 from ottla.client.schemas.rest_client import Login, RegistryClient
 from ottla.client.serdes.serde import RegistryError
 from ottla.config.config_exception import ConfigException
+from ottla.net.listening import is_private
 from ottla.ottla_command import ottla_command
-from ottla.web.http_client import is_private
-from ottla.web.tls import tls_settings
 
 _TIMEOUT_S = 30
 _NO_TLS = "Your credentials were not sent to the registry because it doesn't use TLS."
@@ -54,25 +53,10 @@ def with_registry(work: Callable[..., Output], *, is_change: bool = False) -> Ca
 
 
 def registry_client(endpoint: HttpEndpoint) -> RegistryClient:
-    properties = endpoint.target.properties()
-    tls = tls_settings(properties, "schema.registry.")
-    return RegistryClient(endpoint.url, _login(endpoint, properties), tls, _TIMEOUT_S)
-
-
-def _login(endpoint: HttpEndpoint, properties: dict[str, str]) -> Login:
-    """Choose the credentials. Only those that are configured for the registry may travel unencrypted."""
-    are_private = all(is_private(url.strip()) for url in endpoint.url.split(","))
+    """Return a client for the endpoint's registry. `--user` replaces the configured credentials."""
+    login = None
     if endpoint.user:
-        if not are_private:
+        if not all(is_private(url.strip()) for url in endpoint.url.split(",")):
             raise click.ClickException(f"{_NO_TLS} Use https://, or set basic.auth.user.info.")
-        return Login(endpoint.user, endpoint.password())
-    if user_info := properties.get("basic.auth.user.info"):
-        name, _, password = user_info.strip().partition(":")
-        return Login(name, password)
-    if "SASL" not in properties.get("security.protocol", "").upper():
-        return Login()
-    if not are_private:
-        click.echo(_NO_TLS, err=True)
-        return Login()
-    given = sasl_arguments(properties)
-    return Login(given.get("sasl_username"), given.get("sasl_password"), given.get("sasl_oauth_token"))
+        login = Login(endpoint.user, endpoint.password())
+    return configured_client(endpoint.target.registry_properties(), timeout_s=_TIMEOUT_S, login=login)

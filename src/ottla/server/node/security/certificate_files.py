@@ -44,6 +44,9 @@ def create_client_properties(directory: str, name: str) -> str:
         "ssl.keystore.type": "PEM",
         "ssl.keystore.location": f"{absolute}/{name}.pem",
     }
+    properties |= {
+        f"schema.registry.{key}": text for key, text in properties.items() if key.startswith("ssl.")
+    }
     write_private(path, "".join(f"{key}={escape(value)}\n" for key, value in properties.items()).encode())
     return path
 

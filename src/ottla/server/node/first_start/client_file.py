@@ -1,0 +1,70 @@
+"""Keeps the client file of `ottla start --secure` current, without undoing the user's edits."""
+
+import os
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from ottla.config.properties_file import escape, parse_properties
+from ottla.server.node.security.certificate_files import AUTHORITY, write_private
+
+_NOTE: Final = "# ottla start updates {key} unless you change it from "
+"""The start of the comment that records an address, so that the next startup can recognize an edit."""
+_TRUST_STORE: Final = "schema.registry.ssl.truststore."
+
+
+def update_client_file(path: str, *, bootstrap: str, registry_url: str) -> None:
+    """Write the node's current addresses, and add any missing settings. Raises OSError.
+
+    Args:
+        registry_url: The URL of the node's schema registry, or `none`.
+    """
+    file = Path(path).resolve()
+    before = file.read_bytes().decode("latin-1")
+
+    text = _with_address(before, "bootstrap.servers", bootstrap)
+    text = _with_address(text, "schema.registry.url", registry_url)
+    text = _with_defaults(text, {"connect.url": "http://localhost:8083"})
+
+    # If the user has chosen another registry, it must not get the password or need our authority.
+    properties = _parse(text)
+    if properties["schema.registry.url"].strip() == registry_url:
+        text = _with_defaults(text, {"basic.auth.credentials.source": "SASL_INHERIT"})
+        if not any(key.startswith(_TRUST_STORE) for key in properties):
+            authority = escape(f"{os.path.dirname(os.path.abspath(path))}/{AUTHORITY}")
+            text = _with_defaults(text, {f"{_TRUST_STORE}type": "PEM", f"{_TRUST_STORE}location": authority})
+
+    if text != before:  # the file is the only copy of the password, so replace it atomically
+        write_private(f"{file}.tmp", text.encode("latin-1"))
+        os.replace(f"{file}.tmp", file)
+
+
+def _with_address(text: str, key: str, address: str) -> str:
+    """Add an address, or replace the one that the previous startup wrote."""
+    note = _NOTE.format(key=key)
+    recorded = re.search(rf"(?m)^{re.escape(note)}(\S+)", text)
+    if recorded is None:
+        return text if key in _parse(text) else _append(text, f"{note}{address}\n{key}={address}")
+
+    line = rf"(?m)^([ \t]*{re.escape(key)}[ \t=:]+){re.escape(recorded[1])}(?=[ \t]*\r?$)"
+    text = text[: recorded.start(1)] + address + text[recorded.end(1) :]
+    return _with_defaults(re.sub(line, lambda found: found[1] + address, text), {key: address})
+
+
+def _with_defaults(text: str, defaults: Mapping[str, str]) -> str:
+    for key, value in defaults.items():
+        if key not in _parse(text):
+            text = _append(text, f"{key}={value}")
+    return text
+
+
+def _append(text: str, lines: str) -> str:
+    """Append lines, even if the last line is unfinished or ends with a continuation."""
+    text = text if text.endswith("\n") else f"{text}\n"
+    separator = "\n" if text.rstrip("\r\n").endswith("\\") else ""
+    return f"{text}{separator}{lines}\n"
+
+
+def _parse(text: str) -> dict[str, str]:
+    return parse_properties(text.encode("latin-1"))
