@@ -35,15 +35,19 @@ def repeat_until_printed(runner: PageRunner, command: Block, output: Block) -> N
 
 
 @pytest.mark.slow
-def test_every_block_of_the_guide_works_in_a_running_hospital(tmp_path: Path) -> None:
+@pytest.mark.parametrize("options", [(), ("--secure",)], ids=["open", "secure"])
+def test_every_block_of_the_guide_works_in_a_running_hospital(
+    tmp_path: Path, options: tuple[str, ...]
+) -> None:
     start, greeting, *steps = blocks(ROOT / "docs/guide.md")
     assert start.text == "make hospital\n"
     (tmp_path / "checkout").mkdir()
-    with running_hospital(tmp_path) as hospital:
+    with running_hospital(tmp_path, *options) as hospital:
 
         def adapt(text: str) -> str:
             command = f"{sys.executable} -m hospital --port {FIRST_PORT} "
             text = text.replace("make hospital ARGS=", command)
+            text = text.replace("=hospital-data/", f"={hospital.directory}/")
             return re.sub(r"\b84[01]\d\b", lambda port: str(hospital.ports[int(port[0]) - FIRST_PORT]), text)
 
         for line in adapt(greeting.text).splitlines():

@@ -19,6 +19,7 @@ from ottla.client import Admin, KafkaError
 _CLUSTER: Final = Path(__file__).parent.parent / "cluster"
 _CONNECTORS: Final = Path(__file__).parent.parent / "connectors"
 _START_S: Final = 180
+_REGISTRY_LOGIN: Final = {"basic.auth.credentials.source": "SASL_INHERIT"}
 
 
 class StartFailed(Exception):
@@ -34,6 +35,8 @@ class Deployment:
         self.ports = ports
         self.processes = Processes(directory)
         self.backups = Backups(self.processes)
+        self.client_file = directory / "client.properties"
+        """The addresses and the administrator's login, for `OTTLA_COMMAND_CONFIG`."""
         self.lost_cluster = directory / "lost-cluster.txt"
         """While this file exists, `start` wipes all nodes, and promotes the standby of this cluster id."""
         self.security = Security(directory / "secrets") if is_secure else None
@@ -92,6 +95,7 @@ class Deployment:
         if self.cluster_id != CLUSTER_ID:
             await self.hand_over()
         await self.wait_for("setup", self._apply_files)
+        self._write_client_file()
         report("the registry and Connect")
         for name, program in self._platform().items():
             self.processes.start(name, program)
@@ -261,7 +265,14 @@ class Deployment:
         return ["uvicorn", f"{module}:app", f"--port={self.ports[name]}", "--no-access-log", "--ws=none"]
 
     def _login(self, user: str) -> list[str]:
-        return [f"--command-config={self._write(user, self.security.login(user))}"] if self.security else []
+        if not self.security:
+            return []
+        return [f"--command-config={self._write(user, self.security.login(user) | _REGISTRY_LOGIN)}"]
+
+    def _write_client_file(self) -> None:
+        urls = {"schema.registry.url": self.ports.url("registry"), "connect.url": self.ports.url("connect")}
+        login = _REGISTRY_LOGIN if self.security else {}
+        self._write(self.client_file.stem, self.client("admin") | urls | login)
 
     def _write(self, name: str, properties: Mapping[str, str]) -> str:
         path = self.directory / f"{name}.properties"

@@ -74,7 +74,8 @@ class Processes:
     async def _spawn(self, name: str, program: Program) -> asyncio.subprocess.Process:
         for folder in (name, "logs"):
             (self.directory / folder).mkdir(exist_ok=True)
-        inherited = {key: value for key, value in os.environ.items() if not key.startswith("KAFKA_")}
+        logins = ("KAFKA_", "OTTLA_COMMAND_CONFIG")  # each program has its own
+        inherited = {key: value for key, value in os.environ.items() if not key.startswith(logins)}
         with self.log(name).open("ab") as log:
             return await asyncio.create_subprocess_exec(
                 *(sys.executable, "-m", *program.arguments),

@@ -3,6 +3,7 @@
 import asyncio
 import fcntl
 import logging
+import shlex
 import signal
 import time
 from collections.abc import Callable, Iterator
@@ -95,10 +96,10 @@ async def _serve(hospital: Deployment, greeting: str) -> None:
     serving = asyncio.gather(server.serve(), check.run())
     try:
         await hospital.wait_for("demo", lambda: asyncio.to_thread(ports.is_open, "panel"))
-        login = f"  (user admin, password {hospital.security.password('admin')})" if hospital.security else ""
-        print(
-            f"\n{greeting}\n  ward board  {ports.url('board')}\n  console     {ports.url('console')}{login}"
-        )
+        print(f"\n{greeting}\n  ward board  {ports.url('board')}\n  console     {ports.url('console')}")
+        if hospital.security:
+            print(f"  login       user admin, password {hospital.security.password('admin')}")
+        print(f"  commands    export OTTLA_COMMAND_CONFIG={shlex.quote(str(hospital.client_file))}")
         print(f"  data, logs  {hospital.directory}\n  stop        Ctrl-C", flush=True)
         await serving
     finally:
