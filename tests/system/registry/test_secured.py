@@ -115,4 +115,7 @@ def _apply_as_ana(secured: Secured, directory: Path, schemas: str, *options: str
         (directory / f"{name}.avsc").write_text(f'"{name}"')
     (directory / "cluster.yaml").write_text(f"schemas: {schemas}")
     login = secured.cluster.command_line("ana", directory)
+    with Path(login[-1].removeprefix("--command-config=")).open("a") as file:
+        file.write("\nbasic.auth.credentials.source=SASL_INHERIT\n")
+        file.write(f"schema.registry.ssl.truststore.location={secured.cluster.certificates.authority}\n")
     return run(["apply", str(directory), *login, "--registry", secured.url, "--yes", *options])
