@@ -46,7 +46,10 @@ def test_the_file_applies_to_its_own_addresses(options: dict[str, Any]) -> None:
         "status one:9093",
         "tail beds --registry http://registry:8081",
         "schemas list --registry https://ana:tiger@test",
+        "schemas list --registry https://ana:12/tiger@registry:8081",
         "connect --connect localhost:8084",
+        "connect --connect http://localhost:1/?@localhost:8083",
+        "topics list -b localhost:1,ana@one:9092",
         "backup run backup test:9092",
     ],
 )

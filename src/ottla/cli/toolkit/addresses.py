@@ -225,8 +225,9 @@ def _check_addresses_are_in_file(
         given = os.environ.get(service.variable, "") if option is None else option
         if others := _addresses_in(given) - _addresses_in(properties.get(service.key, "")):
             source = service.variable if option is None else "The command"
+            shown = _without_logins(given) if "@" in given else min(others)
             raise click.ClickException(
-                f"{source} names {min(others)}, but {service.key} in {path} ({_DEFAULT_FILE}) doesn't "
+                f"{source} names {shown}, but {service.key} in {path} ({_DEFAULT_FILE}) doesn't "
                 f"contain that address. Choose the file for it with --command-config, or unset "
                 f"{_DEFAULT_FILE}."
             )
@@ -234,7 +235,8 @@ def _check_addresses_are_in_file(
 
 def _addresses_in(text: str) -> set[str]:
     """Return the addresses in a comma-separated list, in a comparable form and without credentials."""
-    without_logins = _without_logins(text).lower()
+    # Unlike `_without_logins`, remove only what a client takes for credentials, so that no host is missed.
+    without_logins = re.sub(r"(^|://|,)[^/?#,]*@", r"\1", text).lower()
     addresses = (address.strip().removeprefix("http://").rstrip("/") for address in without_logins.split(","))
     return {re.sub(r"(^|/)127\.0\.0\.1:", r"\1localhost:", address) for address in addresses} - {"", NONE}
 
