@@ -159,6 +159,20 @@ def test_only_the_chosen_credentials_arrive(kind: str, command: str, brokers: Br
     assert "own:key" not in error
 
 
+def test_each_of_several_urls_gets_its_own_credentials(fail: Fail) -> None:
+    with running_registry() as registry:
+        urls = f"http://own:key@{registry.address},http://other:tiger@localhost:1"
+        fail("schemas list", f"schema.registry.url={urls}\n")
+    assert registry.logins == {OWN}
+
+
+@pytest.mark.parametrize("password", ["/tiger", "12/tiger", "12?tiger", "#tiger", "tiger/12"])
+def test_a_password_that_breaks_its_url_is_not_printed(password: str, fail: Fail) -> None:
+    error = fail("schemas list", f"schema.registry.url=http://localhost:{password}@registry\n")
+    assert "tiger" not in error
+    assert "percent-encode" in error
+
+
 @pytest.mark.parametrize("command", SOME_COMMANDS)
 @pytest.mark.parametrize("kind", ["no opt-in", "inherited", "own provider"])
 def test_a_token_from_an_identity_provider_arrives_only_on_request(

@@ -99,15 +99,21 @@ class RegistryClient:
     """
 
     def __init__(self, urls: str, login: Login, tls: TlsSettings, timeout_s: float) -> None:
-        """`urls` has one address, or several with commas in between. Raises ValueError."""
+        """`urls` has one address, or several with commas in between. Raises ValueError.
+
+        A name and a password in a URL apply to that URL, and to any others that have none of their own.
+        """
         self._urls = list[str]()
         self._login = login
+        self._logins_by_url = dict[str, Login]()
         self._tls = tls
         self._timeout_s = timeout_s
         for url in map(parse_url, urls.split(",")):
+            address = url._replace(netloc=url.netloc.rpartition("@")[2]).geturl()
+            self._urls.append(address)
             if url.username is not None and login.username is None:
                 self._login = Login(unquote(url.username), unquote(url.password or ""), login.token)
-            self._urls.append(url._replace(netloc=url.netloc.rpartition("@")[2]).geturl())
+                self._logins_by_url[address] = self._login
 
     def find(self, id_: int | str) -> Found:
         found: Found = self.call("GET", f"/schemas/{'ids' if isinstance(id_, int) else 'guids'}/{id_}", Found)
@@ -148,7 +154,8 @@ class RegistryClient:
         raise failure
 
     def _call_at(self, url: str, method: str, path: str, type_: Any, body: object) -> Any:
-        headers = {"Accept": _TYPE, "Content-Type": _TYPE, **self._login.headers()}
+        login = self._logins_by_url.get(url, self._login)
+        headers = {"Accept": _TYPE, "Content-Type": _TYPE, **login.headers()}
         request = Request(url + path, body and json.encode(body), headers, method=method)  # type: ignore[arg-type]  # noqa: S310
         try:
             status, response = self._send(request)
@@ -222,6 +229,10 @@ def parse_url(text: str) -> SplitResult:
     """Parse a registry's URL. Raises ValueError."""
     with suppress(ValueError):  # urllib's message quotes a part of the URL, which may be the password
         url = urlsplit(text.strip().rstrip("/"))
-        if url.scheme in ("http", "https") and url.hostname and url.port != 0:
+        is_password_cut = "@" in url.path + url.query + url.fragment  # error messages would show it
+        if url.scheme in ("http", "https") and url.hostname and url.port != 0 and not is_password_cut:
             return url
-    raise ValueError("A registry URL must have the form http://HOST:PORT, https://HOST or mock://NAME.")
+    advice = " In a password, percent-encode special characters, such as / as %2F." if "@" in text else ""
+    raise ValueError(
+        f"A registry URL must have the form http://HOST:PORT, https://HOST or mock://NAME.{advice}"
+    )
