@@ -160,7 +160,7 @@ class RegistryClient:
         try:
             status, response = self._send(request)
         except (OSError, HTTPException, ValueError) as error:  # to callers, ValueError means invalid data
-            reason = getattr(error, "reason", error) if isinstance(error, OSError) else error
+            reason = error.reason if isinstance(error, URLError) else error
             is_temporary = not isinstance(reason, ValueError)  # such as a certificate that is not trusted
             text = f"The schema registry {url} can't be reached: {reason}"
             if url.startswith("https") and (advice := _tls_advice(reason)):
