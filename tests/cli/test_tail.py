@@ -85,7 +85,7 @@ def test_values_only_prints_one_line_per_record(
     stay: list[str], capsys: Output, options: list[str], line: str
 ) -> None:
     assert run([*stay, "stay-*,stay-sums-changelog", "--where=step=3", "--values-only", *options]) == 0
-    assert capsys.readouterr() == (f"{line}\n" * 2, "")
+    assert capsys.readouterr().out == f"{line}\n" * 2
 
 
 @pytest.mark.parametrize(
@@ -95,6 +95,17 @@ def test_values_only_prints_one_line_per_record(
         ("stay-* --where stp=1", 0, "No scanned message contains the field stp."),
         ("stay-bills,absent", 3, "absent: Not searched, because there is no such topic."),
         ("absent-*", 3, "No topic matches absent-*."),
+        ("stay-bills --word P1", 0, "use --grep"),
+        ("stay-bills --word p1", 0, "use --where"),
+        ("stay-bills --word=", 2, "--word is empty"),
+        ("stay-* --exclude stay-o*,absent", 0, "Excluded topics: stay-orders, stay-orders.failed.\n"),
+        ("stay-bills,absent --exclude absent --key p1", 0, "in 1 topic and found 2 matches."),
+        ("stay-* --exclude stay-o* --exclude stay-bills", 2, "All selected topics are excluded"),
+        ("stay-* --word p1", 0, "about 8 records in 3 topics and found 4 matches.\nThe search reached"),
+        ("stay-* --word p1 -n 2", 0, "found 2 matches.\nOlder matches may exist"),
+        ("stay-* --word p1 --since 1m", 0, "records before --since were not searched"),
+        ("stay-* --word p1 --from-beginning", 0, "found 4 matches.\nThe search reached"),
+        ("stay-* --where header:__c*=x", 0, "in the records scanned in: stay-bills, stay-orders.\n"),
         ("stay-bills,", 2, "Invalid topic list"),
         ("stay-bills --fields a[0]", 2, "Invalid field path"),
         ("stay-bills --json --fields step", 2, "whole records"),
@@ -111,6 +122,12 @@ def test_an_unsuccessful_search_is_explained(
 def test_a_field_is_not_called_missing_because_no_key_matches(stay: list[str], capsys: Output) -> None:
     run([*stay, "stay-bills", "--key=p2", "--where=step=1"])
     assert "field" not in capsys.readouterr().err
+
+
+def test_a_match_beyond_the_printed_part_of_a_value_is_shown(kafka: Kafka, capsys: Output) -> None:
+    kafka.produce(name := kafka.topic(), json.dumps({"scan": "a" * 20_000, "note": "seen\nP-4"}).encode())
+    run(["tail", name, kafka.bootstrap, "--no-follow", "--word", "P-4"])
+    assert re.search("Match: ….*seen ⏎ P-4", capsys.readouterr().out)
 
 
 def test_the_time_of_a_record_names_its_zone(kafka: Kafka, topic: str, capsys: Output) -> None:

@@ -20,19 +20,21 @@ from ottla.overview.records.opening import Selection
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Condition, Matcher, Search
 from ottla.overview.records.timeline import Timeline
+from ottla.overview.records.topic_patterns import resolve_topics
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
 from ottla.testing import Kafka, broker
 from tests.overview.records.test_decoding import REGISTRY
 from tests.overview.records.test_exact_matches import avro
 from tests.overview.records.test_shown_fields import showing
+from tests.overview.records.test_words import envelope
 from tests.overview.records.topics import T0, stored, with_cluster
 from tests.support.seeded import EFFORT
 
 pytestmark = pytest.mark.integration
 
-_WORDS = ["p1", "p10", "P1"]
-_KEYS = [1, 10, 11]
+_WORDS = ["p1", "p10", "P1", "ü&2"]
+_KEYS = [7, 70, 77]
 _FIELDS = [{"name": "ward", "type": "string"}, {"name": "ids", "type": {"type": "array", "items": "string"}}]
 _SCHEMAS = {
     "Avro": ResolvedSchema("AVRO", json.dumps({"type": "record", "name": "Stay", "fields": _FIELDS})),
@@ -40,7 +42,8 @@ _SCHEMAS = {
         "PROTOBUF", 'syntax = "proto3"; message Stay { string ward = 1; repeated string ids = 2; }'
     ),
 }
-_FORMATS = ["JSON", *_SCHEMAS, "HL7", "HL7 as JSON"]
+_ENVELOPES = ["JSON in an envelope", "HL7 in an envelope", "HL7 as JSON in an envelope"]
+_FORMATS = ["JSON", "JSON with escapes", *_SCHEMAS, "HL7", "HL7 with escapes", "HL7 as JSON", *_ENVELOPES]
 _PATHS = ["ward", "ids", "PV1-3", "PID-3.1"]
 
 
@@ -52,27 +55,44 @@ class Event(NamedTuple):
     key: int
     fields: dict[str, list[str]]
     is_aborted: bool
+    has_envelope: bool
 
     def matches(self, search: Search, visible: list[str]) -> bool:
+        is_masked = len(visible) <= len(_PATHS)
+        if is_masked and self.has_envelope:  # a mask would have to list `payload`
+            visible = [rule for rule in visible if rule == "key"]
+        fields = {path: values for path, values in self.fields.items() if path in visible}
+        fields["PID-3"] = fields.get("PID-3.1", [])
+        words = [word for values in fields.values() for word in values] + [str(self.key)] * ("key" in visible)
         return (
             self.timestamp_ms >= (search.since_ms or 0)
             and (search.key is None or ("key" in visible and search.key == str(self.key)))
-            and all(path in visible and value in self.fields.get(path, []) for path, value in search.where)
+            and all(value in fields.get(path, []) for path, value in search.where)
+            and (not search.word or search.word in words)
         )
 
 
 def encode_key(key: int, random: Random) -> bytes:
-    envelope = b'{"schema": {}, "payload": %d}' % key
+    wrapped = b'{"schema": {}, "payload": %d}' % key
     numbers = [key.to_bytes(4), key.to_bytes(8), avro("long", str(key))]
-    return random.choice([b"%d" % key, b'"%d"' % key, avro("string", f'"{key}"'), envelope, *numbers])
+    return random.choice([b"%d" % key, b'"%d"' % key, avro("string", f'"{key}"'), wrapped, *numbers])
 
 
 def encode_value(format_: str, ward: str, ids: list[str]) -> bytes:
+    if format_ in _ENVELOPES:
+        data = encode_value(format_.removesuffix(" in an envelope"), ward, ids)
+        return envelope(json.loads(data) if "JSON" in format_ else data.decode())
     if format_.startswith("HL7"):
+        ward, *ids = (
+            f"\\X{word.encode().hex()}\\" if format_.endswith("escapes") else word.replace("&", "\\T\\")
+            for word in (ward, *ids)
+        )
         repetitions = "~".join(f"{id_}^^^H" for id_ in ids)
         data = f"MSH|^~\\&|A\rPID|1||{repetitions}\rPV1|1|I|{ward}\r".encode()
-        return data if format_ == "HL7" else json.dumps(to_json(Message.parse(data))).encode()
+        return json.dumps(to_json(Message.parse(data))).encode() if "JSON" in format_ else data
     data = json.dumps({"ward": ward, "ids": ids}).encode()
+    if format_.endswith("escapes"):
+        return data.replace(b"p", rb"\u0070").replace(b"w", rb"\u0077")
     if schema := _SCHEMAS.get(format_):
         return id_prefix(REGISTRY.register_blocking(f"stay-{format_}", schema).number) + from_json(
             schema, data
@@ -84,8 +104,10 @@ def random_search(random: Random) -> Search:
     return Search(
         key=random.choice([None, str(random.choice(_KEYS))]),
         where=tuple(
-            Condition(random.choice(_PATHS), random.choice(_WORDS)) for _ in range(random.randrange(3))
+            Condition(random.choice([*_PATHS, "PID-3"]), random.choice(_WORDS))
+            for _ in range(random.choice([0, 0, 1, 1, 2]))
         ),
+        word=random.choice(["", random.choice([*_WORDS, *map(str, _KEYS)])]),
         since_ms=random.choice([None, T0 + random.randrange(100)]),
     )
 
@@ -109,7 +131,12 @@ def write_events(kafka: Kafka, topics: list[str], random: Random) -> list[Event]
                 paths = _PATHS[2:] if format_.startswith("HL7") else _PATHS[:2]
                 fields = dict(zip(paths, [[ward], ids], strict=True))
                 event = Event(
-                    random.choice(topics), T0 + len(events), random.choice(_KEYS), fields, is_aborted
+                    topic=random.choice(topics),
+                    timestamp_ms=T0 + len(events),
+                    key=random.choice(_KEYS),
+                    fields=fields,
+                    is_aborted=is_aborted,
+                    has_envelope=format_ in _ENVELOPES,
                 )
                 events.append(event)
                 producer.enqueue(
@@ -127,6 +154,7 @@ def write_events(kafka: Kafka, topics: list[str], random: Random) -> list[Event]
 
 async def search_all(
     topics: list[str],
+    excluded: list[str],
     search: Search,
     selection: Selection,
     masks: DisplayMasks,
@@ -134,7 +162,7 @@ async def search_all(
     cluster: Cluster,
 ) -> list[tuple[str, int]]:
     timeline = Timeline(cluster, search, Schemas(REGISTRY), masks)
-    await timeline.open(topics, selection)
+    await timeline.open((await resolve_topics(cluster, topics, excluded)).names, selection)
     found = []
     while timeline.remaining:
         found += await timeline.step(random.randint(1, 40))
@@ -160,14 +188,17 @@ def test_a_search_returns_what_a_brute_force_scan_finds(kafka: Kafka, seed: int)
         is_masked = random.random() < 0.5
         visible = {topic: random.sample(["key", *_PATHS], 3 if is_masked else 5) for topic in topics}
         masks = DisplayMasks({topic: ",".join(rules) for topic, rules in visible.items() if is_masked})
+        excluded = random.sample(topics, random.choice([0, 0, 1, 2]))
         expected = [
             (event.topic, event.timestamp_ms)
             for event in (reversed(events) if selection.is_backwards else events)
             if event.matches(search, visible[event.topic])
+            and event.topic not in excluded
             and not (event.is_aborted and selection.is_committed_only)
         ]
-        found = with_cluster(kafka.bootstrap, partial(search_all, topics, search, selection, masks, random))
-        assert found == expected, (search, selection, visible)
+        patterns = [random.choice(["", "*"]) + topic for topic in excluded]
+        searching = partial(search_all, topics, patterns, search, selection, masks, random)
+        assert with_cluster(kafka.bootstrap, searching) == expected, (search, selection, visible, patterns)
 
 
 @pytest.mark.parametrize("format_", _FORMATS)

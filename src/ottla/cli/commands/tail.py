@@ -20,6 +20,7 @@ from ottla.cli.toolkit.output import EXIT_PROBLEMS
 from ottla.cli.toolkit.permissions import explaining_denial
 from ottla.cli.toolkit.record_output import FieldTable, as_blocks, as_json, as_values
 from ottla.cli.toolkit.record_schemas import record_schemas
+from ottla.cli.toolkit.search_summary import SearchSummary
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
@@ -33,7 +34,13 @@ from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Search, parse_condition
 from ottla.overview.records.timeline import Timeline
 from ottla.overview.records.times import parse_time
-from ottla.overview.records.topic_patterns import parse_topic_patterns, resolve_topics
+from ottla.overview.records.topic_patterns import (
+    ALL_EXCLUDED,
+    ResolvedTopics,
+    parse_topic_patterns,
+    resolve_topics,
+)
+from ottla.overview.records.words import Word
 from ottla.overview.topics import fetch_topics
 from ottla.protocol.authorization import Operation
 
@@ -73,7 +80,25 @@ _time: Final = _parser(lambda text: parse_time(text, wall_ms(), None))
 @click.option("--from-beginning", is_flag=True, help="Start at the oldest record.")
 @click.option("--offset", type=_NUMBER, metavar="OFFSET", help="Start at this offset of each partition.")
 @click.option("--since", type=_time, metavar="TIME", help="Start at this time.")
-@click.option("--until", type=_time, metavar="TIME", help="Stop before this time. Implies --no-follow.")
+@click.option(
+    "--until",
+    type=_time,
+    metavar="TIME",
+    help="Show only records before this time. Timestamps can be out of order, so the search still reads to "
+    "the end of the log. Implies --no-follow.",
+)
+@click.option(
+    "--exclude",
+    type=_parser(parse_topic_patterns),
+    multiple=True,
+    metavar="TOPICS",
+    help="Skip these topics, such as 'vitals,wave*'.",
+)
+@click.option(
+    "--word",
+    help="Find a whole word, such as an id, in keys, values and headers. It is case-sensitive. 44 also finds "
+    "36.44, so use --where to match one field.",
+)
 @click.option("--grep", default="", help="Find a substring in keys, values and headers, ignoring case.")
 @click.option("--key", help="Show only records with exactly this key.")
 @click.option(
@@ -81,7 +106,8 @@ _time: Final = _parser(lambda text: parse_time(text, wall_ms(), None))
     type=_parser(parse_condition),
     multiple=True,
     metavar="PATH=VALUE",
-    help="Show only records with exactly this field value. If repeated, all must match.",
+    help="Show only records with exactly this field value. An HL7 field also matches by its first component. "
+    "If repeated, all must match.",
 )
 @click.option("--value", default="", help="Like --grep, but only in values.")
 @click.option("--header", default="", metavar="NAME[=TEXT]", help="Show only records with this header.")
@@ -105,6 +131,8 @@ def command(target: TargetCluster, topics: str, from_beginning: bool, **given: A
         )
     if from_beginning + sum(given[start] is not None for start in ("last", "offset", "since")) > 1:
         raise click.UsageError("Give only one of --last, --from-beginning, --offset and --since.")
+    if given["word"] is not None and not given["word"].strip():
+        raise click.UsageError("--word is empty. Pass the id to search for, such as --word P-42.")
     options = SimpleNamespace(topics=_parser(parse_topic_patterns)(topics), **given)
     if from_beginning:
         options.offset = 0
@@ -164,6 +192,7 @@ class _Tail:
             until_ms=options.until,
             where=options.where,
             columns=options.fields or (),
+            word=options.word or "",
         )
         self._selection = Selection(
             is_backwards=options.offset is None and options.since is None,
@@ -178,16 +207,26 @@ class _Tail:
         self._is_following = options.follow and options.until is None
         self._reported = set[str]()
         self._has_gaps = False
-        self._count = 0
+        self._summary = SearchSummary(self._search)
 
     async def run(self) -> int:
         timeline = self._timeline
-        await timeline.open(await self._resolve_topics(), self._selection)
+        topics = await self._resolve_topics()
+        if topics.is_all_excluded:
+            raise click.UsageError(f"{ALL_EXCLUDED} Remove a name or a pattern from --exclude.")
+        await timeline.open(topics.names, self._selection)
         self._report_gaps(timeline.take_notices())
+
         if self._selection.is_backwards:
             await self._seek_to_last_matches()
-        await self._print_remaining()
+            await self._print_remaining()
+        else:
+            if self._options.offset != 0:
+                self._summary.note_start(timeline)
+            await self._print_remaining()
+            self._summary.note_end(timeline)
         self._report(self._hints())
+
         while self._is_following:
             try:
                 await self._follow()
@@ -197,19 +236,22 @@ class _Tail:
                 self._report([f"No broker is responding at {self._cluster.address}. Trying again."])
         return EXIT_PROBLEMS if self._has_gaps else 0
 
-    async def _resolve_topics(self) -> list[str]:
-        topics = await resolve_topics(self._cluster, self._options.topics)
+    async def _resolve_topics(self) -> ResolvedTopics:
+        exclusions = [pattern for patterns in self._options.exclude for pattern in patterns]
+        topics = await resolve_topics(self._cluster, self._options.topics, exclusions)
         self._report_gaps(topics.notices)
-        if topics.skipped:
-            self._report([topics.skipped])
-        return topics.names
+        if topics.internal:
+            self._report([topics.internal_hint])
+        if topics.excluded:
+            self._report([topics.excluded_hint])
+        return topics
 
     async def _follow(self) -> None:
         """Print new records for a few seconds. After that, the patterns may match new topics."""
         topics = await self._resolve_topics()
         for _ in range(_POLLS_PER_TOPIC_LIST):
             await asyncio.sleep(_POLL_S)
-            await self._timeline.extend(topics, self._selection)
+            await self._timeline.extend(topics.names, self._selection)
             self._report_gaps(self._timeline.take_notices())
             with suppress(ReadRefused):  # the topic was created again, so `extend` starts at its beginning
                 await self._print_remaining()
@@ -225,13 +267,14 @@ class _Tail:
             missing -= len(records)
             for record in records:
                 forwards[record.topic].ranges[record.partition].low = record.offset
+        self._summary.note_end(timeline)
         timeline.seek(forwards)
 
     async def _print_remaining(self) -> None:
         total = self._timeline.remaining
         while self._timeline.remaining:
             records = await self._step(_STEP_RECORDS, total)
-            self._count += len(records)
+            self._summary.matches += len(records)
             sys.stdout.buffer.writelines(self._format(records))
             sys.stdout.flush()
 
@@ -242,12 +285,17 @@ class _Tail:
         return records
 
     def _hints(self) -> Iterator[str]:
-        if self._timeline.fetched_topics:
-            yield from self._search.missing_path_hints(self._timeline.found_paths)
-        if not self._count:
+        if self._search.has_filters:
+            yield from self._summary.totals()
+        yield from self._summary.missing_fields(self._timeline)
+        if not self._summary.matches:
             yield f"No records found.{' Waiting for new ones, until Ctrl+C.' * self._is_following}"
             if self._search.key is not None:
                 yield "--key matches the whole key, including case. To search for a substring, use --grep."
+            if self._search.word:
+                yield "--word matches whole words, including case. To search for a substring, use --grep."
+        elif self._search.word:
+            yield "--word matches in any field. To match only one field, use --where PATH=VALUE."
 
     def _report_gaps(self, notices: Sequence[str]) -> None:
         self._has_gaps |= bool(notices)
@@ -272,7 +320,7 @@ def _output_format(
         return partial(as_values, paths=options.fields or ())
     if options.fields:
         return FieldTable(options.fields, shows_topic=shows_topic).lines
-    return partial(as_blocks, shows_topic=shows_topic)
+    return partial(as_blocks, shows_topic=shows_topic, word=Word(options.word) if options.word else None)
 
 
 @contextmanager

@@ -12,9 +12,11 @@ from ottla.overview.records.display import in_full, one_line, tokens, visible
 from ottla.overview.records.export import json_line
 from ottla.overview.records.fields import Fields
 from ottla.overview.records.registered import REGISTRY_PROBLEMS
+from ottla.overview.records.words import Word
 
 _LINE_MAX: Final = 100
 _VALUE_MAX: Final = 10_000
+_AROUND_MATCH: Final = 40
 _HEADERS_MAX: Final = 100
 _WITHOUT_REGISTRY: Final = (
     "Pass the correct URL with --registry, or print undecoded data with --registry none."
@@ -51,10 +53,10 @@ def as_values(records: Sequence[Shown], paths: Sequence[str]) -> Iterator[bytes]
         yield data + b"\n"
 
 
-def as_blocks(records: Sequence[Shown], *, shows_topic: bool) -> Iterator[bytes]:
-    """Yield a title line for each record, followed by its headers and its value."""
+def as_blocks(records: Sequence[Shown], *, shows_topic: bool, word: Word | None = None) -> Iterator[bytes]:
+    """Yield a title line for each record, followed by its headers and its value with `word` highlighted."""
     for record in records:
-        yield _encoded(_block(record, shows_topic=shows_topic))
+        yield _encoded(_block(record, word, shows_topic=shows_topic))
 
 
 class FieldTable:
@@ -107,7 +109,7 @@ def _dead_letter_mark(record: Shown) -> str:
     return click.style("  (dead letter)", "red") if record.is_dead_letter else ""
 
 
-def _block(record: Shown, *, shows_topic: bool) -> str:
+def _block(record: Shown, word: Word | None, *, shows_topic: bool) -> str:
     title = click.style(time_text(record.timestamp_ms, with_ms=True), dim=True)
     if shows_topic:
         title += f"  {click.style(record.topic, 'magenta')}"
@@ -125,22 +127,43 @@ def _block(record: Shown, *, shows_topic: bool) -> str:
     ]
     if len(record.headers) > _HEADERS_MAX:
         lines.append(click.style(f"(Truncated. --json prints all {len(record.headers)} headers.)", "red"))
-    lines += _value_lines(record.value)
+    lines += _value_lines(record.value, word)
     return "".join([title, "\n", *(f"  {line}\n" for block in lines for line in block.split("\n"))])
 
 
-def _value_lines(value: Content | None) -> list[str]:
+def _value_lines(value: Content | None, word: Word | None) -> list[str]:
     if value is None:
         return [click.style("(no value: a tombstone)", dim=True)]
     text = one_line(value, _LINE_MAX)
     is_cut = False
     if not value.is_json or text.endswith("…"):
         text, is_cut = in_full(value, _VALUE_MAX)
-    if value.is_json:
-        text = "".join(click.style(part, _COLOURS[kind]) if kind else part for kind, part in tokens(text))
+
+    parts = [(_COLOURS.get(kind), part) for kind, part in tokens(text)] if value.is_json else [(None, text)]
+    text = "".join(_styled(part, colour, word) for colour, part in parts)
+
+    # The match can be escaped, in binary data, or in the part that was cut off.
+    is_highlighted = word and any(word.pattern.search(part) for _, part in parts)
+    if word and not is_highlighted and (found := word.excerpt(value, _AROUND_MATCH, _AROUND_MATCH)):
+        text += f"\nMatch: {found.before}{click.style(found.match, reverse=True)}{found.after}"
+
     notes = [value.problem] if value.problem else []
     cut = [f"Truncated. --json prints all {len(value.data or b'')} bytes."] * is_cut
     return [
         text or click.style("(empty)", dim=True),
         *(click.style(f"({note})", "red") for note in [*notes, *cut]),
     ]
+
+
+def _styled(text: str, colour: str | None, word: Word | None) -> str:
+    """Colour a piece of text, and highlight each occurrence of the word in it."""
+
+    def coloured(part: str) -> str:
+        return click.style(part, colour) if colour and part else part
+
+    styled = []
+    at = 0
+    for found in word.pattern.finditer(text) if word else ():
+        styled += [coloured(text[at : found.start()]), click.style(found[0], colour, reverse=True)]
+        at = found.end()
+    return "".join([*styled, coloured(text[at:])])

@@ -36,10 +36,16 @@ async def search_messages(request: ConsoleRequest) -> Response:
         topics = await resolve_topics(request.cluster, parse_topic_patterns(request.query["topics"]))
     else:
         cursor = TimelineCursor.from_text(given_cursor(request))
-        topics = ResolvedTopics(names=[], notices=[], skipped=None)
+        topics = ResolvedTopics(names=[], notices=[], internal=[], excluded=[])
     reading = await _read(request, cursor, topics)
     return await render_reading(
-        request, "search.html", reading, topic=None, skipped=topics.skipped, is_live=False, is_search=True
+        request,
+        "search.html",
+        reading,
+        topic=None,
+        skipped=topics.internal and topics.internal_hint,
+        is_live=False,
+        is_search=True,
     )
 
 
@@ -51,10 +57,10 @@ async def _read(request: ConsoleRequest, cursor: TimelineCursor, new_topics: Res
         request.cluster, search, request.watcher.services.record_schemas, request.config.masks
     )
     timeline.seek(cursor.topics)
-    timeline.found_paths = cursor.found_paths
     async with request.watcher.readers:
         await timeline.open(new_topics.names, selection)
         records = await timeline.step(row_limit(request))
+    cursor.found_paths.update(*timeline.found_paths.values())
     await _audit(request, timeline, records)
     return Reading(records, new_topics.notices + timeline.take_notices(), cursor, search)
 

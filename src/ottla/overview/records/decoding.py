@@ -21,15 +21,18 @@ from ottla.overview.records.shown_fields import DisplayMask
 from ottla.overview.text import Text
 from ottla.schemas.hl7.charsets import declared_encoding, decode
 from ottla.schemas.hl7.errors import Hl7Error
-from ottla.schemas.hl7.message import Message
 
 Format = Literal["JSON", "Avro", "Protobuf", "JSON Schema", "HL7", "text", "binary", "masked"]
 _FORMATS: Final[dict[str, Format]] = {"AVRO": "Avro", "PROTOBUF": "Protobuf", "JSON": "JSON Schema"}
 _JSON_START: Final = re.compile(rb"\s*[\[{]").match
 _HL7_START: Final = re.compile(rb"(\xef\xbb\xbf)?\s*MSH[^\w\s]{3}").match
 _CONTROL: Final = re.compile(rb"[\x00-\x08\x0e-\x1a]").search
-_PARSED_BYTES_MAX: Final = 2**20
-"""The maximum size of an HL7 message that is parsed to find its character set."""
+_EMPTY_JSON: Final = re.compile(
+    r'(?:"(?:segment|field_separator|encoding_characters)":"(?:[^"\\]|\\.)*+"'
+    rf'|"(?:[^"\\]|\\.)*+":|"{MASK}"|[][{{}},])*+'
+).fullmatch
+"""Matches masked JSON that has only names and punctuation left, including the JSON form of HL7."""
+_EMPTY_HL7: Final = re.compile(r"MSH[^\w\s]+\r(?:\w{3}\r)*+").fullmatch
 _check_json: Final = json.Decoder(Raw).decode
 
 
@@ -110,15 +113,19 @@ class Decoder:
 
     def show(self, record: RawRecord) -> Shown:
         own = self.of(record)
-        size = None if own.mask else len(record.key or b"") + len(record.value or b"")
+        return own.show_with_value(record, own.value(record))
+
+    def show_with_value(self, record: RawRecord, value: Content | None) -> Shown:
+        """Decode the rest of a record whose value is already decoded. Call it on the result of `of`."""
+        size = None if self.mask else len(record.key or b"") + len(record.value or b"")
         return Shown(
             topic=record.topic,
             partition=record.partition,
             offset=record.offset,
             timestamp_ms=record.timestamp,
-            key=own.key(record),
-            value=own.value(record),
-            headers=own.headers(record),
+            key=self.key(record),
+            value=value,
+            headers=self.headers(record),
             size=size,
             is_dead_letter=any(name in ORIGIN_HEADERS for name, _ in record.headers),
         )
@@ -138,6 +145,13 @@ class Decoder:
         return self._decode(
             record.value, *schema_id_of(record.value, record.headers, VALUE_HEADER), self._of_values
         )
+
+    def hides_entirely(self, value: Content) -> bool:
+        """Return whether the mask has left nothing in a value that a search could find."""
+        if self._of_values is None:
+            return False
+        is_empty = _EMPTY_HL7 if value.format == "HL7" else _EMPTY_JSON
+        return value.format == "masked" or bool(is_empty(value.text))
 
     def headers(self, record: RawRecord) -> tuple[tuple[str, Content | None], ...]:
         """Return the headers whose names may be seen."""
@@ -217,11 +231,9 @@ def _hl7_text(data: bytes) -> str:
 def _recognize(data: bytes) -> tuple[Format, str]:
     if _HL7_START(data):
         try:
-            if not data.isascii() and len(data) < _PARSED_BYTES_MAX:
-                return "HL7", Message.parse(data).to_text()
-        except Hl7Error:
-            pass
-        return "HL7", as_text(data)
+            return "HL7", _hl7_text(data)
+        except Unmaskable:
+            return "HL7", as_text(data)
     try:
         text = data.decode()
     except UnicodeError:

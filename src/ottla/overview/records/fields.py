@@ -22,6 +22,7 @@ from ottla.schemas.hl7.message import Message, Segment, part_of
 _UNREADABLE: Final = Text("The value is malformed or too large to split into fields.")
 _LITERAL_PATH: Final = re.compile(r"(\.[^.\[\]]+)+")
 """A leading dot allows JSON names that contain spaces or look like mistyped HL7, such as `.icd-10`."""
+_HL7_START: Final = re.compile(r"\ufeff?\s*MSH[^\w\s]{3}").match
 _ABSENT: Final = object()
 _PATH_MAX: Final = 200
 """Listed paths are cut here. Otherwise one long name would be copied for every field below it."""
@@ -29,10 +30,11 @@ _PATH_MAX: Final = 200
 
 def parse_path(text: str) -> str:
     """Return a field path in its canonical form. Raises ReadRefused."""
+    text = text.strip()
     if _LITERAL_PATH.fullmatch(text):
         return text
     try:
-        return canonical_rule(text.strip())
+        return canonical_rule(text)
     except ValueError:
         raise ReadRefused(
             Text(
@@ -58,6 +60,15 @@ class Fields:
     def at(self, path: str) -> list[Any]:
         """Return the values at a valid path: one for each array element, HL7 segment and repetition."""
         return [value for value in self._slots(path) if value is not _ABSENT]
+
+    def comparable(self, path: str) -> list[Any]:
+        """Return the values that a condition can match: those at the path, and an HL7 field's first component.
+
+        People know a patient as `P-42`, whereas PID-3 contains `P-42^^^NORTH^MR`.
+        """
+        place = HL7_RULE.fullmatch(path)
+        is_hl7_field = place and place[2] and not place[3] and self.hl7
+        return self.at(path) + (self.at(f"{path}.1") if is_hl7_field else [])
 
     def texts(self, path: str) -> list[str]:
         """Return the values at a path as text, with "" for each element or segment that lacks the field.
@@ -91,13 +102,17 @@ class Fields:
 
     @cached_property
     def hl7(self) -> Message | None:
-        """The HL7 message, if the value is one, either as text or as JSON."""
+        """The HL7 message, if the value is one: as text or as JSON, with or without Connect's envelope."""
         value = self._record.value
+        content = value.text if value and value.format == "HL7" else _payload(self._tree)
+        if isinstance(content, str) and content.startswith('"MSH'):  # JsonConverter without schemas
+            content = parse_json(content)
+
         try:
-            if value is None or value.format != "HL7":
-                return from_json(self._tree) if is_json_form(self._tree) else None
-            if sum(map(value.text.count, "|~\r\n")) <= PARTS_MAX:
-                return Message.from_text(value.text)
+            if not (isinstance(content, str) and _HL7_START(content)):
+                return from_json(content) if is_json_form(content) else None
+            if sum(map(content.count, "|~\r\n")) <= PARTS_MAX:
+                return Message.from_text(content)
         except Hl7Error:
             pass
         self.problem = _UNREADABLE

@@ -7,21 +7,25 @@ import re
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
+from ottla.client.serdes.schema_ids import KEY_HEADER
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import Content, Decoder, as_text
 from ottla.overview.records.display import unescaped
 from ottla.overview.records.fields import Fields, parse_path
 from ottla.overview.records.json_values import Term
 from ottla.overview.records.keys import ExactKey
-from ottla.overview.records.mask_rules import HEADER
+from ottla.overview.records.prechecks import ConditionCheck, PathCheck, is_in_value
+from ottla.overview.records.words import Word
 from ottla.overview.text import Text
 
 _AFTER_NAME: Final = re.compile(r'":\s*')
 _HIDDEN: Final = Text("The key or the value is masked.")
+_REJECTED_KEYS_MAX: Final = 4096
+_REJECTED_KEY_BYTES_MAX: Final = 128
 
 
 class Condition(NamedTuple):
-    """A field that must equal a value."""
+    """A field that must equal a value, either as it was typed or without the spaces around it."""
 
     path: str
     value: str
@@ -36,7 +40,7 @@ def parse_condition(text: str) -> Condition:
 
 
 class Search(NamedTuple):
-    """The conditions that a record must meet. Only `key` and `where` are exact and case-sensitive."""
+    """The conditions that a record must meet. Only `word`, `key` and `where` are case-sensitive."""
 
     text: str = ""
     """A string to find in the key, the value or a header."""
@@ -53,6 +57,12 @@ class Search(NamedTuple):
     where: tuple[Condition, ...] = ()
     columns: tuple[str, ...] = ()
     """The field paths to display. They don't filter, but the search checks that they exist."""
+    word: str = ""
+    """A whole word to find in the key, the value or a header's value. See `Word`."""
+
+    @property
+    def has_filters(self) -> bool:
+        return self != Search(columns=self.columns)
 
     @property
     def paths(self) -> set[str]:
@@ -88,11 +98,17 @@ class Matcher:
         self._search = search
         self.decoder = decoder
         self._text = _Needle(search.text)
+        self._word = Word(search.word) if search.word.strip() else None
         self._key = None if search.key is None else ExactKey(search.key)
-        self._where = [(path, Term(value)) for path, value in search.where]
-        self._paths = search.paths
-        self._needs_value = any(path != "key" and not path.startswith(HEADER) for path in self._paths)
+        self._rejected_keys = set[bytes | None]()
+
+        self._where = [(path, [Term(value), Term(value.strip())]) for path, value in search.where]
+        self._prechecks = [ConditionCheck(path, value) for path, value in search.where if is_in_value(path)]
         self._found_paths = set() if found_paths is None else found_paths
+        self._missing_paths = {path: PathCheck(path) for path in search.paths - self._found_paths}
+
+        self._has_value_paths = any(map(is_in_value, search.paths))
+        self._has_terms = bool(search.value or search.text or self._word)
         self._value = _Needle(search.value)
         name, _, text = search.header.partition("=")
         self._header_name = name.strip().casefold()
@@ -108,54 +124,105 @@ class Matcher:
         ]
 
     def matching(self, records: list[RawRecord]) -> list[RawRecord]:
-        # Look at all records: a field isn't missing just because another condition rejects its records.
-        for record in records:
-            if not (missing := self._paths - self._found_paths):
-                break
-            self._found_paths.update(filter(Fields(self.decoder.show(record)).at, missing))
+        if self._rejected_keys and not self._missing_paths:
+            records = [
+                record
+                for record in records
+                if record.key not in self._rejected_keys or (record.headers and self._affects_key(record))
+            ]
         return list(filter(self._matches, records))
 
     def _matches(self, record: RawRecord) -> bool:
         search = self._search
         decoder = self.decoder.of(record)
-        return (
+        is_match = (
             (search.since_ms is None or record.timestamp >= search.since_ms)
             and (search.until_ms is None or record.timestamp < search.until_ms)
             and (not search.header or self._has_header(record, decoder))
-            and (self._key is None or self._has_key(self._key, decoder.key(record)))
-            and (not search.value or self._is_in(self._value, decoder.value(record)))
-            and (not search.text or self._has_text(record, decoder))
-            and (not self._paths or self._has_fields(record))
+            and (self._key is None or self._has_key(self._key, record, decoder))
         )
-
-    def _has_key(self, wanted: ExactKey, key: Content | None) -> bool:
-        if key is None:
+        if not (is_match or self._missing_paths):
             return False
-        if not (wanted.is_integer and key.number is not None):  # an integer can look like a schema id
-            self._note_if_opaque(key)
-        return wanted.matches(key)
 
-    def _has_fields(self, record: RawRecord) -> bool:
-        shown = self.decoder.show(record)
-        fields = Fields(shown)
-        is_match = all(any(map(term.equals, fields.at(path))) for path, term in self._where)
-        if self._needs_value and shown.value:
-            self._note_if_opaque(shown.value)
-        if fields.problem:
+        value = decoder.value(record) if self._has_terms or self._has_value_paths else None
+        if is_match and value is not None:
+            self._note_if_unsearchable(value, decoder)
+        if is_match and self._has_terms:
+            is_match = self._has_all_terms(record, decoder, value)
+        for precheck in self._prechecks:
+            is_match = is_match and precheck.may_match(value)
+
+        # Look at rejected records too: a field isn't missing just because its records don't match.
+        new_paths = [path for path, check in self._missing_paths.items() if check.may_occur(value)]
+        if not (new_paths or (is_match and self._where)):
+            return is_match
+
+        fields = Fields(decoder.show_with_value(record, value))
+        for path in filter(fields.at, new_paths):
+            self._found_paths.add(path)
+            del self._missing_paths[path]
+        return is_match and self._meets_conditions(fields)
+
+    def _has_key(self, wanted: ExactKey, record: RawRecord, decoder: Decoder) -> bool:
+        if (key := decoder.key(record)) is None:
+            return False
+        is_opaque = key.problem is not None or key.format == "masked"
+        if is_opaque and not (wanted.is_integer and key.number is not None):  # it can look like a schema id
+            self._problems.add(key.problem or _HIDDEN)
+        if wanted.matches(key):
+            return True
+
+        # Never remember a hidden key: the time saved would reveal that it repeats.
+        is_small = len(record.key or b"") <= _REJECTED_KEY_BYTES_MAX
+        if is_small and not is_opaque and not self._affects_key(record):
+            if len(self._rejected_keys) >= _REJECTED_KEYS_MAX:
+                self._rejected_keys.clear()
+            self._rejected_keys.add(record.key)
+        return False
+
+    def _affects_key(self, record: RawRecord) -> bool:
+        """Return whether a record's headers change how its key is decoded or masked."""
+        has_own_mask = self.decoder.of(record) is not self.decoder
+        return has_own_mask or any(name == KEY_HEADER for name, _ in record.headers)
+
+    def _meets_conditions(self, fields: Fields) -> bool:
+        is_match = all(
+            any(term.equals(value) for value in fields.comparable(path) for term in terms)
+            for path, terms in self._where
+        )
+        if self._where and fields.problem:
             self._problems.add(fields.problem)
         return is_match
 
-    def _note_if_opaque(self, content: Content) -> None:
-        if content.problem or content.format == "masked":
-            self._problems.add(content.problem or _HIDDEN)
+    def _note_if_unsearchable(self, value: Content, decoder: Decoder) -> None:
+        if value.problem is None:
+            if decoder.mask and decoder.hides_entirely(value):
+                self._problems.add(_HIDDEN)
+        elif value.number is None or self._has_value_paths:  # an integer can look like a schema id
+            self._problems.add(value.problem)
 
-    def _has_text(self, record: RawRecord, decoder: Decoder) -> bool:
+    def _has_all_terms(self, record: RawRecord, decoder: Decoder, value: Content | None) -> bool:
+        return (
+            (not self._search.value or self._is_in(self._value, value))
+            and (not self._search.text or self._has_text(record, decoder, value))
+            and (self._word is None or self._has_word(self._word, record, decoder, value))
+        )
+
+    def _has_word(self, word: Word, record: RawRecord, decoder: Decoder, value: Content | None) -> bool:
+        if word.is_in(value):
+            return True
+        key = decoder.key(record)
+        if key and key.problem and key.number is None:
+            self._problems.add(key.problem)
+        return word.is_in(key) or any(word.is_in(header) for _, header in decoder.headers(record))
+
+    def _has_text(self, record: RawRecord, decoder: Decoder, value: Content | None) -> bool:
         needle = self._text
         return (
-            self._is_in(needle, decoder.value(record))
+            self._is_in(needle, value)
             or self._is_in(needle, decoder.key(record))
             or any(
-                needle.is_in(name) or self._is_in(needle, value) for name, value in decoder.headers(record)
+                needle.is_in(name) or self._is_in(needle, header) for name, header in decoder.headers(record)
             )
         )
 

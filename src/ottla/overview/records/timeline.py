@@ -1,5 +1,6 @@
 """Searches several topics at once, and returns their records in timestamp order."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Final
@@ -52,8 +53,8 @@ class Timeline:
         self._notices: dict[Text, set[str]] = {}
         """The topics that each notice applies to."""
         self.cursors: dict[str, Cursor] = {}
-        self.found_paths: set[str] = set()
-        """The search's field paths that occur in at least one scanned record."""
+        self.found_paths: defaultdict[str, set[str]] = defaultdict(set)
+        """For each topic, the search's field paths that occur in at least one scanned record."""
         self.fetched_topics: set[str] = set()
         self.denied_topics: set[str] = set()
 
@@ -126,7 +127,7 @@ class Timeline:
             cursor = self.cursors[topic]
             if topic not in self._scans:
                 decoder = Decoder(self._schemas, self._masks.of(topic), self._masks)
-                matcher = self._matchers[topic] = Matcher(self._search, decoder, self.found_paths)
+                matcher = self._matchers[topic] = Matcher(self._search, decoder, self.found_paths[topic])
                 share = min(limit, 1 + _BUFFERED_RECORDS_MAX // partitions)
                 record_filter = RecordFilter(matcher.matching, share, cursor.is_committed_only)
                 self._scans[topic] = TopicScan(leaders, cursor, record_filter)

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.topics import list_topics
@@ -11,6 +11,8 @@ from ottla.overview.records.masking import TOPIC_PATTERN
 from ottla.overview.text import Text
 from ottla.overview.topic_names import holds_program_state
 
+ALL_EXCLUDED: Final = Text("All selected topics are excluded, so there is nothing to search.")
+
 
 class ResolvedTopics(NamedTuple):
     """The topics to read."""
@@ -18,8 +20,22 @@ class ResolvedTopics(NamedTuple):
     names: list[str]
     notices: list[Text]
     """One notice for each pattern that selects nothing."""
-    skipped: Text | None
-    """A sentence that names the internal topics that the patterns skipped."""
+    internal: list[str]
+    """The internal topics that the patterns skipped."""
+    excluded: list[str]
+    """The topics that were selected but then excluded, as far as the user may describe them."""
+    is_all_excluded: bool = False
+
+    @property
+    def internal_hint(self) -> Text:
+        return Text(
+            "Skipped internal topics: {topics}. To read one, use its exact name.",
+            topics=", ".join(self.internal),
+        )
+
+    @property
+    def excluded_hint(self) -> Text:
+        return Text("Excluded topics: {topics}.", topics=", ".join(self.excluded))
 
 
 def parse_topic_patterns(text: str) -> list[str]:
@@ -32,11 +48,19 @@ def parse_topic_patterns(text: str) -> list[str]:
     return patterns
 
 
-async def resolve_topics(cluster: Cluster, patterns: Sequence[str]) -> ResolvedTopics:
-    """Expand the patterns. Brokers list only the topics that the user may describe. Raises KafkaError."""
+async def resolve_topics(
+    cluster: Cluster, patterns: Sequence[str], exclusions: Sequence[str] = ()
+) -> ResolvedTopics:
+    """Expand the patterns, and remove every topic that an exclusion matches. Raises KafkaError.
+
+    Brokers list only the topics that the user may describe.
+    """
     names = {pattern for pattern in patterns if "*" not in pattern}
     wildcards = [pattern for pattern in patterns if "*" in pattern]
-    existing = [topic.name for topic in await cluster.call(list_topics())] if wildcards else []
+    existing = (
+        {topic.name for topic in await cluster.call(list_topics())} if wildcards or exclusions else set()
+    )
+
     internal = set[str]()
     notices = []
     for pattern in wildcards:
@@ -45,6 +69,16 @@ async def resolve_topics(cluster: Cluster, patterns: Sequence[str]) -> ResolvedT
         names |= matching - internal
         if not matching:
             notices.append(Text("No topic matches {pattern}.", pattern=pattern))
-    skipped = ", ".join(sorted(internal - names))
-    hint = Text("Skipped internal topics: {topics}. To read one, use its exact name.", topics=skipped)
-    return ResolvedTopics(sorted(names), notices, hint if skipped else None)
+
+    excluded = names.intersection(exclusions)
+    for pattern in exclusions:
+        if "*" in pattern:
+            excluded.update(name for name in names if fnmatchcase(name, pattern))
+
+    return ResolvedTopics(
+        names=sorted(names - excluded),
+        notices=notices,
+        internal=sorted(internal - names),
+        excluded=sorted(excluded & existing),
+        is_all_excluded=bool(names) and names == excluded,
+    )

@@ -1,0 +1,53 @@
+"""The summary that `tail` prints after a search, so that nobody mistakes a part of the matches for all."""
+
+from collections.abc import Iterator
+
+from ottla.overview.records.search import Search
+from ottla.overview.records.timeline import Timeline
+from ottla.overview.text import fill
+
+
+class SearchSummary:
+    """What a search has scanned and found."""
+
+    def __init__(self, search: Search) -> None:
+        self._search = search
+        self.matches = 0
+        self._scanned = 0
+        self._topics = 0
+        self._older_hint = ""
+
+    def note_start(self, timeline: Timeline) -> None:
+        """Record whether a search that starts at a time or an offset skips older records."""
+        if any(unread.low for cursor in timeline.cursors.values() for unread in cursor.ranges.values()):
+            option = "--offset" if self._search.since_ms is None else "--since"
+            self._older_hint = f"Older matches may exist, because records before {option} were not searched."
+
+    def note_end(self, timeline: Timeline) -> None:
+        """Record how far the search has read."""
+        self._scanned = sum(cursor.total - cursor.remaining for cursor in timeline.cursors.values())
+        self._topics = len(timeline.cursors)
+        if timeline.remaining:
+            self._older_hint = (
+                "Older matches may exist, because the search stopped at the most recent ones. "
+                "To see more, use --last, --since or --from-beginning."
+            )
+
+    def totals(self) -> Iterator[str]:
+        records = fill("{n} record|about {n:,} records", {"n": self._scanned})
+        topics = fill("{n} topic|{n:,} topics", {"n": self._topics})
+        matches = fill("{n} match|{n:,} matches", {"n": self.matches})
+        yield f"Scanned {records} in {topics} and found {matches}."
+        yield self._older_hint or "The search reached the oldest record."
+
+    def missing_fields(self, timeline: Timeline) -> Iterator[str]:
+        """Name the fields that never occurred, and the topics in which a condition could never match."""
+        found_paths = {topic: timeline.found_paths[topic] for topic in sorted(timeline.fetched_topics)}
+        if not found_paths:
+            return
+
+        found_anywhere = set[str]().union(*found_paths.values())
+        yield from self._search.missing_path_hints(found_anywhere)
+        for path in sorted({condition.path for condition in self._search.where} & found_anywhere):
+            if topics := [topic for topic, found in found_paths.items() if path not in found]:
+                yield f"The field {path} never occurred in the records scanned in: {', '.join(topics)}."

@@ -1,0 +1,108 @@
+"""Finds a word, such as a patient's id, in a key, a value or a header of any format."""
+
+import json
+import re
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from ottla.overview.records.decoding import Content, as_text
+from ottla.overview.records.display import visible
+from ottla.overview.records.keys import ExactKey
+from ottla.schemas.hl7.charsets import declared_encoding
+from ottla.schemas.hl7.delimiters import delimiters_of
+from ottla.schemas.hl7.errors import Hl7Error
+
+_JSON_ESCAPES: Final = re.compile(r'(?:\\u[0-9a-fA-F]{4}|\\["\\/bfnrt])++')
+_HL7_HEADER: Final = re.compile(r"MSH([^\w\s])([^\w\s]{3,5}?)(?:\1[^\r\n]{0,4096}|[\r\n])")
+_LINE_BREAKS: Final = re.compile(r"[\r\n\t]+")
+_NESTING_MAX: Final = 3
+"""JSON often contains other JSON as a string, for example in an envelope. Each level adds escapes."""
+
+
+class Excerpt(NamedTuple):
+    """A match and the text around it, as one printable line."""
+
+    before: str
+    match: str
+    after: str
+
+
+class Word:
+    """A case-sensitive term that must not have an ASCII letter or digit on either side.
+
+    `P-4` is found in `Patient/P-4` and `lab_P-4_1.pdf`, but not in `P-44`.
+    """
+
+    def __init__(self, text: str) -> None:
+        text = text.strip()
+        literal = re.escape(text)
+        # The literal comes first, because `re` then skips ahead to it instead of trying every position.
+        self.pattern = re.compile(f"{literal}(?<![A-Za-z0-9]{literal})(?![A-Za-z0-9])")
+        key = ExactKey(text)
+        self._integer = key if key.is_integer else None
+
+    def is_in(self, content: Content | None) -> bool:
+        if content is None:
+            return False
+        return self._find(content) is not None or bool(self._integer and self._integer.matches(content))
+
+    def excerpt(self, content: Content, before_max: int, after_max: int) -> Excerpt | None:
+        """Return the first match in the text, with up to this many characters before and after it."""
+        if (found := self._find(content)) is None:
+            return None
+
+        text = found.string
+        start = max(0, found.start() - before_max)
+        end = found.end() + after_max
+        parts = (
+            "…" * (start > 0) + text[start : found.start()],
+            found[0],
+            text[found.end() : end] + "…" * (end < len(text)),
+        )
+        return Excerpt(*(visible(_LINE_BREAKS.sub(" ⏎ ", part)) for part in parts))
+
+    def _find(self, content: Content) -> re.Match[str] | None:
+        if content.format == "masked":
+            return None
+
+        if content.format == "binary":
+            data = content.data or b""
+            texts = [data.decode(errors="replace"), as_text(data)]
+        else:
+            texts = [content.text]
+
+        for text in texts:
+            for reading in _readings(text):
+                if found := self.pattern.search(reading):
+                    return found
+        return None
+
+
+def _readings(text: str) -> Iterator[str]:
+    """Yield the text as it is, and then with its HL7 and JSON escapes resolved."""
+    for _ in range(_NESTING_MAX + 1):
+        yield text
+        if "MSH" in text:
+            yield from _without_hl7_escapes(text)
+
+        if "\\" not in text:
+            return
+        resolved = _JSON_ESCAPES.sub(lambda found: json.loads(f'"{found[0]}"'), text)
+        if resolved == text:
+            return
+        text = resolved
+
+
+def _without_hl7_escapes(text: str) -> Iterator[str]:
+    """Resolve the escapes of an HL7 message, which may be embedded in other text."""
+    if (header := _HL7_HEADER.search(text)) is None:
+        return
+    try:
+        delimiters = delimiters_of(header[1] + header[2])
+    except Hl7Error:
+        return  # the text only resembles HL7
+
+    if text.count(delimiters.escape_character) > 1:  # the first one is in MSH-2
+        declared = declared_encoding(header[0])
+        for encoding in [declared] if declared else ["utf-8", "latin-1"]:
+            yield delimiters.unescape(text, encoding)
