@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from ottla.client.blocking import Producer
+from ottla.overview.records.cursor import Cursor, Range, TimelineCursor
 from ottla.testing import Kafka
 from tests.console.conftest import Audit
 from tests.console.test_access import allow, logged_in
@@ -60,6 +61,57 @@ def test_an_hl7_row_shows_a_summary_or_the_chosen_columns(visitor: Visitor, kafk
     assert visitor.get("/search", where="a[0]=1").status == 400
 
 
+def test_the_main_box_highlights_a_word_wherever_it_is(visitor: Visitor, kafka: Kafka) -> None:
+    topic = kafka.topic()
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        producer.send(topic, "in the key", key="P-42")
+        producer.send(topic, "in a header", headers={"patient": "P-42"})
+        for value in (HL7, b"\xff\x02P-42", json.dumps({"scan": "a" * 30_000, "note": "\nP-42"}), "P-420"):
+            producer.send(topic, value)
+
+    page = visitor.get("/search", topics=topic, word=" P-42 ")
+    assert "5 messages" in page.text
+    assert page.html.count("<mark>P-42</mark>") == 5
+
+
+def test_topics_are_counted_for_the_period_and_can_be_excluded(visitor: Visitor, kafka: Kafka) -> None:
+    with Producer(bootstrap_servers=kafka.bootstrap) as producer:
+        producer.send("ward-vitals", "too old", timestamp_ms=T0 - 60_000)
+        for topic in ("ward-vitals", "ward-vitals", "ward-vitals-alarms", "ward-bills"):
+            producer.send(topic, f"from {topic}")
+
+    page = visitor.get("/search", topics="ward-*", exclude="ward-vitals*")
+    assert "ward-vitals 2 ward-bills 1 ward-vitals-alarms 1" in page.text
+    assert re.findall(r'value="(ward-\S+)" checked', page.html) == ["ward-bills"]
+    assert "Excluded topics: ward-vitals, ward-vitals-alarms." in page.text
+    assert re.findall(r"from (ward\S+)", page.text) == ["ward-bills"]
+    assert "ward-vitals 3" in visitor.get("/search", topics="ward-*", period="24h").text
+    assert "ward-vitals 1" in visitor.get("/search", topics="ward-*", period="24h", until=T0).text
+
+
+@pytest.mark.parametrize(
+    ("address", "name", "error"),
+    [
+        ("/search?where=a=1&where=a[0]=1", "where", "Invalid field path"),
+        ("/search?until=noon", "until", "Invalid time"),
+        ("/search?topics=a,", "topics", "Invalid topic list"),
+        ("/search?topics=a&exclude=*", "exclude", "All selected topics are excluded"),
+        ("/search?fields=*" + ",*" * 20, "fields", "Choose at most 20 columns"),
+        ("/search?" + "where=a=1&" * 21, "where", "Use at most 20 conditions"),
+        ("/search?exclude=a*" + ",a*" * 20, "exclude", "List at most"),
+        ("/search?topics=a" + ",a" * 500, "topics", "List at most"),
+        ("/topics/t/messages?fields=*" + ",*" * 20, "fields", "Choose at most 20 columns"),
+    ],
+    ids=lambda text: text[:30],
+)
+def test_an_invalid_filter_is_shown_at_its_field(
+    visitor: Visitor, address: str, name: str, error: str
+) -> None:
+    page = visitor.get(address)
+    assert page.status == 400
+    assert re.search(f'<input name="{name}"[^>]*aria-invalid="true"><small[^>]*>{error}', page.html)
+
+
 def test_a_hidden_key_is_neither_listed_nor_found(kafka: Kafka) -> None:
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:
         producer.send(failed := kafka.topic(), HL7, key="Quixote", headers={"__connect.errors.topic": "lab"})
@@ -85,12 +137,15 @@ def test_a_search_uses_the_users_permissions_and_audits_each_topic(tmp_path: Pat
         allow(root, "READ", "readable")
         allow(root, "READ", "unmatched")
         allow(root, "DESCRIBE", "described")
-        text = whole_search(logged_in(anonymous, "ana"), "key=Quixote")
+        ana = logged_in(anonymous, "ana")
+        text = whole_search(ana, "word=Quixote") + whole_search(ana, "word=Quixote&exclude=con*")
+        forged = {f"forged-{at}": Cursor(b"", False, True, {0: Range(0, 1)}, 0) for at in range(200)}
+        ana.post("/search", cursor=TimelineCursor(0, forged).to_text())
     assert "readable Quixote" in text
     assert "described: Not searched, because you don't have the Read permission." in text
     assert "concealed" not in text
-    searches = {
-        (entry["topic"], "error" in entry) for entry in audit() if entry["action"] == "messages.search"
-    }
-    assert searches == {("readable", False), ("unmatched", False), ("described", True)}
+    searches = [entry for entry in audit() if entry["action"] == "messages.search"]
+    assert {entry["topic"] for entry in searches if "error" not in entry} == {"readable", "unmatched"}
+    denials = [(entry["topics"][0], entry["topic_count"]) for entry in searches if "error" in entry]
+    assert denials == [("described", 1), ("described", 1), ("forged-0", 200)]
     assert "Quixote" not in json.dumps(audit())

@@ -130,7 +130,11 @@ class ConsoleRequest:
 
     def here(self, **changes: object) -> str:
         """Return the URL of this page with changed parameters. Empty parameters are removed."""
-        current = {name: self.query_values(name) for name in self.query}
+        current: dict[str, list[str]] = {}
+        for name, value in self.http.parameters:
+            if value:
+                current.setdefault(name, []).append(value)
+
         changed = {name: [] if value in (None, "") else [value] for name, value in changes.items()}
         query = urlencode({**current, **changed}, doseq=True, errors="replace")
         return f"{self.config.base_path}{self.http.raw_path or '/'}{query and '?'}{query}"

@@ -1,27 +1,42 @@
 """The filters and the results that a topic's Messages tab shares with the Search page."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from datetime import UTC
-from http import HTTPStatus
-from typing import Final, NamedTuple
+from functools import partial
+from typing import Final, NamedTuple, TypeVar
 
 from ottla.console.rendering import contents, message_rows
-from ottla.console.request import ConsoleRequest
-from ottla.overview.records.cursor import Cursor, TimelineCursor
+from ottla.console.request import ConsoleRequest, InvalidFields
+from ottla.overview.records.cursor import Cursor, ReadRefused, TimelineCursor
 from ottla.overview.records.decoding import Shown
 from ottla.overview.records.fields import parse_paths
 from ottla.overview.records.opening import LEFT_OUT, Selection
 from ottla.overview.records.search import Search, parse_condition
 from ottla.overview.records.threads import in_thread
 from ottla.overview.records.times import parse_time
+from ottla.overview.records.topic_patterns import parse_topic_patterns
+from ottla.overview.records.words import Word
 from ottla.overview.text import Text
-from ottla.web.errors import HttpError
 from ottla.web.messages import Response
 
 ROWS = 50
 START: Final = "start"
-SEARCHES: Final = ("q", "key", "where", "value", "header")
-_FILTERS: Final = (*SEARCHES, "fields", "since", "until", "partition", "offset", "uncommitted")
+SEARCHES: Final = ("word", "q", "key", "where", "value", "header")
+_FILTERS: Final = (*SEARCHES, "fields", "since", "until", "partition", "offset", "uncommitted", "exclude")
+_LIST_MAX: Final = 20
+"""The maximum number of columns, conditions and wildcards. Each one adds work for every record or topic."""
+_TOPIC_NAMES_MAX: Final = 500
+Parsed = TypeVar("Parsed")
+
+
+class Filters(NamedTuple):
+    """The query parameters of a search."""
+
+    selection: Selection
+    search: Search
+    topics: list[str]
+    """Names and patterns. Only the Search page uses these and `exclusions`."""
+    exclusions: list[str]
 
 
 class Reading(NamedTuple):
@@ -69,47 +84,129 @@ def row_limit(request: ConsoleRequest) -> int:
     return max(1, min(ROWS, request.whole_number("limit", ROWS)))
 
 
-def parse_filters(request: ConsoleRequest, now_ms: int) -> tuple[Selection, Search]:
-    """Read the query parameters. Raises HttpError, ReadRefused."""
-    query = {name: request.query.get(name, "").strip() for name in _FILTERS}
-    since_ms, until_ms = (
-        parse_time(query[name], now_ms, UTC) if query[name] else None for name in ("since", "until")
-    )
-    for name in ("partition", "offset"):
-        if query[name] and not (query[name].isdecimal() and len(query[name]) < 19):
-            raise HttpError(HTTPStatus.BAD_REQUEST, Text("{name} must be a whole number.", name=name))
+def parse_filters(request: ConsoleRequest, now_ms: int, default_since_ms: int | None = None) -> Filters:
+    """Read the query parameters. Raises InvalidFields with an error for each invalid one."""
+    query = {name: value.strip() for name, value in request.query.items()}
+    errors: dict[str, str] = {}
+
+    def parsed(name: str, parse: Callable[[str], Parsed], text: str | None = None) -> Parsed | None:
+        text = query.get(name) if text is None else text
+        try:
+            return parse(text) if text else None
+        except ReadRefused as error:
+            errors[name] = error.text
+            return None
+
+    time = partial(parse_time, now_ms=now_ms, zone=UTC)
+    since_ms = parsed("since", time) if query.get("since") else default_since_ms
     selection = Selection(
-        is_backwards=request.query.get("order") not in ("oldest", "live"),
-        partition=int(query["partition"]) if query["partition"] else None,
-        offset=int(query["offset"]) if query["offset"] else None,
+        is_backwards=query.get("order") not in ("oldest", "live"),
+        partition=parsed("partition", partial(_whole_number, "partition")),
+        offset=parsed("offset", partial(_whole_number, "offset")),
         since_ms=since_ms,
-        is_committed_only=not query["uncommitted"],
+        is_committed_only=not query.get("uncommitted"),
     )
+
+    texts = request.query_values("where")
+    conditions = [parsed(f"where-{at}", parse_condition, text) for at, text in enumerate(texts[:_LIST_MAX])]
+    if len(texts) > _LIST_MAX:
+        errors["where-0"] = Text("Use at most {count} conditions.", count=_LIST_MAX)
+
     search = Search(
-        text=query["q"],
+        word=query.get("word", ""),
+        text=query.get("q", ""),
         key=request.query.get("key") or None,
-        value=query["value"],
-        header=query["header"],
+        value=query.get("value", ""),
+        header=query.get("header", ""),
         since_ms=since_ms,
-        until_ms=until_ms,
-        where=tuple(map(parse_condition, request.query_values("where"))),
-        columns=parse_paths(query["fields"]) if query["fields"] else (),
+        until_ms=parsed("until", time),
+        where=tuple(filter(None, conditions)),
+        columns=parsed("fields", _columns) or (),
     )
-    return selection, search
+    topics = parsed("topics", _topic_patterns) or ["*"]
+    exclusions = parsed("exclude", _topic_patterns) or []
+
+    if errors:
+        raise InvalidFields(next(iter(errors.values())), errors)
+    return Filters(selection, search, topics, exclusions)
 
 
-async def render_reading(request: ConsoleRequest, page: str, reading: Reading, **values: object) -> Response:
+def _whole_number(name: str, text: str) -> int:
+    if not (text.isdecimal() and len(text) < 19):
+        raise ReadRefused(Text("{name} must be a whole number.", name=name))
+    return int(text)
+
+
+def _columns(text: str) -> tuple[str, ...]:
+    if text.count(",") >= _LIST_MAX:
+        raise ReadRefused(Text("Choose at most {count} columns.", count=_LIST_MAX))
+    return parse_paths(text)
+
+
+def _topic_patterns(text: str) -> list[str]:
+    patterns = parse_topic_patterns(text)
+    if len(patterns) > _TOPIC_NAMES_MAX or sum("*" in pattern for pattern in patterns) > _LIST_MAX:
+        raise ReadRefused(
+            Text(
+                "List at most {names} topics, of which at most {patterns} may contain *.",
+                names=_TOPIC_NAMES_MAX,
+                patterns=_LIST_MAX,
+            )
+        )
+    return patterns
+
+
+async def render_reading(
+    request: ConsoleRequest,
+    page: str,
+    reading: Reading,
+    *,
+    topic: str | None,
+    is_live: bool,
+    **values: object,
+) -> Response:
     """Render the page with its first rows, or only further rows if its script asks."""
+
+    def render_rows() -> str:
+        return request.templates.render_part(
+            "message_table_rows.html",
+            request=request,
+            found=message_rows.rows_of(reading.records, reading.search.columns),
+            search=reading.search,
+            word=Word(reading.search.word) if reading.search.word else None,
+            topic=topic,
+            is_live=is_live,
+            contents=contents,
+            links=message_rows,
+        )
+
     return request.render(
         "message_rows.html" if request.http.method == "POST" else page,
         reading=reading,
-        found=await in_thread(message_rows.rows_of, reading.records, reading.search.columns),
+        rows=await in_thread(render_rows),  # large values would block every other user
         filters=used_filters(request),
-        contents=contents,
-        links=message_rows,
+        errors={},
+        conditions_max=_LIST_MAX,
         page_rows=ROWS,
+        topic=topic,
+        is_live=is_live,
         **values,
     )
+
+
+def render_errors(request: ConsoleRequest, page: str, error: InvalidFields, **values: object) -> Response:
+    """Render the page without results, and with each error next to its filter. For a script, raise it."""
+    if request.http.method == "POST":
+        raise error
+
+    values |= {
+        "request": request,
+        "reading": None,
+        "filters": used_filters(request),
+        "errors": error.field_errors,
+        "conditions_max": _LIST_MAX,
+    }
+    return request.console.render(request.http.headers, request.here(), page, error.status, values)
 
 
 def offset_ranges(records: Iterable[Shown]) -> dict[int, list[int]]:

@@ -18,19 +18,19 @@ from ottla.console.pages.message_filters import (
     given_cursor,
     offset_ranges,
     parse_filters,
+    render_errors,
     render_reading,
     row_limit,
     used_filters,
 )
 from ottla.console.rendering import contents, message_rows
-from ottla.console.request import ConsoleRequest, Page
+from ottla.console.request import ConsoleRequest, InvalidFields, Page
 from ottla.overview.records.cursor import Cursor
 from ottla.overview.records.decoding import Decoder, Shown
 from ottla.overview.records.export import json_line
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import at_end, extend, open_cursor
 from ottla.overview.records.reading import read_step
-from ottla.overview.records.search import Search
 from ottla.overview.records.shown_fields import DisplayMask
 from ottla.overview.records.single import Found, read_record
 from ottla.overview.records.threads import in_thread
@@ -50,10 +50,15 @@ async def list_messages(request: ConsoleRequest) -> Response:
     topic = request.parts["topic"]
     is_search = any(map(request.query_values, SEARCHES))
     action = "messages.search" if is_search else "messages.read"
+    try:
+        reading = await _read(request, action, row_limit(request), is_live=is_live)
+    except InvalidFields as error:
+        return render_errors(request, "messages.html", error, topic=topic)
+
     return await render_reading(
         request,
         "messages.html",
-        await _read(request, action, row_limit(request), is_live=is_live),
+        reading,
         topic=topic,
         is_live=is_live,
         is_search=is_search,
@@ -139,7 +144,7 @@ def _decoder(request: ConsoleRequest) -> Decoder:
 async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bool) -> Reading:
     """Read the next records. An audit entry that lists their offsets is stored before they are sent."""
     topic = request.parts["topic"]
-    selection, search = parse_filters(request, wall_ms())
+    selection, search, *_ = parse_filters(request, wall_ms())
     details = {"topic": topic, "filters": used_filters(request)}
     request.audited = action, details  # a refusal gets an entry too
     given = given_cursor(request)
@@ -148,7 +153,7 @@ async def _read(request: ConsoleRequest, action: str, limit: int, *, is_live: bo
         return Reading([], [], None, search)
     if given and given != START:
         cursor = Cursor.from_text(given, len(leaders.topic.partitions))
-        backlog_max = ROWS if search == Search(columns=search.columns) else None
+        backlog_max = None if search.has_filters else ROWS
         notices = await extend(leaders, cursor, selection, backlog_max) if is_live else []
         if not cursor.remaining:
             return Reading([], notices, cursor, search)

@@ -8,75 +8,128 @@ from typing import Final
 from ottla.client.runtime.ports import wall_ms
 from ottla.console.pages.message_filters import (
     START,
+    Filters,
     Reading,
     given_cursor,
     offset_ranges,
     parse_filters,
+    render_errors,
     render_reading,
     row_limit,
     used_filters,
 )
-from ottla.console.request import ConsoleRequest, Page
-from ottla.overview.records.cursor import TimelineCursor
+from ottla.console.request import ConsoleRequest, InvalidFields, Page
+from ottla.overview.records.counts import estimate_counts
+from ottla.overview.records.cursor import TOPICS_MAX, TimelineCursor
 from ottla.overview.records.decoding import Shown
+from ottla.overview.records.threads import in_thread
 from ottla.overview.records.timeline import Timeline
-from ottla.overview.records.topic_patterns import ResolvedTopics, parse_topic_patterns, resolve_topics
+from ottla.overview.records.times import parse_duration
+from ottla.overview.records.topic_patterns import ALL_EXCLUDED, ResolvedTopics, resolve_topics
+from ottla.overview.text import Text
 from ottla.web.messages import Response
 
-_DEFAULTS: Final = {"topics": "*", "since": "1h", "order": "oldest"}
+_DEFAULTS: Final = {"topics": "*", "period": "1h", "order": "oldest"}
 _TOPICS_AT_ONCE: Final = 50
 """With more topics, the page loads without rows, and its script requests the first step."""
+_AUDITED_DENIALS_MAX: Final = 50
+"""How many denied topics an audit entry names. A forged cursor can contain thousands."""
 
 
 async def search_messages(request: ConsoleRequest) -> Response:
     for name, default in _DEFAULTS.items():
         request.query[name] = request.query.get(name, "").strip() or default
-    if given_cursor(request) in ("", START):
-        cursor = TimelineCursor(opened_ms=wall_ms())
-        topics = await resolve_topics(request.cluster, parse_topic_patterns(request.query["topics"]))
-    else:
-        cursor = TimelineCursor.from_text(given_cursor(request))
-        topics = ResolvedTopics(names=[], notices=[], internal=[], excluded=[])
-    reading = await _read(request, cursor, topics)
+
+    try:
+        return await (_start(request) if given_cursor(request) in ("", START) else _continue(request))
+    except InvalidFields as error:
+        return render_errors(request, "search.html", error)
+
+
+async def _start(request: ConsoleRequest) -> Response:
+    """List the topics with their record counts, and read the first step."""
+    cursor = TimelineCursor(opened_ms=wall_ms())
+    filters = _parse_filters(request, cursor)
+    search = filters.search
+    topics = await _resolve_topics(request, filters)
+    if len(topics.names) > _TOPICS_AT_ONCE and not given_cursor(request):
+        return await _render(request, Reading([], [], None, search), topics=topics, counts=[])
+
+    async with request.watcher.readers:
+        listed = topics.names + topics.excluded
+        counts = await estimate_counts(request.cluster, listed, search.since_ms, search.until_ms)
+    largest_first = sorted(counts.items(), key=lambda item: (-(item[1] or 0), item[0]))
+
+    reading = await _read(request, cursor, filters, topics.names)
+    reading = reading._replace(notices=topics.notices + reading.notices)
+    return await _render(request, reading, topics=topics, counts=largest_first)
+
+
+async def _continue(request: ConsoleRequest) -> Response:
+    cursor = await in_thread(TimelineCursor.from_text, given_cursor(request))
+    reading = await _read(request, cursor, _parse_filters(request, cursor), new_topics=[])
+    return await _render(request, reading, topics=None, counts=[])
+
+
+async def _render(request: ConsoleRequest, reading: Reading, **values: object) -> Response:
     return await render_reading(
-        request,
-        "search.html",
-        reading,
-        topic=None,
-        skipped=topics.internal and topics.internal_hint,
-        is_live=False,
-        is_search=True,
+        request, "search.html", reading, topic=None, is_live=False, is_search=True, **values
     )
 
 
-async def _read(request: ConsoleRequest, cursor: TimelineCursor, new_topics: ResolvedTopics) -> Reading:
-    selection, search = parse_filters(request, cursor.opened_ms)  # "1h" means the same time in every step
-    if len(new_topics.names) > _TOPICS_AT_ONCE and not given_cursor(request):
-        return Reading([], [], None, search)
+def _parse_filters(request: ConsoleRequest, cursor: TimelineCursor) -> Filters:
+    """Read the filters. Durations count back from the first step, so that all steps search the same period."""
+    if (period_ms := parse_duration(request.query["period"])) is None:
+        raise _invalid("period", Text("Choose a period."))
+    return parse_filters(request, cursor.opened_ms, default_since_ms=max(0, cursor.opened_ms - period_ms))
+
+
+async def _resolve_topics(request: ConsoleRequest, filters: Filters) -> ResolvedTopics:
+    topics = await resolve_topics(request.cluster, filters.topics, filters.exclusions)
+    if topics.is_all_excluded:
+        raise _invalid("exclude", ALL_EXCLUDED)
+    if len(topics.names) > TOPICS_MAX:
+        raise _invalid("topics", Text("Select at most {count} topics.", count=TOPICS_MAX))
+    return topics
+
+
+def _invalid(name: str, error: Text) -> InvalidFields:
+    return InvalidFields(error, {name: error})
+
+
+async def _read(
+    request: ConsoleRequest, cursor: TimelineCursor, filters: Filters, new_topics: list[str]
+) -> Reading:
     timeline = Timeline(
-        request.cluster, search, request.watcher.services.record_schemas, request.config.masks
+        request.cluster, filters.search, request.watcher.services.record_schemas, request.config.masks
     )
     timeline.seek(cursor.topics)
     async with request.watcher.readers:
-        await timeline.open(new_topics.names, selection)
+        await timeline.open(new_topics, filters.selection)
         records = await timeline.step(row_limit(request))
     cursor.found_paths.update(*timeline.found_paths.values())
+
     await _audit(request, timeline, records)
-    return Reading(records, new_topics.notices + timeline.take_notices(), cursor, search)
+    return Reading(records, timeline.take_notices(), cursor, filters.search)
 
 
 async def _audit(request: ConsoleRequest, timeline: Timeline, records: list[Shown]) -> None:
     """Record each scanned topic, even one without a match: finding nothing is information too."""
-    for topic in sorted(timeline.fetched_topics | timeline.denied_topics):
+    filters = used_filters(request)
+    shown_topics = {record.topic for record in records}  # a topic can be denied after it has returned records
+    for topic in sorted((timeline.fetched_topics - timeline.denied_topics) | shown_topics):
         shown = [record for record in records if record.topic == topic]
-        refusal = {"error": "TOPIC_AUTHORIZATION_FAILED"} if topic in timeline.denied_topics else {}
+        await request.audit(
+            "messages.search", topic=topic, filters=filters, count=len(shown), offsets=offset_ranges(shown)
+        )
+
+    if denied := sorted(timeline.denied_topics):
         await request.audit(
             "messages.search",
-            topic=topic,
-            filters=used_filters(request),
-            count=len(shown),
-            offsets=offset_ranges(shown),
-            **refusal,
+            topics=denied[:_AUDITED_DENIALS_MAX],
+            topic_count=len(denied),
+            filters=filters,
+            error="TOPIC_AUTHORIZATION_FAILED",
         )
 
 

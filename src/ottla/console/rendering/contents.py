@@ -5,6 +5,7 @@ from typing import Final
 
 from ottla.overview.records.decoding import Content, Shown
 from ottla.overview.records.display import in_full, one_line, tokens, visible
+from ottla.overview.records.words import Word
 
 _LINE_MAX = 240
 _FULL_MAX = 200_000
@@ -18,12 +19,43 @@ Pieces = list[tuple[str, str]]
 """Strings with their CSS classes. The class `match` stands for a `<mark>`."""
 
 
-def line(content: Content, *needles: str | None) -> Pieces:
+def line(content: Content, *needles: str | None, word: Word | None = None) -> Pieces:
     """Return a one-line excerpt of the content that includes the first search match."""
+    if word and (pieces := word_line(content, word)):
+        return pieces
+
     pattern = "|".join(re.escape(needle) for needle in needles if needle)
     text = one_line(content, _SEARCHED_MAX if pattern else _LINE_MAX)
     if not pattern or (found := re.search(pattern, text, re.IGNORECASE)) is None:
         return _coloured(content, text[: _LINE_MAX + 1])
+    return _around(content, found)
+
+
+def word_line(content: Content | None, word: Word | None) -> Pieces:
+    """Return a one-line excerpt around a word, or nothing if the content doesn't contain it."""
+    if not (content and word and word.is_in(content)):
+        return []
+
+    excerpt = word.excerpt(content, _BEFORE_MATCH, _LINE_MAX)
+    if excerpt is None:  # an integer
+        return [("match", one_line(content, _LINE_MAX))]
+    if content.format != "binary" and (found := word.pattern.search(one_line(content, _SEARCHED_MAX))):
+        return _around(content, found)
+    return [("", excerpt.before), ("match", excerpt.match), ("", excerpt.after)]
+
+
+def header_line(record: Shown, word: Word | None) -> Pieces:
+    """Return the header that contains a word, if neither the key nor the value does."""
+    if word is None or word.is_in(record.key) or word.is_in(record.value):
+        return []
+    for name, value in record.headers:
+        if pieces := word_line(value, word):
+            return [("json-name", f"{visible(name[:_LINE_MAX])}: "), *pieces]
+    return []
+
+
+def _around(content: Content, found: re.Match[str]) -> Pieces:
+    text = found.string
     start = max(0, found.start() - _BEFORE_MATCH)
     end = found.end() + _LINE_MAX
     coloured = _coloured(content, text[:end])

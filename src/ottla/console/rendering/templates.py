@@ -9,6 +9,7 @@ from typing import Final
 from urllib.parse import quote, urlencode
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
+from markupsafe import Markup
 
 from ottla import __version__
 from ottla.console.rendering import charts, graphs
@@ -84,6 +85,10 @@ class Templates:
             {name: value for name, value in query.items() if value not in (None, "")}, errors="replace"
         )
         return f"{self._base_path}/{path}{given and '?'}{given}"
+
+    def render_part(self, name: str, /, **values: object) -> Markup:
+        """Render HTML that another template inserts. It can be called in a thread."""
+        return Markup(self._jinja.get_template(name).render(values))  # noqa: S704  # the template escapes
 
     def render(
         self, name: str, values: Mapping[str, object], status: int, headers: Mapping[str, str]

@@ -55,6 +55,7 @@ function addStep(page) {
     for (const notice of byId("notices").querySelectorAll("p:not([data-lasting])")) if (!current.includes(notice.textContent)) notice.remove();
   } else byId("rows").append(...rows);
   addNotices(byId("notices"), [...page.getElementById("notices").children]);
+  if (page.getElementById("topic-choices")) byId("topic-choices").replaceWith(page.getElementById("topic-choices"));
   byId("state").replaceWith(page.getElementById("state"));
   byId("progress").value = byId("state").dataset.progress;
   if (rows.length) byId("count").textContent = counted((count += rows.length));
@@ -132,20 +133,32 @@ function download(parts, name) {
   setTimeout(URL.revokeObjectURL, 60_000, href);
 }
 
+/** Update the filter `exclude`. A pattern may cover a topic that is ticked again, so names then replace the patterns. */
+function chooseTopic(exclude, box) {
+  const unticked = [...byId("topic-choices").querySelectorAll("input:not(:checked)")].map(({ value }) => value);
+  exclude.value = (box.checked ? unticked : [exclude.value, box.value]).filter(Boolean).join(",");
+}
+
 function prepareSearch(form) {
   form.addEventListener("formdata", ({ formData }) => {
     for (const [name] of [...formData]) if (!formData.getAll(name).some(Boolean)) formData.delete(name);
   });
   form.addEventListener("input", ({ target }) => {
-    if (target.name === "order") form.requestSubmit();
-    else if (target.value && (target.name === "since" || target.name === "offset")) form.elements.order.value = "oldest";
+    const { since, until, exclude, order } = form.elements;
+    const isTopic = Boolean(target.closest("#topic-choices"));
+    if (isTopic) chooseTopic(exclude, target);
+    if (target.name === "period") since.value = until.value = "";
+    if (target === since) for (const preset of form.querySelectorAll("[name=period]")) preset.checked = false;
+
+    if (isTopic || target.name === "order" || target.name === "period") form.requestSubmit();
+    else if (target.value && (target === since || target.name === "offset")) order.value = "oldest";
   });
 }
 
+if (byId("search")) prepareSearch(byId("search"));
 if (byId("messages")) {
   const pageRows = Number(byId("messages").dataset.rows);
   count = byId("rows").children.length;
-  prepareSearch(byId("search"));
   byId("stop").onclick = stop;
   byId("more").onclick = (event) => (event.preventDefault(), read(pageRows));
   byId("export")?.addEventListener("click", ({ target }) => exportAll(target.dataset));

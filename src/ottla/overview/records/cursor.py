@@ -13,8 +13,11 @@ SPAN_MAX = 2**40
 _RANGE_BYTES_MAX = 48
 _SPARE_BYTES = 2**16
 _TIMELINE_BYTES_MAX = 2**21
+TOPICS_MAX = 10_000
+"""The maximum number of topics in a `TimelineCursor`."""
 _AnyCursor = TypeVar("_AnyCursor", bound=Struct)
 _Offset = Annotated[int, Meta(ge=0, le=2**63 - 1)]
+_TopicName = Annotated[str, Meta(max_length=249)]
 
 
 class ReadRefused(Exception):
@@ -90,7 +93,7 @@ class TimelineCursor(Struct, array_like=True):
     """The position of a search across topics. Its attributes mean the same as those of `Cursor`."""
 
     opened_ms: _Offset
-    topics: dict[Annotated[str, Meta(max_length=249)], Cursor] = field(default_factory=dict)
+    topics: Annotated[dict[_TopicName, Cursor], Meta(max_length=TOPICS_MAX)] = field(default_factory=dict)
     found_paths: set[str] = field(default_factory=set)
 
     @property
