@@ -112,6 +112,15 @@ def test_an_invalid_filter_is_shown_at_its_field(
     assert re.search(f'<input name="{name}"[^>]*aria-invalid="true"><small[^>]*>{error}', page.html)
 
 
+@pytest.mark.parametrize(("topics", "partitions"), [(10_001, 0), (2, 25_001)])
+def test_a_cursor_with_too_many_topics_or_partitions_is_rejected(
+    visitor: Visitor, topics: int, partitions: int
+) -> None:
+    cursor = Cursor(b"", False, True, dict.fromkeys(range(partitions), Range(0, 1)), 0)
+    forged = TimelineCursor(0, {f"t{at}": cursor for at in range(topics)})
+    assert visitor.post("/search", cursor=forged.to_text()).status == 400
+
+
 def test_a_hidden_key_is_neither_listed_nor_found(kafka: Kafka) -> None:
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:
         producer.send(failed := kafka.topic(), HL7, key="Quixote", headers={"__connect.errors.topic": "lab"})

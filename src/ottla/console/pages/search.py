@@ -78,7 +78,7 @@ async def _render(request: ConsoleRequest, reading: Reading, **values: object) -
 
 
 def _parse_filters(request: ConsoleRequest, cursor: TimelineCursor) -> Filters:
-    """Read the filters. Durations count back from the first step, so that all steps search the same period."""
+    """Read the filters. Durations count back from the first step, so all steps search the same period."""
     if (period_ms := parse_duration(request.query["period"])) is None:
         raise _invalid("period", Text("Choose a period."))
     return parse_filters(request, cursor.opened_ms, default_since_ms=max(0, cursor.opened_ms - period_ms))

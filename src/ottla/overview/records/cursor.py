@@ -13,6 +13,8 @@ SPAN_MAX = 2**40
 _RANGE_BYTES_MAX = 48
 _SPARE_BYTES = 2**16
 _TIMELINE_BYTES_MAX = 2**21
+_TIMELINE_PARTITIONS_MAX = 50_000
+_INVALID = Text("The position in the topic is invalid. Start again.")
 TOPICS_MAX = 10_000
 """The maximum number of topics in a `TimelineCursor`."""
 _AnyCursor = TypeVar("_AnyCursor", bound=Struct)
@@ -114,7 +116,10 @@ class TimelineCursor(Struct, array_like=True):
     @classmethod
     def from_text(cls, text: str) -> Self:
         """Parse the result of `to_text`. Raises ReadRefused."""
-        return _from_text(cls, text, _TIMELINE_BYTES_MAX)
+        cursor = _from_text(cls, text, _TIMELINE_BYTES_MAX)
+        if sum(len(topic.ranges) for topic in cursor.topics.values()) > _TIMELINE_PARTITIONS_MAX:
+            raise ReadRefused(_INVALID)
+        return cursor
 
 
 def _to_text(cursor: Struct) -> str:
@@ -126,4 +131,4 @@ def _from_text(class_: type[_AnyCursor], text: str, bytes_max: int) -> _AnyCurso
         data = zlib.decompressobj().decompress(urlsafe_b64decode(text), bytes_max)
         return msgpack.decode(data, type=class_)
     except (ValueError, zlib.error, MsgspecError):
-        raise ReadRefused(Text("The position in the topic is invalid. Start again.")) from None
+        raise ReadRefused(_INVALID) from None

@@ -62,7 +62,7 @@ class Fields:
         return [value for value in self._slots(path) if value is not _ABSENT]
 
     def comparable(self, path: str) -> list[Any]:
-        """Return the values that a condition can match: those at the path, and an HL7 field's first component.
+        """Return the values that a condition can match, which include an HL7 field's first component.
 
         People know a patient as `P-42`, whereas PID-3 contains `P-42^^^NORTH^MR`.
         """
@@ -104,13 +104,13 @@ class Fields:
     def hl7(self) -> Message | None:
         """The HL7 message, if the value is one: as text or as JSON, with or without Connect's envelope."""
         value = self._record.value
-        content = value.text if value and value.format == "HL7" else _payload(self._tree)
+        content: Any = value.text if value and value.format == "HL7" else _payload(self._tree)
         if isinstance(content, str) and content.startswith('"MSH'):  # JsonConverter without schemas
             content = parse_json(content)
 
         try:
             if not (isinstance(content, str) and _HL7_START(content)):
-                return from_json(content) if is_json_form(content) else None
+                return from_json(content) if isinstance(content, dict) and is_json_form(content) else None
             if sum(map(content.count, "|~\r\n")) <= PARTS_MAX:
                 return Message.from_text(content)
         except Hl7Error:

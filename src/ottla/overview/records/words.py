@@ -12,7 +12,9 @@ from ottla.schemas.hl7.charsets import declared_encoding
 from ottla.schemas.hl7.delimiters import delimiters_of
 from ottla.schemas.hl7.errors import Hl7Error
 
-_JSON_ESCAPES: Final = re.compile(r'(?:\\u[0-9a-fA-F]{4}|\\["\\/bfnrt])++')
+_JSON_ESCAPE: Final = r'\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])'
+_JSON_ESCAPES: Final = re.compile(f"{_JSON_ESCAPE}(?:{_JSON_ESCAPE})*+")
+"""Matches a run of escapes, so that surrogate pairs stay together."""
 _HL7_HEADER: Final = re.compile(r"MSH([^\w\s])([^\w\s]{3,5}?)(?:\1[^\r\n]{0,4096}|[\r\n])")
 _LINE_BREAKS: Final = re.compile(r"[\r\n\t]+")
 _NESTING_MAX: Final = 3
