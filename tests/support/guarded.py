@@ -26,7 +26,7 @@ def guarded_broker(**settings: str) -> Iterator[tuple[Kafka, dict[str, str]]]:
         "authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super_users": "User:ANONYMOUS;User:root",
     }
-    with broker(**config, **settings) as kafka:
+    with broker(**config | settings) as kafka:
         kafka._loop.run(_add_users(f"127.0.0.1:{plain}"))
         keys = {
             "kafka.bootstrap.servers": f"127.0.0.1:{sasl}",

@@ -33,6 +33,8 @@ class ConsoleConfig(ServiceConfig):
     bootstrap_servers: list[str] = setting(default=["localhost:9092"], key="kafka.bootstrap.servers")
     base_path: str = ""
     host_names: list[str] = setting(default=[])
+    sso_token_header: str = ""
+    sso_logout_url: str = "/oauth2/sign_out"
     is_read_only: bool = setting(default=False, key="read.only")
     audit_file: Path | None = None
     audit_topic: str = ""
@@ -44,6 +46,13 @@ class ConsoleConfig(ServiceConfig):
         self.base_path = self.base_path.rstrip("/")
         if not re.fullmatch(r"(/[\w~-][\w.~-]*)*", self.base_path, re.ASCII):
             raise invalid("base.path", self.base_path, "A base path has the form /console")
+        if not re.fullmatch(r"[\w-]*", self.sso_token_header, re.ASCII):
+            advice = "Use the name of a header, such as X-Forwarded-Access-Token"
+            raise invalid("sso.token.header", self.sso_token_header, advice)
+        if not re.fullmatch(r"(/|https?://)[!-~]*", self.sso_logout_url):
+            raise invalid(
+                "sso.logout.url", self.sso_logout_url, "Use a URL, or a path such as /oauth2/sign_out"
+            )
         for key, urls in (
             ("connect.url", self.connect_url),
             ("schema.registry.url", self.schema_registry_url),

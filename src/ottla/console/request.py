@@ -12,6 +12,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.runtime.ports import wall_ms
 from ottla.console.access.audit import AuditTrail, user_name
 from ottla.console.access.cookies import read_cookie, set_cookie
+from ottla.console.access.single_sign_on import forwarded_credentials
 from ottla.console.access.tickets import Tickets
 from ottla.console.config import ConsoleConfig
 from ottla.console.rendering.language import preferred_language
@@ -22,6 +23,7 @@ from ottla.overview.records.times import parse_time
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request, Response
+from ottla.web.tokens import person_of
 from ottla.web.users import Credentials
 
 
@@ -37,6 +39,12 @@ class Console:
     """The templates by language code."""
     verifies_names: bool
     """Whether users log in with a password or a token, and not with a certificate or not at all."""
+
+    def browser_credentials(self, headers: Mapping[str, str]) -> Credentials | None:
+        """Return the token that the proxy has forwarded, or the credentials from the login form."""
+        if header := self.config.sso_token_header:
+            return forwarded_credentials(header, headers)
+        return self.tickets.credentials(headers)
 
     def log_out(self, headers: Mapping[str, str]) -> None:
         """Revoke a browser's ticket. After a user's last ticket, stop polling on behalf of that user."""
@@ -85,18 +93,21 @@ class ConsoleRequest:
         self.config = console.config
         self.parts = {key: name_in_path(part) for key, part in http.parts.items()}
         self.query = dict(http.parameters)
-        self.user_name = self.name_of(http.credentials)
-        """Empty if the console has no authentication."""
+        self.credentials = http.credentials
+        """The verified credentials. The login and logout pages set them, because those pages are public."""
         self.templates = console.templates_for(http.headers)
         self.url = self.templates.url
         self.audited: tuple[str, Mapping[str, object]] | None = None
 
-    def name_of(self, credentials: Credentials) -> str:
-        return user_name(credentials, is_verified=self.console.verifies_names, claim=self.config.user_claim)
+    @property
+    def user_name(self) -> str:
+        """Empty if the console has no authentication."""
+        is_verified = self.console.verifies_names
+        return user_name(self.credentials, is_verified=is_verified, claim=self.config.user_claim)
 
     @cached_property
     def watcher(self) -> Watcher:
-        return self.console.watchers.of(self.http.user, self.http.credentials, self.user_name)
+        return self.console.watchers.of(self.http.user, self.credentials, self.user_name)
 
     @property
     def cluster(self) -> Cluster:
@@ -144,7 +155,9 @@ class ConsoleRequest:
 
         If the handler then fails, the trail gets a second entry with the error. Raises HttpError.
         """
-        await self.console.audit.write(self.user_name or "ANONYMOUS", self.http.address, action, details)
+        person = person_of(self.credentials) if self.console.verifies_names else None
+        entry = {"sub": person.sub, **details} if person else details
+        await self.console.audit.write(self.user_name or "ANONYMOUS", self.http.address, action, entry)
         self.audited = action, details
 
     def check_not_audit_topic(self, topic: str | None) -> None:

@@ -9,6 +9,7 @@ from importlib import import_module
 from typing import Final
 
 from ottla.console import pages
+from ottla.console.access.single_sign_on import explain_rejection
 from ottla.console.request import Console, ConsoleRequest, Page
 from ottla.console.watching.denials import IS_POLLING
 from ottla.console.watching.watcher import StillLoading
@@ -89,6 +90,8 @@ def _name_in_form(console: Console, http: Request) -> str:
 
 def error_page(console: Console, error: HttpError, headers: Mapping[str, str], address: str) -> Response:
     """Render an error: as a page or the login form for browsers, and as JSON for other clients."""
+    if error.status == HTTPStatus.UNAUTHORIZED and console.config.sso_token_header:
+        return _token_rejection(console, error, headers, address)
     if error.status == HTTPStatus.UNAUTHORIZED:
         console.log_out(headers)  # otherwise each further request would count as a failed authentication
         if "X-Ottla-Script" in headers:  # a browser would ask for the password, and keep it after the logout
@@ -99,6 +102,24 @@ def error_page(console: Console, error: HttpError, headers: Mapping[str, str], a
     if isinstance(error, StillLoading):
         template = "loading.html"
     return console.render(headers, address, template, error.status, {"error": error})
+
+
+def _token_rejection(
+    console: Console, error: HttpError, headers: Mapping[str, str], address: str
+) -> Response:
+    """Explain why single sign-on has failed."""
+    has_token = console.browser_credentials(headers) is not None
+    is_page = "text/html" in headers.get("Accept", "")
+    if not (has_token or is_page or "X-Ottla-Script" in headers):
+        return error_response(error)  # a program such as Prometheus, which sends a password
+
+    explained = HttpError(error.status, explain_rejection(console.config.sso_token_header, headers))
+    if not is_page:
+        return error_response(explained)
+
+    # A request without a token has probably bypassed the proxy, so the proxy's paths would not work.
+    values = {"error": explained, "logout_url": console.config.sso_logout_url if has_token else ""}
+    return console.render(headers, address, "token_rejected.html", error.status, values)
 
 
 async def _respond(console: Console, page: Page, http: Request) -> Response:

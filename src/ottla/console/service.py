@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 
 from ottla.console.access.audit import open_audit_trail
+from ottla.console.access.single_sign_on import check_brokers_verify_tokens
 from ottla.console.access.tickets import Tickets
 from ottla.console.config import ConsoleConfig
 from ottla.console.rendering.language import NAMES, Language
@@ -27,6 +28,9 @@ async def running_console(config: ConsoleConfig, sockets: Sequence[socket.socket
 
     The cluster may still be unavailable.
     """
+    if config.sso_token_header:
+        check_brokers_verify_tokens(config)
+
     async with open_audit_trail(config) as audit, aclosing(Watchers(config)) as watchers:
         console = Console(
             config=config,
@@ -54,7 +58,8 @@ def _service(console: Console, sockets: Sequence[socket.socket]) -> Service:
     return replace(
         service,
         sockets=sockets,
-        cookie_credentials=console.tickets.credentials,
+        browser_credentials=console.browser_credentials,
+        allows_navigation=bool(config.sso_token_header),
         on_refused_credentials=console.audit.write_refused_login,
         error_page=partial(error_page, console),
         host_names=[

@@ -25,10 +25,19 @@ def check_host(host: str, names: Collection[str]) -> None:
         raise HttpError(HTTPStatus.FORBIDDEN, text) from None
 
 
-def check_initiator(headers: Mapping[str, str]) -> None:
-    """Refuse cross-site requests without `Origin`, such as for images and frames. Raises HttpError."""
-    is_foreign = headers.get("Sec-Fetch-Site") in ("cross-site", "same-site")
-    if is_foreign and "Origin" not in headers and headers.get("Sec-Fetch-User") != "?1":  # a click on a link
+def check_initiator(method: str, headers: Mapping[str, str], *, allows_navigation: bool) -> None:
+    """Refuse cross-site requests without `Origin`, such as for images and frames. Raises HttpError.
+
+    A click on a link is accepted. With `allows_navigation`, so is any other top-level GET navigation.
+    """
+    if headers.get("Sec-Fetch-Site") not in ("cross-site", "same-site") or "Origin" in headers:
+        return
+
+    if allows_navigation:
+        is_allowed = method == "GET" and headers.get("Sec-Fetch-Dest") == "document"
+    else:
+        is_allowed = headers.get("Sec-Fetch-User") == "?1"
+    if not is_allowed:
         raise HttpError(HTTPStatus.FORBIDDEN, _FOREIGN)
 
 

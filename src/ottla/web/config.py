@@ -55,7 +55,7 @@ class ServiceConfig(Configurable):
     access_control_allow_origin: list[str] = setting(default=[])
     """Sites whose pages may call the REST interface, such as `https://portal.example`."""
     user_claim: str = setting(default="sub", key="sasl.oauthbearer.sub.claim.name")
-    """The claim of a token that names the user in the log. Give it the same value as on the brokers."""
+    """The token claim that names the user in the log. ACLs use the brokers' claim, which can differ."""
 
     @classmethod
     def of(cls, properties: Mapping[str, str]) -> Self:

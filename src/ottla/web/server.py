@@ -109,7 +109,7 @@ class _Stages:
         host = self._host(request)
         if (self._listener.is_local or service.checks_every_host) and not service.is_behind_proxy:
             browsers.check_host(host, service.host_names)
-        browsers.check_initiator(request.headers)
+        browsers.check_initiator(request.method, request.headers, allows_navigation=service.allows_navigation)
         headers = browsers.check_origin(request.headers.get("Origin"), host, service.allowed_origins)
         if headers and request.method not in ("OPTIONS", *service.allowed_methods):
             raise HttpError(HTTPStatus.FORBIDDEN, f"Pages of other sites may not use {request.method}.")
@@ -151,7 +151,7 @@ class _Stages:
     def _credentials(self, request: web.BaseRequest) -> Credentials:
         if self._service.authenticator is None:
             return Credentials()
-        if (of_cookie := self._service.cookie_credentials) and (found := of_cookie(request.headers)):
+        if (find := self._service.browser_credentials) and (found := find(request.headers)):
             return found
         subject = ""
         tls = request.get_extra_info("ssl_object")

@@ -27,7 +27,7 @@ class Service:
     tls_context: Callable[[], SSLContext] | None = None
     """Returns the context for each new connection. By default, it is created from `tls`."""
     authenticator: Authenticator | None = None
-    cookie_credentials: Callable[[Mapping[str, str]], Credentials | None] | None = None
+    browser_credentials: Callable[[Mapping[str, str]], Credentials | None] | None = None
     """Finds the credentials of a browser in the headers of its request."""
     error_page: Callable[[HttpError, Mapping[str, str], str], Response] | None = None
     """Builds the error response from the error, the request headers, and the path with its query string.
@@ -46,6 +46,8 @@ class Service:
     """The names that are accepted in the `Host` header, besides `localhost` and IP addresses."""
     checks_every_host: bool = False
     """Whether the `Host` header is checked on all listeners, and not only on loopback listeners."""
+    allows_navigation: bool = False
+    """Whether other sites may send the browser here without a click, as an identity provider does."""
     allowed_origins: Collection[str] = ()
     """Sites whose pages may call the service, such as `https://portal.example`."""
     allowed_methods: Collection[str] = ("GET", "HEAD", "POST")

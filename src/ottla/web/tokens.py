@@ -1,10 +1,17 @@
 """Reads the tokens of users. The brokers verify them, so their signatures need no check here."""
 
 from contextlib import suppress
-from typing import Any
+from typing import Any, NamedTuple
 
 from ottla.client.runtime.ports import wall_ms
 from ottla.web.users import Credentials
+
+
+class Person(NamedTuple):
+    """The owner of a token. Unlike a name, this pair is unique and stable (OpenID Connect Core, 5.7)."""
+
+    issuer: str
+    sub: str
 
 
 def _claims(credentials: Credentials) -> dict[str, Any]:
@@ -22,6 +29,20 @@ def login_name(credentials: Credentials, claim: str) -> str:
     """Return the user name that goes with a password, or that a token has in `claim`."""
     claims = _claims(credentials)
     return str(claims.get(claim) or claims.get("sub") or credentials.name)
+
+
+def person_of(credentials: Credentials) -> Person | None:
+    """Return the owner of a verified token, or None for a password or a token without these claims."""
+    match _claims(credentials):
+        case {"iss": str(issuer), "sub": str(sub)} if sub:
+            return Person(issuer, sub)
+    return None
+
+
+def issued_at_s(credentials: Credentials) -> float:
+    """Return when a token was issued, in seconds since 1970, or 0 if that is unknown."""
+    issued_s = _claims(credentials).get("iat")
+    return issued_s if isinstance(issued_s, int | float) else 0
 
 
 def has_expired(credentials: Credentials) -> bool:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Page, Route, expect
 
 from ottla.client.schemas import SchemaRegistry
 from ottla.client.schemas.schema import ResolvedSchema
@@ -182,3 +182,19 @@ def test_a_large_export_ends_early_and_says_so(page: Page, url: str, kafka: Kafk
         page.get_by_role("button", name="Export").click()
     assert 0 < len(Path(download.value.path()).read_text().splitlines()) <= 5_000
     expect(page.locator("#export-notices")).to_contain_text("the file is incomplete")
+
+
+@pytest.mark.parametrize("button", [".toggle", "#export"])
+def test_the_page_reloads_when_a_proxy_redirects_its_script(
+    page: Page, url: str, topic: str, button: str
+) -> None:
+    def redirect_scripts(route: Route) -> None:
+        if "x-ottla-script" in route.request.headers:
+            route.fulfill(status=302, headers={"Location": "https://login.example/"})
+        else:
+            route.fulfill(content_type="text/html", body="<h1>The provider's login</h1>")
+
+    page.goto(f"{url}/topics/{topic}/messages")
+    page.route(f"{url}/topics/**", redirect_scripts)
+    page.locator(button).first.click()
+    expect(page.get_by_role("heading")).to_have_text("The provider's login")

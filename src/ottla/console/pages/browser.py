@@ -21,6 +21,11 @@ _YEAR_S: Final = 365 * 86_400
 
 
 async def log_in(request: ConsoleRequest) -> Response:
+    if request.config.sso_token_header:
+        raise HttpError(
+            HTTPStatus.FORBIDDEN, Text("This console uses single sign-on instead of a login form.")
+        )
+
     name, password, token = (request.form.get(field, "") for field in ("name", "password", "token"))
     credentials = (
         read_credentials(f"Bearer {token}", "") if token.strip() else password_credentials(name, password)
@@ -31,18 +36,33 @@ async def log_in(request: ConsoleRequest) -> Response:
         if error.status != HTTPStatus.UNAUTHORIZED:
             raise
         raise HttpError(HTTPStatus.FORBIDDEN, Text("Incorrect username, password or token.")) from None
-    request.user_name = request.name_of(credentials)
+    request.credentials = credentials
     await request.audit("login")
     return _back(request, _ticket_cookie(request, request.console.tickets.issue(credentials)))
 
 
 async def log_out(request: ConsoleRequest) -> Response:
+    if request.config.sso_token_header:
+        return await _log_out_of_proxy(request)
+
     if credentials := request.console.tickets.credentials(request.http.headers):
         request.console.log_out(request.http.headers)
-        request.user_name = request.name_of(credentials)
+        request.credentials = credentials
         with suppress(HttpError):  # the error is logged, and must not prevent the logout
             await request.audit("logout")
     return request.redirect(request.url(), headers=_ticket_cookie(request, ""))
+
+
+async def _log_out_of_proxy(request: ConsoleRequest) -> Response:
+    """End the proxy's session, even if the token can't be verified or the audit trail can't be written."""
+    if credentials := request.console.browser_credentials(request.http.headers):
+        with suppress(HttpError):
+            # Verify first, or a forged token could stop someone else's watcher and be audited in their name.
+            await request.http.log_in(credentials)
+            request.credentials = credentials
+            request.console.watchers.end(credentials)
+            await request.audit("logout")
+    return request.redirect(request.config.sso_logout_url)
 
 
 async def set_preference(request: ConsoleRequest) -> Response:

@@ -4,9 +4,20 @@ const UPDATE_MS = 5000;
 const updates = document.getElementById("updates");
 let newestUpdate = 0;
 
+/**
+ * Send a request to the console. Only a proxy redirects these requests, when its session has ended. A script can't follow
+ * that redirect to the identity provider, so reload the page. The promise then never settles, which stops the caller.
+ */
+export async function request(url, options) {
+  const response = await fetch(url, { ...options, redirect: "manual" });
+  if (response.type !== "opaqueredirect") return response;
+  location.reload();
+  return new Promise(() => {});
+}
+
 /** Request a page of the console, and return the response with its parsed document. */
 export async function load(url, options = {}) {
-  const response = await fetch(url, { ...options, headers: { Accept: "text/html", "X-Ottla-Script": "1" } });
+  const response = await request(url, { ...options, headers: { Accept: "text/html", "X-Ottla-Script": "1" } });
   if (response.status === 401) location.reload();
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   localize(page);

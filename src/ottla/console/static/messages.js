@@ -1,7 +1,7 @@
 // Reads further steps of a list, a search, the live view and an export. The server keeps no state: each step has a cursor.
 
 // The same address as in the page, or the browser would run that script twice.
-const { load, note } = await import(`./console.js${new URL(import.meta.url).search}`);
+const { load, note, request } = await import(`./console.js${new URL(import.meta.url).search}`);
 
 const POLL_MS = 1000;
 const LIVE_ROWS_MAX = 300;
@@ -108,7 +108,7 @@ async function exportAll({ url, name }) {
     do {
       const body = new URLSearchParams({ cursor });
       const headers = { "X-Ottla-Script": "1" };
-      const response = await fetch(url + location.search, { method: "POST", headers, body, signal: exporting.signal });
+      const response = await request(url + location.search, { method: "POST", headers, body, signal: exporting.signal });
       if (!response.ok) return byId("export-notices").append(note((await response.json()).message));
       const bytes = new Uint8Array(await response.arrayBuffer());
       const start = bytes.indexOf(10) + 1;

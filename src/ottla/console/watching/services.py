@@ -49,10 +49,15 @@ class RestService:
             self.keys |= {prefix + key.removeprefix("kafka."): text for key, text in trust.items()}
         name, _, password = self.keys.get(f"{prefix}basic.auth.user.info", "").partition(":")
         are_private = all(map(is_private, self.urls))
-        self.credentials = user if user and are_private and not name else Credentials(name, password)
+        self._forwards_user = are_private and not name
+        self.credentials = user if user and self._forwards_user else Credentials(name, password)
         tls = peer_context(tls_settings(self.keys, prefix))
-        headers = {"Authorization": value} if (value := self.credentials.authorization) else {}
-        self._client = RestClient(self.urls, HttpClient(tls, response_bytes_max=_RESPONSE_BYTES_MAX), headers)
+        self._http = HttpClient(tls, response_bytes_max=_RESPONSE_BYTES_MAX)
+
+    def renew(self, user: Credentials) -> None:
+        """Use the user's new token from now on, if this service receives the user's credentials."""
+        if self._forwards_user:
+            self.credentials = user
 
     async def get(self, shape: type[Result], *parts: object, query: str = "") -> Result:
         """Get a resource, and decode it as the type `shape`. Raises HttpError.
@@ -88,8 +93,11 @@ class RestService:
             query and f"?{query}"
         )
         timeout_s = _TIMEOUT_S if method == "GET" and not is_slow else _CHANGE_TIMEOUT_S
+        headers = {"Authorization": value} if (value := self.credentials.authorization) else {}
         try:
-            return await self._client.call(method, path, body, timeout_s=timeout_s)
+            return await RestClient(self.urls, self._http, headers).call(
+                method, path, body, timeout_s=timeout_s
+            )
         except HttpError as error:
             if error.status == HTTPStatus.UNAUTHORIZED:  # must not log the user out of the console
                 raise HttpError(HTTPStatus.FORBIDDEN, f"{', '.join(self.urls)}: {error}") from None
@@ -103,7 +111,7 @@ class RestService:
             raise self._unexpected() from None
 
     async def aclose(self) -> None:
-        await self._client.http.aclose()
+        await self._http.aclose()
 
     def _unexpected(self) -> HttpError:
         text = Text("{url} sent an unexpected response. Is it the right address?", url=", ".join(self.urls))
@@ -118,9 +126,14 @@ class Services:
         self.connect = RestService(config, "connect.", user)
         self.schemas = RestService(config, "schema.registry.", user)
 
-    @cached_property
-    def registry(self) -> "SchemaRegistry | None":
-        """The client that finds the schemas of records."""
+    def renew(self, user: Credentials) -> None:
+        """Use the user's new token from now on."""
+        self.connect.renew(user)
+        self.schemas.renew(user)
+        vars(self).pop("record_schemas", None)  # its client has the previous token
+
+    def _new_registry(self) -> "SchemaRegistry | None":
+        """Return a client that finds the schemas of records."""
         if not self.schemas.urls:
             return None
         from ottla.client.schemas import SchemaRegistry  # needs optional packages
@@ -136,7 +149,7 @@ class Services:
 
     @cached_property
     def record_schemas(self) -> Schemas:
-        return Schemas(self.registry)
+        return Schemas(self._new_registry())
 
     async def aclose(self) -> None:
         await self.connect.aclose()

@@ -20,6 +20,7 @@ from ottla.overview.text import Text
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.protocol.errors import KafkaError
 from ottla.web.errors import HttpError, unavailable
+from ottla.web.tokens import Person, has_expired, issued_at_s, person_of
 from ottla.web.users import Credentials, User
 
 _POLL_S: Final = 5
@@ -50,7 +51,13 @@ class StillLoading(HttpError):
 class Watcher:
     """The connections and the snapshots of one user."""
 
-    def __init__(self, settings: ClientSettings, services: Services, user_name: str) -> None:
+    def __init__(
+        self, settings: ClientSettings, services: Services, user_name: str, *, credentials: Credentials
+    ) -> None:
+        """`credentials` are those in `settings`. They are empty for the console's own watcher."""
+        self._credentials = credentials
+        if credentials.token and settings.sasl_mechanism == "OAUTHBEARER":  # `renew` can replace the token
+            settings = replace(settings, sasl_oauth_token=lambda: self._credentials.token)
         settings = replace(
             settings,
             client_id="ottla-console",
@@ -100,20 +107,40 @@ class Watcher:
         self._is_wanted.set()
         await self._wait(self._next_poll, timeout_s)
 
+    def renew(self, credentials: Credentials) -> None:
+        """Switch to another verified token of the same person, unless it is older than the current one.
+
+        A person with two browsers has two valid tokens. Open connections send the new token when the brokers
+        ask them to re-authenticate.
+        """
+        if credentials == self._credentials:
+            return
+
+        is_paused = has_expired(self._credentials)
+        if is_paused or issued_at_s(credentials) >= issued_at_s(self._credentials):
+            self._credentials = credentials
+            self.services.renew(credentials)
+        if is_paused:
+            self._is_wanted.set()
+
     def end(self) -> None:
         """Stop after the current poll."""
         self._is_ended = True
         self._is_wanted.set()
 
     async def run(self) -> None:
-        """Poll the cluster until this watcher has been unused for as long as the history reaches back."""
+        """Poll the cluster until this watcher has been unused for as long as the history reaches back.
+
+        Polling pauses while the user's token is expired.
+        """
         IS_POLLING.set(True)
         while not self._is_ended and _now_s() - self.used_s < SPAN_MS / 1000:
             self._is_wanted.clear()
             ended = self._next_poll
             self._next_poll = asyncio.Event()
             began_s = _now_s()
-            await self._poll()
+            if not has_expired(self._credentials):
+                await self._poll()
             self._poll_s = _now_s() - began_s
             ended.set()
             await self._wait(
@@ -145,7 +172,7 @@ class Watcher:
 
 
 class Watchers:
-    """One watcher for each set of Kafka credentials.
+    """One watcher for each set of Kafka credentials, or for each person with single sign-on.
 
     Users without credentials share the console's own watcher.
     """
@@ -153,41 +180,51 @@ class Watchers:
     def __init__(self, config: ConsoleConfig) -> None:
         self._config = config
         self._own_settings = config.client_settings()
-        self._watchers: dict[Credentials | None, Watcher] = {}
+        self._watchers: dict[Credentials | Person | None, Watcher] = {}
         self._tasks: set[asyncio.Task[None]] = set()
 
     def of(self, user: User, credentials: Credentials, name: str) -> Watcher:
         """Return the watcher of a user, and start it if necessary. Raises HttpError."""
-        key = None if user.settings is None else credentials
+        key = None if user.settings is None else self._key(credentials)
         if key not in self._watchers:
             own = [
                 login
                 for login, watcher in self._watchers.items()
-                if login and name and watcher.user_name == name
+                if isinstance(login, Credentials) and name and watcher.user_name == name
             ]
             if len(own) >= _LOGINS_PER_USER_MAX:
                 self.end(min(own, key=lambda login: self._watchers[login].used_s))
             if len(self._watchers) >= _USERS_MAX:
                 text = Text("This console is already serving {n} users. Try again later.", n=_USERS_MAX)
                 raise HttpError(HTTPStatus.SERVICE_UNAVAILABLE, text)
-            self._watchers[key] = Watcher(
-                user.settings or self._own_settings, Services(self._config, key), name
-            )
+            self._watchers[key] = self._new_watcher(user, credentials, name)
             self._tasks.add(task := asyncio.create_task(self._run(key, self._watchers[key])))
             task.add_done_callback(self._tasks.discard)
+        elif isinstance(key, Person):
+            self._watchers[key].renew(credentials)
         self._watchers[key].used_s = _now_s()
         return self._watchers[key]
 
     def end(self, credentials: Credentials) -> None:
         """Stop the watcher for these credentials. The next request with them starts a new watcher."""
-        if watcher := self._watchers.pop(credentials, None):
+        if watcher := self._watchers.pop(self._key(credentials), None):
             watcher.end()
 
     async def aclose(self) -> None:
         if running := [task for task in self._tasks if task.cancel()]:
             await asyncio.wait(running)
 
-    async def _run(self, key: Credentials | None, watcher: Watcher) -> None:
+    def _key(self, credentials: Credentials) -> Credentials | Person:
+        """With single sign-on, the proxy keeps replacing a person's token, and their charts must survive."""
+        person = person_of(credentials) if self._config.sso_token_header else None
+        return person or credentials
+
+    def _new_watcher(self, user: User, credentials: Credentials, name: str) -> Watcher:
+        if user.settings is None:
+            return Watcher(self._own_settings, Services(self._config, None), name, credentials=Credentials())
+        return Watcher(user.settings, Services(self._config, credentials), name, credentials=credentials)
+
+    async def _run(self, key: Credentials | Person | None, watcher: Watcher) -> None:
         try:
             await watcher.run()
         finally:
