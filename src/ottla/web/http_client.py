@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 from ottla.client.core.settings import ClientSettings
 from ottla.host.system_calls import error_text
-from ottla.net.listening import is_private as is_private
+from ottla.net.listening import is_private
 from ottla.net.tls.settings import TlsError
 from ottla.web.messages import Response
 from ottla.web.users import Credentials

@@ -9,10 +9,11 @@ from urllib.parse import quote
 import msgspec
 
 from ottla.console.config import ConsoleConfig
+from ottla.net.listening import is_private
 from ottla.overview.records.registered import Schemas
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
-from ottla.web.http_client import HttpClient, PeerUnreachable, is_private
+from ottla.web.http_client import HttpClient, PeerUnreachable
 from ottla.web.rest_client import RestClient, UnexpectedResponse
 from ottla.web.tls import peer_context, tls_settings
 from ottla.web.users import Credentials
