@@ -1,18 +1,22 @@
 """A word is found wherever it stands, and no search misses a record without saying so."""
 
 import json
+import time
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from ottla.client.schemas import SchemaRegistry
 from ottla.client.serdes.schema_ids import KEY_HEADER
+from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.decoding import Decoder
 from ottla.overview.records.fields import Fields
 from ottla.overview.records.json_values import Term
 from ottla.overview.records.masking import DisplayMasks
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Condition, Matcher, Search, parse_condition
+from ottla.overview.records.topic_patterns import parse_topic_patterns
 from ottla.schemas.hl7.delimiters import STANDARD
 from ottla.schemas.hl7.json_form import to_json
 from ottla.schemas.hl7.message import Message
@@ -47,6 +51,8 @@ def envelope(payload: object) -> bytes:
         (b"MSH|^~\\&|A\rPID|1||M\\XFC\\ller\r", "Müller"),
         (b"\xff\x02P-4\x02", "P-4"),
         (b"\x02M\xfcller", "Müller"),
+        ("\ufeff<id>P-4</id>".encode("utf-16-le"), "P-4"),
+        ("\ufeff<id>P-4</id>".encode("utf-16-be"), "P-4"),
         ((42).to_bytes(4), "42"),
         ((-42).to_bytes(8, signed=True), "-42"),
     ],
@@ -125,6 +131,43 @@ def test_a_hidden_key_is_reported_even_if_it_was_visible_in_another_record() -> 
     matcher.matching([stored(b"", b"p2")])
     matcher.matching([stored(b"", b"p2", **{"__connect.errors.topic": b"lab"})])
     assert matcher.notices
+
+
+@pytest.mark.parametrize(
+    "search", [Search(key="123456"), Search(word="123456"), Search(where=(Condition("key", "123456"),))]
+)
+def test_an_undecoded_avro_key_is_reported_although_it_has_the_size_of_a_long(search: Search) -> None:
+    def is_reported(decoder: Decoder, key: bytes, value: bytes) -> bool:
+        matcher = Matcher(search, decoder)
+        assert not matcher.matching([stored(value, key)])
+        return bool(matcher.notices)
+
+    key = avro("long", "123456")
+    assert len(key) == 8
+    assert is_reported(Decoder(Schemas(SchemaRegistry("http://127.0.0.1:1"))), key, b"{}")
+    assert is_reported(PLAIN, key, avro("string", '"admitted"'))
+
+    long = (123_456_789).to_bytes(8)
+    assert not is_reported(PLAIN, long, b"{}")
+    assert not is_reported(PLAIN, long, long)
+
+
+def test_a_name_is_found_in_hl7_with_a_seven_bit_japanese_character_set() -> None:
+    record = stored(f"MSH|^~\\&{'|' * 16}~ISO IR87\rPID|1||P-4||山田^太郎\r".encode("iso2022_jp"))
+    assert finds(PLAIN, record, word="山田")
+    assert finds(PLAIN, record, where=(Condition("PID-5", "山田"),))
+
+
+def test_a_long_word_does_not_make_the_search_of_a_repetitive_value_slow() -> None:
+    started_s = time.thread_time()
+    assert not finds(PLAIN, stored(b"A" * 200_000), word="A" * 3_000)  # Base64 of zeros
+    assert time.thread_time() - started_s < 1
+
+
+def test_a_topic_pattern_cannot_be_longer_than_a_topic_name() -> None:
+    assert parse_topic_patterns("a" * 249)
+    with pytest.raises(ReadRefused):
+        parse_topic_patterns("*a" * 125)
 
 
 _TERMS = st.sampled_from(

@@ -6,6 +6,7 @@ bytes, no sizes, and no errors that depend on the content.
 
 import json as standard_json
 import re
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from functools import lru_cache
 from typing import Any, Final, Literal, NamedTuple
 
@@ -218,7 +219,7 @@ def _hl7_text(data: bytes) -> str:
 
     In another character set, a part of a character could look like a delimiter.
     """
-    if data.isascii():
+    if data.isascii() and b"\x1b" not in data:  # ISO 2022 writes Japanese with ASCII bytes and escapes
         return data.decode()
     header = data.lstrip().partition(b"\r")[0].partition(b"\n")[0].decode("latin-1")
     try:
@@ -254,6 +255,14 @@ def as_text(data: bytes) -> str:
         return data.decode()
     except UnicodeError:
         return data.decode("latin-1")
+
+
+def possible_texts(data: bytes) -> list[str]:
+    """Return the readings of binary data as UTF-8, as Latin-1 and, after a byte order mark, as UTF-16."""
+    texts = [data.decode(errors="replace"), as_text(data)]
+    if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
+        texts.append(data.decode("utf-16", errors="replace"))
+    return list(dict.fromkeys(texts))
 
 
 def _protobuf_json(tree: Any) -> str:

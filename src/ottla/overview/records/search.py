@@ -9,12 +9,13 @@ from typing import Final, NamedTuple
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.serdes.schema_ids import KEY_HEADER
 from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Content, Decoder, as_text
+from ottla.overview.records.decoding import Content, Decoder, possible_texts
 from ottla.overview.records.display import unescaped
 from ottla.overview.records.fields import Fields, parse_path
 from ottla.overview.records.json_values import Term
 from ottla.overview.records.keys import ExactKey
 from ottla.overview.records.prechecks import ConditionCheck, PathCheck, is_in_value
+from ottla.overview.records.registered import REGISTRY_PROBLEMS
 from ottla.overview.records.words import Word
 from ottla.overview.text import Text
 
@@ -90,6 +91,22 @@ class _Needle:
         return self.is_in(text) or ("\\" in text and self.is_in(unescaped(text)))
 
 
+def _is_integer(content: Content) -> bool:
+    """Return whether undecoded data counts as an integer, whose first bytes can look like a schema id.
+
+    Short Avro data can have the same size, so nothing counts as an integer while the registry is failing.
+    """
+    return content.number is not None and content.problem not in REGISTRY_PROBLEMS
+
+
+def _is_integer_key(key: Content, record: RawRecord, decoder: Decoder) -> bool:
+    """Like `_is_integer`, but a key probably has a schema if the value is undecoded for the same reason."""
+    if not _is_integer(key):
+        return False
+    value = decoder.value(record)
+    return value is None or value.problem != key.problem or _is_integer(value)
+
+
 class Matcher:
     """Applies a search to records. Its calls can block while the decoder waits for the registry."""
 
@@ -108,6 +125,7 @@ class Matcher:
         self._missing_paths = {path: PathCheck(path) for path in search.paths - self._found_paths}
 
         self._has_value_paths = any(map(is_in_value, search.paths))
+        self._has_key_condition = any(path == "key" for path, _ in search.where)
         self._has_terms = bool(search.value or search.text or self._word)
         self._value = _Needle(search.value)
         name, _, text = search.header.partition("=")
@@ -147,6 +165,8 @@ class Matcher:
         value = decoder.value(record) if self._has_terms or self._has_value_paths else None
         if is_match and value is not None:
             self._note_if_unsearchable(value, decoder)
+        if is_match and self._has_key_condition:
+            self._note_if_undecoded(decoder.key(record), record, decoder)
         if is_match and self._has_terms:
             is_match = self._has_all_terms(record, decoder, value)
         for precheck in self._prechecks:
@@ -167,7 +187,7 @@ class Matcher:
         if (key := decoder.key(record)) is None:
             return False
         is_opaque = key.problem is not None or key.format == "masked"
-        if is_opaque and not (wanted.is_integer and key.number is not None):  # it can look like a schema id
+        if is_opaque and not (wanted.is_integer and _is_integer_key(key, record, decoder)):
             self._problems.add(key.problem or _HIDDEN)
         if wanted.matches(key):
             return True
@@ -198,8 +218,12 @@ class Matcher:
         if value.problem is None:
             if decoder.mask and decoder.hides_entirely(value):
                 self._problems.add(_HIDDEN)
-        elif value.number is None or self._has_value_paths:  # an integer can look like a schema id
+        elif self._has_value_paths or not _is_integer(value):
             self._problems.add(value.problem)
+
+    def _note_if_undecoded(self, key: Content | None, record: RawRecord, decoder: Decoder) -> None:
+        if key and key.problem and not _is_integer_key(key, record, decoder):
+            self._problems.add(key.problem)
 
     def _has_all_terms(self, record: RawRecord, decoder: Decoder, value: Content | None) -> bool:
         return (
@@ -212,8 +236,7 @@ class Matcher:
         if word.is_in(value):
             return True
         key = decoder.key(record)
-        if key and key.problem and key.number is None:
-            self._problems.add(key.problem)
+        self._note_if_undecoded(key, record, decoder)
         return word.is_in(key) or any(word.is_in(header) for _, header in decoder.headers(record))
 
     def _has_text(self, record: RawRecord, decoder: Decoder, value: Content | None) -> bool:
@@ -239,8 +262,7 @@ class Matcher:
         if content.problem is not None and content.number is None:
             self._problems.add(content.problem)
         if content.format == "binary":
-            data = content.data or b""
-            texts = {data.decode(errors="replace"), as_text(data)}
+            texts = possible_texts(content.data or b"")
             return str(content.number) in needle.spellings or any(map(needle.is_in, texts))
         if content.format == "masked":
             return False

@@ -12,6 +12,8 @@ from ottla.overview.text import Text
 from ottla.overview.topic_names import holds_program_state
 
 ALL_EXCLUDED: Final = Text("All selected topics are excluded, so there is nothing to search.")
+_PATTERN_MAX: Final = 249
+"""The length of the longest topic name. Compiling a far longer pattern would block the event loop."""
 
 
 class ResolvedTopics(NamedTuple):
@@ -41,7 +43,7 @@ class ResolvedTopics(NamedTuple):
 def parse_topic_patterns(text: str) -> list[str]:
     """Split a comma-separated list. Raises ReadRefused."""
     patterns = [pattern.strip() for pattern in text.split(",")]
-    if not all(map(TOPIC_PATTERN.fullmatch, patterns)):
+    if not all(len(pattern) <= _PATTERN_MAX and TOPIC_PATTERN.fullmatch(pattern) for pattern in patterns):
         raise ReadRefused(
             Text("Invalid topic list. Separate names with commas and use * as a wildcard, as in bills,lab-*.")
         )

@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from ottla.overview.records.decoding import Content, as_text
+from ottla.overview.records.decoding import Content, possible_texts
 from ottla.overview.records.display import visible
 from ottla.overview.records.keys import ExactKey
 from ottla.schemas.hl7.charsets import declared_encoding
@@ -37,9 +37,11 @@ class Word:
 
     def __init__(self, text: str) -> None:
         text = text.strip()
-        literal = re.escape(text)
         # The literal comes first, because `re` then skips ahead to it instead of trying every position.
-        self.pattern = re.compile(f"{literal}(?<![A-Za-z0-9]{literal})(?![A-Za-z0-9])")
+        # The lookbehind jumps over it. Comparing it again would take quadratic time in repetitive text.
+        self.pattern = re.compile(
+            f"{re.escape(text)}(?![A-Za-z0-9])(?<![A-Za-z0-9].{{{len(text)}}})", re.DOTALL
+        )
         key = ExactKey(text)
         self._integer = key if key.is_integer else None
 
@@ -67,12 +69,7 @@ class Word:
         if content.format == "masked":
             return None
 
-        if content.format == "binary":
-            data = content.data or b""
-            texts = [data.decode(errors="replace"), as_text(data)]
-        else:
-            texts = [content.text]
-
+        texts = possible_texts(content.data or b"") if content.format == "binary" else [content.text]
         for text in texts:
             for reading in _readings(text):
                 if found := self.pattern.search(reading):
