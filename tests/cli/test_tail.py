@@ -102,6 +102,7 @@ def test_values_only_prints_one_line_per_record(
         ("stay-bills,absent --exclude absent --key p1", 0, "in 1 topic and found 2 matches."),
         ("stay-* --exclude stay-o* --exclude stay-bills", 2, "All selected topics are excluded"),
         ("stay-* --word p1", 0, "about 8 records in 3 topics and found 4 matches.\nThe search reached"),
+        ("stay-bills,absent --word p1", 3, "matches.\nSome records could not be searched."),
         ("stay-* --word p1 -n 2", 0, "found 2 matches.\nOlder matches may exist"),
         ("stay-* --word p1 --since 1m", 0, "records before --since were not searched"),
         ("stay-* --word p1 --from-beginning", 0, "found 4 matches.\nThe search reached"),

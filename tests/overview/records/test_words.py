@@ -206,3 +206,10 @@ def test_skipping_a_value_without_parsing_it_never_changes_the_result(value: byt
             )
             assert bool(matcher.matching([record])) == expected, (path, text)
             assert bool(found_paths) == bool(fields.at(path))
+
+
+def test_a_word_search_reports_a_masked_key() -> None:
+    matcher = Matcher(Search(word="P-42"), showing("ward"))
+
+    assert not matcher.matching([stored(b'{"ward": "a"}', key=b"P-42")])
+    assert matcher.notices

@@ -286,7 +286,7 @@ class _Tail:
 
     def _hints(self) -> Iterator[str]:
         if self._search.has_filters:
-            yield from self._summary.totals()
+            yield from self._summary.totals(has_gaps=self._has_gaps)
         yield from self._summary.missing_fields(self._timeline)
         if not self._summary.matches:
             yield f"No records found.{' Waiting for new ones, until Ctrl+C.' * self._is_following}"

@@ -33,12 +33,19 @@ class SearchSummary:
                 "To see more, use --last, --since or --from-beginning."
             )
 
-    def totals(self) -> Iterator[str]:
+    def totals(self, *, has_gaps: bool) -> Iterator[str]:
+        """Say how much was searched. `has_gaps` is true if a notice has reported unsearched records."""
         records = fill("{n} record|about {n:,} records", {"n": self._scanned})
         topics = fill("{n} topic|{n:,} topics", {"n": self._topics})
         matches = fill("{n} match|{n:,} matches", {"n": self.matches})
         yield f"Scanned {records} in {topics} and found {matches}."
-        yield self._older_hint or "The search reached the oldest record."
+
+        if has_gaps:
+            yield "Some records could not be searched. See the notices above."
+        if self._older_hint:
+            yield self._older_hint
+        elif not has_gaps:
+            yield "The search reached the oldest record."
 
     def missing_fields(self, timeline: Timeline) -> Iterator[str]:
         """Name the fields that never occurred, and the topics in which a condition could never match."""

@@ -237,6 +237,8 @@ class Matcher:
             return True
         key = decoder.key(record)
         self._note_if_undecoded(key, record, decoder)
+        if key and key.format == "masked":
+            self._problems.add(_HIDDEN)
         return word.is_in(key) or any(word.is_in(header) for _, header in decoder.headers(record))
 
     def _has_text(self, record: RawRecord, decoder: Decoder, value: Content | None) -> bool:
