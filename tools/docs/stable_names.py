@@ -180,7 +180,7 @@ def _audit() -> _Rows:
     of_nodes = "server/requests/audit_log.py"
     return {
         "Actions": _strings(console, _ACTION) | {f"connector.{verb}" for verb in verbs},
-        "Fields of actions": details | _keys("overview/audit.py cli/toolkit/audit.py web/audit.py"),
+        "Fields of actions": {"sub", *details} | _keys("overview/audit.py cli/toolkit/audit.py web/audit.py"),
         "Events": _strings(of_nodes, "login|failed login|allowed|denied|changed|omitted"),
         "Fields of events": _keys(of_nodes) | {*AuditedChange._fields},
     }

@@ -52,6 +52,14 @@ def test_edited_addresses_and_settings_are_preserved(file: Path) -> None:
         assert properties["basic.auth.credentials.source"] == "URL"
 
 
+@pytest.mark.parametrize("key", ["basic.auth.credentials.source", "connect.url", "schema.registry.url"])
+def test_a_setting_that_the_user_has_commented_out_is_not_added_again(file: Path, key: str) -> None:
+    start(file, 9092, "https://localhost:8081")
+    file.write_text(file.read_text().replace(f"\n{key}=", f"\n# {key}="))
+
+    assert key not in start(file, 9092, "https://localhost:8081")
+
+
 def test_a_registry_that_the_user_has_added_does_not_get_the_password(file: Path) -> None:
     file.write_text("schema.registry.url=https://registry.example\nclient.id=a\\")
     assert start(file, 9092, "https://localhost:8081") == {

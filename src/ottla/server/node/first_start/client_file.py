@@ -29,7 +29,7 @@ def update_client_file(path: str, *, bootstrap: str, registry_url: str) -> None:
 
     # If the user has chosen another registry, it must not get the password or need our authority.
     properties = _parse(text)
-    if properties["schema.registry.url"].strip() == registry_url:
+    if properties.get("schema.registry.url", "").strip() == registry_url:
         text = _with_defaults(text, {"basic.auth.credentials.source": "SASL_INHERIT"})
         if not any(key.startswith(_TRUST_STORE) for key in properties):
             authority = escape(f"{os.path.dirname(os.path.abspath(path))}/{AUTHORITY}")
@@ -53,8 +53,10 @@ def _with_address(text: str, key: str, address: str) -> str:
 
 
 def _with_defaults(text: str, defaults: Mapping[str, str]) -> str:
+    """Add the settings that are neither set nor commented out."""
     for key, value in defaults.items():
-        if key not in _parse(text):
+        is_commented_out = re.search(rf"(?m)^[ \t]*[#!][ \t]*{re.escape(key)}[ \t]*[=:]", text)
+        if key not in _parse(text) and not is_commented_out:
             text = _append(text, f"{key}={value}")
     return text
 
