@@ -167,6 +167,16 @@ def test_other_sites_cannot_post(proxy: Visitor, guarded: Guarded) -> None:
         assert "planted" not in [topic.name for topic in admin.list_topics()]
 
 
+def test_a_page_at_the_same_host_but_with_another_scheme_cannot_post(proxy: Visitor) -> None:
+    """Anyone on the network can forge the page at `http://HOST`, even if the proxy only serves HTTPS."""
+    for site in ("cross-site", "same-site"):
+        forged_page = {"Origin": proxy.url, "Sec-Fetch-Site": site}
+        assert proxy.post("/logout", forwarded() | forged_page).status == 403
+
+    own_page = {"Origin": proxy.url.replace("http:", "https:"), "Sec-Fetch-Site": "same-origin"}
+    assert proxy.post("/logout", forwarded() | own_page).status == 303
+
+
 def test_only_a_verified_logout_is_audited_and_stops_the_watcher(
     proxy: Visitor, audit: Audit, monkeypatch: pytest.MonkeyPatch
 ) -> None:

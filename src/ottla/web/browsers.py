@@ -30,7 +30,7 @@ def check_initiator(method: str, headers: Mapping[str, str], *, allows_navigatio
 
     A click on a link is accepted. With `allows_navigation`, so is any other top-level GET navigation.
     """
-    if headers.get("Sec-Fetch-Site") not in ("cross-site", "same-site") or "Origin" in headers:
+    if not _is_cross_origin(headers) or "Origin" in headers:
         return
 
     if allows_navigation:
@@ -41,10 +41,15 @@ def check_initiator(method: str, headers: Mapping[str, str], *, allows_navigatio
         raise HttpError(HTTPStatus.FORBIDDEN, _FOREIGN)
 
 
-def check_origin(origin: str | None, host: str, allowed: Collection[str]) -> dict[str, str]:
+def check_origin(headers: Mapping[str, str], host: str, allowed: Collection[str]) -> dict[str, str]:
     """Return the CORS headers for an allowed origin. Raises HttpError for other cross-origin requests."""
-    if origin is None or origin.partition("://")[2].lower() == host.lower():
+    if (origin := headers.get("Origin")) is None:
         return {}
+
+    # Behind a proxy, our own scheme is unknown. Only the browser can tell http://HOST from https://HOST.
+    if origin.partition("://")[2].lower() == host.lower() and not _is_cross_origin(headers):
+        return {}
+
     if not (origin.isascii() and origin.isprintable() and (origin in allowed or "*" in allowed)):
         raise HttpError(HTTPStatus.FORBIDDEN, _FOREIGN)
     return {
@@ -52,3 +57,8 @@ def check_origin(origin: str | None, host: str, allowed: Collection[str]) -> dic
         "Access-Control-Allow-Headers": "Authorization, Content-Type",
         "Vary": "Origin",
     }
+
+
+def _is_cross_origin(headers: Mapping[str, str]) -> bool:
+    """Return whether the browser reports that a page from another origin started the request."""
+    return headers.get("Sec-Fetch-Site") in ("cross-site", "same-site")

@@ -110,7 +110,7 @@ class _Stages:
         if (self._listener.is_local or service.checks_every_host) and not service.is_behind_proxy:
             browsers.check_host(host, service.host_names)
         browsers.check_initiator(request.method, request.headers, allows_navigation=service.allows_navigation)
-        headers = browsers.check_origin(request.headers.get("Origin"), host, service.allowed_origins)
+        headers = browsers.check_origin(request.headers, host, service.allowed_origins)
         if headers and request.method not in ("OPTIONS", *service.allowed_methods):
             raise HttpError(HTTPStatus.FORBIDDEN, f"Pages of other sites may not use {request.method}.")
         return headers and {**headers, "Access-Control-Allow-Methods": ", ".join(service.allowed_methods)}
