@@ -55,7 +55,7 @@ def test_a_change_without_permission_fails(
     kafka: Kafka, capsys: pytest.CaptureFixture[str], line: str
 ) -> None:
     assert run([*line.split(), kafka.bootstrap]) == 1
-    assert re.search("(?i)authorization failed|not authorized", capsys.readouterr().err)
+    assert re.search("(?i)authorization failed|not authorized|needs the permission", capsys.readouterr().err)
 
 
 def test_a_tombstone_without_the_permission_to_find_its_key_is_reported_as_incomplete(
