@@ -47,6 +47,7 @@ registry:
   resources:
     requests: {cpu: 50m, memory: 128Mi}
 
+# The backup, consumer lag and dead-letter alerts need the console.
 console:
   replicas: 0
   resources:

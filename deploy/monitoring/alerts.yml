@@ -1,4 +1,5 @@
-# Alert rules for Prometheus. All nodes of one cluster must have the same `job`, whose name begins with "ottla".
+# Alert rules for Prometheus. All nodes of one cluster must have the same `job`.
+# The names of that job and of the jobs for services, standbys and applications must begin with "ottla".
 # docs/operations/monitoring.md explains each alert.
 groups:
   - name: ottla
@@ -12,6 +13,20 @@ groups:
           description: >-
             The process has exited, hangs, or can't be reached from Prometheus. Read the end of its log: a node
             that halts says why. Fix the cause, and start it again with its data.
+
+      # Service discovery drops a pod that is deleted or can't be scheduled, so its `up` never becomes 0. A new pod
+      # has another address, so the rule compares counts. The offset ignores pods that overlap during a rollout.
+      - alert: OttlaTargetMissing
+        expr: >-
+          max_over_time(count by (job) (up{job=~"ottla.*"} and up{job=~"ottla.*"} offset 15m)[1d:5m])
+          > (count by (job) (up{job=~"ottla.*"}) or 0 * count by (job) (last_over_time(up{job=~"ottla.*"}[1d])))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The job {{ $labels.job }} had {{ $value }} targets, and now has fewer."
+          description: >-
+            Prometheus no longer finds a node, a standby or a service, so its other alerts can't fire. Look for a
+            pod that is pending or was deleted. If you removed it on purpose, silence this alert. It ends after a day.
 
       - alert: OttlaOneMoreFailureStopsWrites
         expr: >-
@@ -310,6 +325,18 @@ groups:
           description: >-
             A restore would lose data. Check that the backup runs. Its log says what it waits for, and what the
             restore point lacks.
+
+      # If one Prometheus watches several clusters, copy this rule for each, and add its `job` to the metric.
+      - alert: OttlaBackupMissing
+        expr: absent(ottla_backup_age_seconds)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: No backup has been reported for an hour.
+          description: >-
+            Either the cluster has no restore point, or Prometheus can't see it. Check that the backup runs, that
+            Prometheus scrapes the console, and that its user may read the topic _backup-status. Silence this alert
+            at a standby site, during a long first copy, or if the cluster needs no backup.
 
       - alert: OttlaStandbyBehind
         expr: ottla_standby_age_seconds > ottla_standby_age_max_seconds or ottla_standby_ready == 0

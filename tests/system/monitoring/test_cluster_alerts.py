@@ -13,7 +13,8 @@ from tests.system.monitoring.prometheus import Prometheus, rules, targets_of, wa
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("prometheus")]
 _OF_THE_MACHINE = {"OttlaDiskAlmostFull", "OttlaNodeOverloaded"}
-ALL = [rule["alert"] for rule in rules() if rule["alert"] not in _OF_THE_MACHINE]
+_ALWAYS_PENDING = {"OttlaBackupMissing"}  # this cluster has no backup
+ALL = [rule["alert"] for rule in rules() if rule["alert"] not in _OF_THE_MACHINE | _ALWAYS_PENDING]
 
 
 @pytest.fixture
