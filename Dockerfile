@@ -19,6 +19,9 @@ RUN cd /opt/kafka && PYTHONPATH=src python3 -m tools.compile build/compiled
 FROM base
 # Many health checks of compose files run `nc -z`.
 RUN apt-get update && apt-get install -y --no-install-recommends netcat-openbsd && rm -rf /var/lib/apt/lists/*
+# The official image has no bytecode for the standard library, and the container's user can't write any.
+# Some of Python's own tests are invalid on purpose, and pip has already compiled site-packages.
+RUN python3 -m compileall -q -x '/(tests?|site-packages)/' "$(python3 -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')"
 COPY --from=compiler /opt/kafka/build/compiled /opt/kafka/build/compiled
 COPY LICENSE NOTICE pyproject.toml /opt/kafka/
 COPY bin /opt/kafka/bin
