@@ -74,7 +74,7 @@ HARMLESS_VALUES: dict[str, Any] = {
     "networkPolicy.enabled": False,
     "networkPolicy.clients": [{"ipBlock": {"cidr": "0.0.0.0/0"}}],
     "networkPolicy.metrics": [],
-    "podSecurityContext.runAsUser": 1001,
+    "podSecurityContext.runAsUser": 1000,  # unchanged: kind's volumes ignore fsGroup, so the owner must stay
     "podSecurityContext.fsGroup": 1001,
     "containerSecurityContext.readOnlyRootFilesystem": False,
     "restore.window": "2h",
