@@ -76,7 +76,7 @@ restore:
   at: "" # a restore point, exactly as `ottla backup list` shows it
   brokers: 0 # broker.replicas at the time of the installation
   keepExpired: false # whether to set retention.ms=-1 on all topics
-  # As for `backup`. Remove these when the cluster runs.
+  # As for `backup`. Remove these after the hand-over. Until then, `ottla-admin` uses them instead of those of `backup`.
   url: ""
   secret: ""
   claim: ""

@@ -1,5 +1,6 @@
 # A cluster that is durable, secure and monitored. docs/operations/docker.md shows how to run, upgrade and grow it.
 # The settings that it shares with the Helm chart are in ../docker/production/.
+# A copy of this file controls the same containers and volumes. For a restore drill, use ../drill/compose.yaml.
 name: ottla-production
 
 x-container: &container
@@ -49,6 +50,8 @@ x-admin: &admin
 # For backups in a directory of this machine. Without the variables, nothing is mounted but /dev/null.
 x-backup-directory: &backup-directory ${BACKUP_DIRECTORY:-/dev/null}:/backups
 x-restore-directory: &restore-directory ${RESTORE_DIRECTORY:-/dev/null}:/backups:ro
+# During a recovery, ./ottla lists the old backup and hands it over.
+x-admin-directory: &admin-directory ${RESTORE_DIRECTORY:-${BACKUP_DIRECTORY:-/dev/null}}:/backups
 
 # Add your settings for all nodes here, such as KAFKA_LOG_RETENTION_HOURS.
 x-variables: &variables
@@ -225,7 +228,7 @@ services:
   admin:
     <<: *admin
     profiles: [admin]
-    volumes: ["admin-secrets:/etc/kafka/secrets:ro", "./cluster:/cluster:ro", *backup-directory]
+    volumes: ["admin-secrets:/etc/kafka/secrets:ro", "./cluster:/cluster:ro", *admin-directory]
     env_file: [{path: "${BACKUP_ENV:-backup.env}", required: false}, {path: mirror.env, required: false}]
 
 volumes:

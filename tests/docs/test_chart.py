@@ -28,6 +28,8 @@ _ALL_OBJECTS = (
     f"{_ALL_GROUPS} --set external.type=LoadBalancer,external.host=k.example"
     ",metrics.podMonitor=true,secrets.issuerRef.name=hospital"
 )
+_POINT = "2026-03-01T14:29:57.120Z"
+_OLD_STORE: dict[str, Any] = {"url": "/backups/first", "secret": "old-key", "claim": "old"}
 _KUBERNETES_WITH_BROKEN_SIDECARS = """
 PODS, EVENTS, STATEFUL_SETS = "pods", "events", "sets"
 deleted = set()
@@ -350,6 +352,37 @@ def test_a_standby_runs_only_nodes_and_the_administrator() -> None:
     objects = render(restore={"follow": True, "url": "s3://old", "brokers": 3})
     assert set(pods(objects)) == {"controller", "broker", "admin", "pre-upgrade", "post-upgrade"}
     assert variables(pods(objects)["broker"])["OTTLA_RESTORE_FOLLOW"] == "true"
+
+
+def backup_access(pod: Any) -> tuple[str, str, bool] | None:
+    """Return the Secret and the claim of the pod's backup store, and whether the pod can write to it."""
+    container = pod["spec"]["containers"][0]
+    mounts = {mount["name"]: mount for mount in container["volumeMounts"]}
+    volumes = {volume["name"]: volume for volume in pod["spec"]["volumes"]}
+    if "ottla-backups" not in mounts:
+        return None
+
+    secret = container["envFrom"][-1]["secretRef"]["name"]
+    claim = volumes["ottla-backups"]["persistentVolumeClaim"]["claimName"]
+    return secret, claim, not mounts["ottla-backups"]["readOnly"]
+
+
+@pytest.mark.parametrize(
+    ("restore", "expected"),
+    [
+        pytest.param({}, ("new-key", "new", False), id="first site"),
+        pytest.param(_OLD_STORE | {"follow": True}, ("old-key", "old", False), id="standby"),
+        pytest.param(_OLD_STORE | {"at": _POINT}, ("old-key", "old", True), id="recovery"),
+        pytest.param({"at": _POINT}, ("new-key", "new", False), id="after the recovery"),
+    ],
+)
+def test_the_administrator_can_write_only_to_the_old_backup_and_only_during_a_recovery(
+    restore: dict[str, Any], expected: tuple[str, str, bool]
+) -> None:
+    backup = {"url": "/backups/second", "secret": "new-key", "claim": "new"}
+    rendered = pods(render("", backup=backup, restore=restore | {"brokers": 3}))
+    assert backup_access(rendered["admin"]) == expected
+    assert backup_access(rendered["broker"]) in (None, ("old-key", "old", False))
 
 
 def test_the_readme_names_every_value() -> None:

@@ -1,6 +1,7 @@
 {{/* The parts that all pods share. These take a dict with `root`, `role`, and optionally:
   users      the users whose passwords the pod gets
-  store      the values `backup` or `restore`: the pod gets the Secret and the claim of that backup
+  store      the values `backup` or `restore`: the pod gets the Secret and the claim of that backup. The claim is
+             read-only unless `writesToStore` is set
   hook       the name of a hook. It gets none of the role's extras, which may not exist yet, or may never exit
   component  the pod's label, if that is not the role
 */}}
@@ -128,7 +129,7 @@ volumeMounts:
   - {name: data, mountPath: /var/lib/kafka/data}
   {{- end }}
   {{- if (.store).claim }}
-  - {name: ottla-backups, mountPath: /backups, readOnly: {{ ne .role "backup" }}}
+  - {name: ottla-backups, mountPath: /backups, readOnly: {{ not .writesToStore }}}
   {{- end }}
   {{- with $group.volumeMounts }}{{ toYaml . | nindent 2 }}{{ end }}
 {{- $sources := $group.envFrom | default list }}

@@ -1,5 +1,8 @@
 {{- $users := include "ottla.users" . | splitList " " }}
-{{- $this := dict "root" . "role" "admin" "users" $users "store" (ternary .Values.restore .Values.backup .Values.restore.follow) }}
+{{- $restore := .Values.restore }}
+{{- $this := dict "root" . "role" "admin" "users" $users "store" (empty $restore.url | ternary .Values.backup $restore) }}
+{{- /* `backup hand-over` writes to the old backup. A standby must not, nor a drill, which has no backup of its own. */}}
+{{- $_ := set $this "writesToStore" (and $restore.url $restore.at .Values.backup.url) }}
 apiVersion: v1
 kind: ConfigMap
 metadata: {{ include "ottla.metadata" (dict "root" . "suffix" "scripts") }}

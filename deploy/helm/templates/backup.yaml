@@ -2,7 +2,7 @@
 {{- if and $backup.url (not .Values.restore.follow) }}
 {{- if not $backup.secret }}{{ fail "Set backup.secret to a Secret with OTTLA_BACKUP_KEY." }}{{ end }}
 {{- if eq $backup.url .Values.restore.url }}{{ fail "A restored cluster needs a new backup.url." }}{{ end }}
-{{- $this := dict "root" . "role" "backup" "store" $backup }}
+{{- $this := dict "root" . "role" "backup" "store" $backup "writesToStore" true }}
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{ include "ottla.metadata" $this }}
