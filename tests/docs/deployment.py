@@ -2,6 +2,8 @@
 
 import json
 import re
+import shlex
+import socket
 import ssl
 import subprocess
 import time
@@ -10,6 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
+from textwrap import dedent
 from typing import Any
 from urllib.request import Request, urlopen
 from uuid import uuid4
@@ -58,6 +61,19 @@ def commands_of(page: Path, heading: str) -> str:
     return "".join(re.findall(r"^```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL))
 
 
+def steps_of(page: Path, heading: str) -> list[str]:
+    """Return the `shell` blocks of a section, also those in lists. They may contain placeholders."""
+    section = page.read_text().split(f"\n## {heading}\n")[1].partition("\n## ")[0]
+    return list(map(dedent, re.findall(r"^ *```shell\n(.*?)^ *```", section, re.MULTILINE | re.DOTALL)))
+
+
+def compose_config(file: Path, **variables: str) -> Any:
+    """Return a Compose file with all its profiles, as Compose renders it. This needs no engine."""
+    assignments = shlex.join(f"{name}={value}" for name, value in variables.items())
+    command = f"docker-compose -f {file.name} --profile '*' config --format json"
+    return json.loads(shell(f"env -u COMPOSE_PROJECT_NAME {assignments} {command}", file.parent))
+
+
 def next_restore_point(run: Callable[[str], str], admin: str) -> str:
     """Wait for a restore point in /backups/first that has all records so far, and return its time."""
     now = datetime.now(UTC)
@@ -70,6 +86,13 @@ def next_restore_point(run: Callable[[str], str], admin: str) -> str:
 
     wait_until(lambda: datetime.fromisoformat(latest_two()[-1]) > now, timeout_s=180, interval_s=1)
     return latest_two()[0]
+
+
+def own_address(peer: str) -> str:
+    """Return the address that this machine has in the network of `peer`."""
+    with socket.socket(type=socket.SOCK_DGRAM) as probe:
+        probe.connect((peer, 9))  # sends nothing
+        return str(probe.getsockname()[0])
 
 
 def get_as_admin(url: str, password: str, authority: Path) -> str:

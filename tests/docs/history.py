@@ -2,12 +2,12 @@
 
 import json
 import re
-import socket
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
+from tests.docs.deployment import own_address
 from tests.docs.page import blocks
 from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
@@ -31,10 +31,7 @@ def s3_store(page: Path, directory: Path, peer: str) -> Iterator[Store]:
     from tests.system.connectors.s3_server import BUCKET, SECRET, USER, S3Server  # quick tests have no moto
 
     [settings] = [block.text for block in blocks(page) if re.search("(?i)storage.url", block.text)]
-    with socket.socket(type=socket.SOCK_DGRAM) as probe:
-        probe.connect((peer, 9))  # sends nothing
-        host = probe.getsockname()[0]
-    with S3Server(directory, host=host) as server:
+    with S3Server(directory, host=own_address(peer)) as server:
         variables = (
             f"AWS_ENDPOINT_URL={server.url}\nAWS_ACCESS_KEY_ID={USER}\nAWS_SECRET_ACCESS_KEY={SECRET}\n"
         )

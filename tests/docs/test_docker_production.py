@@ -15,12 +15,13 @@ import yaml
 
 from ottla.client.blocking import Admin
 from ottla.protocol.errors import AuthenticationFailed
-from tests.docs import history
+from tests.docs import history, recovery
 from tests.docs.deployment import (
     BACKUP_KEY,
     DECLARATIONS,
     Load,
     commands_of,
+    compose_config,
     get_as_admin,
     next_restore_point,
     shell,
@@ -30,6 +31,7 @@ from tests.support.paths import ROOT
 from tests.support.waiting import wait_until
 
 _COMPOSE = ROOT / "deploy/production/compose.yaml"
+_PAGE = ROOT / "docs/operations/docker.md"
 _PUBLISHED = (19091, 19092, 19093, 19094, 9021, 8081, 8083, 9090)
 _SERVICE_HOSTS = {9021: "127.0.0.2", 8081: "127.0.0.3", 8083: "127.0.0.4"}
 
@@ -54,7 +56,7 @@ class Production:
         return shell(self._renamed(commands), self.directory)
 
     def follow(self, heading: str) -> str:
-        return self.run(commands_of(ROOT / "docs/operations/docker.md", heading))
+        return self.run(commands_of(_PAGE, heading))
 
     def url(self, port: int, path: str) -> str:
         return f"https://{_SERVICE_HOSTS[port]}:{self.ports[port]}{path}"
@@ -119,6 +121,73 @@ def test_no_procedure_loses_or_doubles_a_record(production: Production) -> None:
 @pytest.mark.slow
 @pytest.mark.alone
 @pytest.mark.needs("docker")
+def test_a_drill_leaves_production_alone_and_a_recovery_replaces_it(production: Production) -> None:
+    production.follow("Install")
+    production.follow("Add an application")
+    add_connector_and_backup(production)
+    gateway = production.run("docker network inspect bridge --format '{{(index .IPAM.Config 0).Gateway}}'")
+    load = Load(f"127.0.0.1:{production.ports[19091]}", production.directory / "ca.crt")
+
+    with recovery.running_pager(gateway.strip()) as pager:
+        (production.directory / "cluster/pager.yaml").write_text(pager.declarations)
+        production.run("./ottla apply cluster --yes")
+        pager.expect_delivery(production.run, "./ottla", "before-the-drill")
+        with load.running():
+            follow_drill(production, pager)
+
+        point = destroy(production)  # needs a restore point from after the drill
+        production.run(f"echo OTTLA_RESTORE_AT={point} >> restore.env")
+        production.follow("Install")
+        recovery.finish_recovery(production.run, _PAGE)
+        assert not recovery.has_restore_points(production.run, "./ottla", recovery.OLD_URL)
+        assert recovery.has_restore_points(production.run, "RESTORE_DIRECTORY= ./ottla", recovery.NEW_URL)
+        pager.expect_delivery(production.run, "./ottla", "after-the-recovery")
+        assert "from-the-drill" not in pager.received
+
+    production.run("sed -i /RESTORE_DIRECTORY/d .env; sed -i '/_URL=/d; /_KEY=/d' restore.env")
+    production.follow("Rolling upgrade")
+    assert recovery.has_restore_points(production.run, "./ottla", recovery.NEW_URL)
+    load.expect_all_records()
+
+
+def follow_drill(production: Production, pager: recovery.Pager) -> None:
+    """Run the drill on production's own machine, where a mistake would do the most harm."""
+
+    def run(commands: str) -> str:
+        return production.run(f"cd ../..\n{commands}")
+
+    def names(kind: str, project: str) -> list[str]:
+        return run(f"docker {kind} ls --quiet --filter label=com.docker.compose.project={project}").split()
+
+    project = f"ottla-drill-{os.getpid()}"
+    point = next_restore_point(production.run, "./ottla")
+    check, restore, verify, delete = recovery.drill_steps("Docker", project, point)
+    compose = f"docker compose -p {project} -f {production.directory.parent}/drill/compose.yaml"
+    (production.directory / "../drill/drill.env").write_text(BACKUP_KEY)
+    (production.directory / "../drill/.env").write_text(f"RESTORE_DIRECTORY={production.directory}/backups\n")
+    containers = set(names("container", "ottla-production"))
+
+    try:
+        assert point in run(check.replace("backup list", f"backup list --at {point}"))
+        run(restore)
+        recovery.expect_restored_state(run(verify))
+
+        services = run(f"{compose} ps --services").split()
+        assert {service.partition("-")[0] for service in services} - {"secrets"} == {"controller", "broker"}
+        admin = f"{compose} run --rm -T admin"
+        hand_over = f"{admin} backup hand-over {recovery.OLD_URL} --yes"
+        assert "Read-only file system" in shell(hand_over, production.directory, succeeds=False)
+        recovery.expect_production_is_unaffected(production.run, "./ottla", pager, admin)
+    finally:
+        run(delete)
+
+    assert not names("volume", project)
+    assert set(names("container", "ottla-production")) == containers != set()
+
+
+@pytest.mark.slow
+@pytest.mark.alone
+@pytest.mark.needs("docker")
 def test_a_broker_with_a_new_disk_serves_the_history_from_s3(production: Production, tmp_path: Path) -> None:
     def admin(command: str) -> str:
         return production.run(f"./ottla {command}")
@@ -174,7 +243,7 @@ def test_a_standby_is_promoted_without_the_backup_and_serves_the_history(
         )
         production.run(f"sed -i s/FOLLOW=true/AT={listed.split()[-1]}/ restore.env")
         production.follow("Install")
-        production.run(f"./ottla backup hand-over --mirror s3://{store.bucket}/history-1 --yes")
+        recovery.finish_recovery(production.run, _PAGE, f"--mirror s3://{store.bucket}/history-1")
         assert history.FIRST_SEGMENT not in list_logs().split()
         load.expect_all_records()
 
@@ -277,7 +346,8 @@ def destroy(production: Production) -> str:
     point = next_restore_point(production.run, "./ottla")
     production.run("""
         docker compose --profile '*' down --volumes -t 0
-        sed -i s/first/second/ .env
+        mkdir -m 777 new-backups
+        sed -i 's/first/second/; s|=./backups|=./new-backups|' .env
         echo RESTORE_DIRECTORY=./backups >> .env
         ./ottla backup list /backups/first
         cp backup.env restore.env
@@ -298,6 +368,19 @@ def test_each_container_mounts_only_its_own_secrets() -> None:
     del services["secrets"], services["users"]
     for name, service in services.items():
         assert re.findall(r"([\w-]+)-secrets:", " ".join(service["volumes"])) == [name]
+
+
+@pytest.mark.slow
+@pytest.mark.needs("docker-compose")
+@pytest.mark.parametrize(("restore_directory", "expected"), [("/old", "/old"), ("", "/new")])
+def test_the_administrator_can_change_the_old_backup_during_a_recovery(
+    restore_directory: str, expected: str
+) -> None:
+    config = compose_config(_COMPOSE, BACKUP_DIRECTORY="/new", RESTORE_DIRECTORY=restore_directory)
+    for name, source in {"admin": expected, "backup": "/new"}.items():
+        (mount,) = [mount for mount in config["services"][name]["volumes"] if mount["target"] == "/backups"]
+        assert mount["source"] == source
+        assert not mount.get("read_only")
 
 
 def test_brokers_stop_before_the_controllers() -> None:

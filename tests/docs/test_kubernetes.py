@@ -1,5 +1,6 @@
 """The procedures of docs/operations/kubernetes.md keep all records of a running application."""
 
+import json
 import os
 import shutil
 import ssl
@@ -12,7 +13,7 @@ import yaml
 
 from ottla.client import AuthenticationFailed
 from ottla.client.blocking import Admin
-from tests.docs import history
+from tests.docs import history, recovery
 from tests.docs.deployment import BACKUP_KEY, DECLARATIONS, Load, next_restore_point, shell
 from tests.docs.engine import KUBERNETES
 from tests.docs.release import NODES, Release, waves_of_argo_cd, write_parent_chart
@@ -21,7 +22,8 @@ from tests.support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.needs("helm")]
 
-_ADMIN = "kubectl exec deploy/kafka-admin -- ottla-admin"
+_PAGE = ROOT / "docs/operations/kubernetes.md"
+_ADMIN = "kubectl exec -i deploy/kafka-admin -- ottla-admin"
 _UPGRADE = "helm upgrade kafka deploy/helm --values values.yaml"
 _USERS = ("admin", "connect", "registry", "console", "prometheus")
 _STORE = {"url": "/backups/first", "secret": "kafka-backup", "claim": "backups"}
@@ -103,6 +105,88 @@ def test_no_procedure_loses_or_doubles_a_record(release: Release) -> None:
 
 @pytest.mark.alone
 @pytest.mark.needs("kubernetes")
+def test_a_drill_leaves_production_alone_and_a_recovery_replaces_it(release: Release) -> None:
+    release.follow("Install")
+    release.follow("Add an application")
+    add_connector_and_backup(release)
+    load = Load(f"{release.host}:30090", release.directory / "ca.crt")
+
+    with recovery.running_pager(release.host) as pager:
+        (release.directory / "cluster/pager.yaml").write_text(pager.declarations)
+        release.follow("Apply files")
+        pager.expect_delivery(release.run, _ADMIN, "before-the-drill")
+        with load.running():
+            follow_drill(release, pager)
+
+        point = destroy(release)  # needs a restore point from after the drill
+        release.values["restore"] = _STORE | {"at": point, "brokers": 3}
+        release.follow("Install")
+        recovery.finish_recovery(release.run, _PAGE)
+        assert not recovery.has_restore_points(release.run, _ADMIN, recovery.OLD_URL)
+        pager.expect_delivery(release.run, _ADMIN, "after-the-recovery")
+        assert "from-the-drill" not in pager.received
+
+    release.values["restore"] = {"at": point, "brokers": 3}
+    release.follow("Rolling upgrade")
+    release.run("kubectl rollout status deploy/kafka-admin --timeout=10m")
+    assert recovery.has_restore_points(release.run, _ADMIN, recovery.NEW_URL)
+    load.expect_all_records()
+
+
+def follow_drill(release: Release, pager: recovery.Pager) -> None:
+    """Run the drill in production's own Kubernetes cluster."""
+    namespace = f"ottla-drill-{os.getpid()}"
+    point = next_restore_point(release.run, _ADMIN)
+    create, restore, verify, delete = recovery.drill_steps("Kubernetes", namespace, point)
+    pods = release.node_pods()
+
+    files = shutil.copytree(ROOT / "deploy/drill", release.directory / "deploy/drill")
+    (files / "drill.env").write_text(BACKUP_KEY)
+    values = recovery.drill_values()
+    values["image"] = "ottla"
+    values["broker"] |= release.values["broker"]
+    values["restore"] |= {"at": point, "url": recovery.OLD_URL, "claim": "backups"}
+    (release.directory / "drill.yaml").write_text(yaml.safe_dump(values))
+
+    try:
+        release.run(create)
+        share_backup_volume(release, namespace)
+        release.run(restore)
+        recovery.expect_restored_state(release.run(verify))
+
+        workloads = release.run(f"kubectl -n {namespace} get statefulsets,deployments -o name").split()
+        assert {name.rpartition("-")[2] for name in workloads} == {"controller", "broker", "admin"}
+        admin = f"kubectl -n {namespace} exec -i deploy/drill-admin -- ottla-admin"
+        hand_over = f"{admin} backup hand-over {recovery.OLD_URL} --yes"
+        assert "Read-only file system" in release.run(hand_over, succeeds=False)
+        recovery.expect_production_is_unaffected(release.run, _ADMIN, pager, admin)
+    finally:
+        release.run(f"{delete}kubectl delete persistentvolume {namespace} --ignore-not-found")
+
+    assert release.node_pods() == pods
+
+
+def share_backup_volume(release: Release, namespace: str) -> None:
+    """Give a namespace a claim on a second volume, which has the same files as the backup's."""
+    name = release.run("kubectl get pvc backups -o jsonpath='{.spec.volumeName}'")
+    spec = json.loads(release.run(f"kubectl get persistentvolume {name} -o json"))["spec"]
+    spec |= {
+        "claimRef": {"namespace": namespace, "name": "backups"},
+        "persistentVolumeReclaimPolicy": "Retain",
+        "storageClassName": "",
+    }
+    volume = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": namespace}, "spec": spec}
+
+    claim = yaml.safe_load(_CLAIM)
+    claim["metadata"]["namespace"] = namespace
+    claim["spec"] |= {"storageClassName": "", "volumeName": namespace}
+
+    (release.directory / "shared.yaml").write_text(yaml.safe_dump_all([volume, claim]))
+    release.run("kubectl create -f shared.yaml")
+
+
+@pytest.mark.alone
+@pytest.mark.needs("kubernetes")
 def test_a_broker_with_a_new_disk_serves_the_history_from_s3(release: Release) -> None:
     def admin(command: str) -> str:
         return release.run(f"{_ADMIN} {command}")
@@ -115,8 +199,7 @@ def test_a_broker_with_a_new_disk_serves_the_history_from_s3(release: Release) -
     release.follow("Install")
     release.follow("Add an application")
     load = Load(f"{release.host}:30090", release.directory / "ca.crt")
-    page = ROOT / "docs/operations/kubernetes.md"
-    with history.s3_store(page, release.directory, release.host) as store, load.running():
+    with history.s3_store(_PAGE, release.directory, release.host) as store, load.running():
         (release.directory / "tiering.env").write_text(store.variables)
         for key, values in yaml.safe_load(store.settings).items():
             release.values[key] |= values
@@ -143,7 +226,7 @@ def test_a_promoted_standby_has_all_records(release: Release) -> None:
     point = listed.split()[-1]
     release.values["restore"] = _STORE | {"at": point, "brokers": 3}
     release.follow("Rolling upgrade")
-    release.run("kubectl rollout status deploy/kafka-backup --timeout=10m")
+    recovery.finish_recovery(release.run, _PAGE)
     load.expect_all_records()
 
 
