@@ -100,7 +100,7 @@ def expect_production_is_unaffected(run: Run, admin: str, pager: Pager, drill_ad
 
 def finish_recovery(run: Run, page: Path, old_stores: str = OLD_URL) -> None:
     """Run the page's commands for the hand-over, the sinks' offsets and the erasure of the old stores."""
-    resume, erase = (
+    resume, check, erase = (
         step.replace("OLD_URL", old_stores).replace("NEW_URL", NEW_URL)
         for step in steps_of(page, "Install from a backup")
     )
@@ -108,6 +108,7 @@ def finish_recovery(run: Run, page: Path, old_stores: str = OLD_URL) -> None:
     resumed = run(resume)
     assert "Handed over." in resumed
     assert "archive: nothing to confirm." in resumed
+    assert "LATEST RESTORE POINTS" in run(check)
     assert "Erased." in run(erase)
 
 
