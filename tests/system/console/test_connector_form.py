@@ -125,6 +125,7 @@ def test_fixed_choices_are_drop_downs_and_rare_settings_are_folded(page: Page, u
     expect(field(page, "delete.cascade.tables")).to_be_visible()
 
 
+@pytest.mark.slow
 def test_editing_keeps_secrets_and_settings_that_the_form_cannot_show(
     page: Page, url: str, worker: WorkerProcess, directory: Path
 ) -> None:
