@@ -3,7 +3,6 @@
 import asyncio
 from functools import lru_cache
 from ipaddress import ip_address
-from urllib.parse import urlsplit
 
 from ottla.host.system_calls import stop_watching
 
@@ -53,5 +52,7 @@ def _has_ipv6_loopback() -> bool:
 
 def is_private(url: str) -> bool:
     """Return whether a user's credentials may be sent to a URL: only with TLS, or on loopback."""
+    from urllib.parse import urlsplit  # a node's startup doesn't need it
+
     parts = urlsplit(url)
     return parts.scheme == "https" or is_loopback(parts.hostname or "")
