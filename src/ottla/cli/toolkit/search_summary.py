@@ -1,4 +1,4 @@
-"""The summary that `tail` prints after a search, so that nobody mistakes a part of the matches for all."""
+"""The summary that `tail` prints after a search, which says whether its results are complete."""
 
 from collections.abc import Iterator
 
