@@ -34,7 +34,18 @@ jobs:
       - name: Start a Kubernetes cluster with the image
         if: matrix.shard == 'weekly'
         run: |
-          kind create cluster --kubeconfig /tmp/kubeconfig
+          # tests/docs/test_rolling_changes.py advertises the brokers' node ports at localhost.
+          kind create cluster --kubeconfig /tmp/kubeconfig --config - <<'END'
+          kind: Cluster
+          apiVersion: kind.x-k8s.io/v1alpha4
+          nodes:
+            - role: control-plane
+              extraPortMappings:
+                - { containerPort: 30090, hostPort: 30090, listenAddress: 127.0.0.1 }
+                - { containerPort: 30091, hostPort: 30091, listenAddress: 127.0.0.1 }
+                - { containerPort: 30092, hostPort: 30092, listenAddress: 127.0.0.1 }
+                - { containerPort: 30093, hostPort: 30093, listenAddress: 127.0.0.1 }
+          END
           kind load docker-image ottla
       - run: .ci/in-debian .ci/run tools "nightly:$NAME"
         env:

@@ -82,18 +82,7 @@ jobs:
       - name: Start a Kubernetes that has the image
         run: |
           docker tag "$(docker load --quiet --input build/image/amd64.tar | sed 's/^Loaded image: //')" ottla
-          # One test advertises the brokers' node ports at localhost.
-          kind create cluster --kubeconfig "$KUBERNETES" --config - <<'END'
-          kind: Cluster
-          apiVersion: kind.x-k8s.io/v1alpha4
-          nodes:
-            - role: control-plane
-              extraPortMappings:
-                - { containerPort: 30090, hostPort: 30090, listenAddress: 127.0.0.1 }
-                - { containerPort: 30091, hostPort: 30091, listenAddress: 127.0.0.1 }
-                - { containerPort: 30092, hostPort: 30092, listenAddress: 127.0.0.1 }
-                - { containerPort: 30093, hostPort: 30093, listenAddress: 127.0.0.1 }
-          END
+          kind create cluster --kubeconfig "$KUBERNETES"
           kind load docker-image ottla
       - run: .ci/in-debian .ci/release chart
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
