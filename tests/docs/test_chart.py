@@ -363,8 +363,9 @@ def backup_access(pod: Any) -> tuple[str, str, bool] | None:
         return None
 
     secret = container["envFrom"][-1]["secretRef"]["name"]
-    claim = volumes["ottla-backups"]["persistentVolumeClaim"]["claimName"]
-    return secret, claim, not mounts["ottla-backups"]["readOnly"]
+    claim = volumes["ottla-backups"]["persistentVolumeClaim"]
+    assert claim["readOnly"] == mounts["ottla-backups"]["readOnly"]
+    return secret, claim["claimName"], not claim["readOnly"]
 
 
 @pytest.mark.parametrize(

@@ -83,7 +83,8 @@ affinity: # the scheduler ignores the constraints above on machines without a zo
       - secret: {name: {{ $name }}-passwords, items: [{key: {{ . }}, path: {{ . }}.password}]}
       {{- end }}
 {{- with (.store).claim }}
-- {name: ottla-backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
+{{- /* Unless the volume itself is read-only, the kubelet changes the group and mode of its files to match fsGroup. */}}
+- {name: ottla-backups, persistentVolumeClaim: {claimName: {{ quote . }}, readOnly: {{ not $.writesToStore }}}}
 {{- end }}
 {{- $group := include "ottla.podValues" . | fromJson }}
 {{- range $group.volumes }}
