@@ -142,6 +142,9 @@ def test_a_dry_run_of_connect_apply_finds_a_missing_permission(
     for name in ("kept", "dropped"):
         follower.call("POST", "/connectors", {"name": name, "config": LAB, "initial_state": "STOPPED"})
     wait_until(lambda: follower.call("GET", "/connectors/dropped/status").status, equals=200)
+    # The worker hides every setting until it has loaded the plugin, and `kept` would then seem to differ.
+    wait_until(lambda: follower.call("GET", "/connectors/kept/config").body["host"], equals=LAB["host"])
+
     (files := tmp_path / "connectors").mkdir()
     (files / "kept.json").write_text(json.dumps({"name": "kept", "config": LAB | {"pin": "[hidden]"}}))
     (trust := tmp_path / "trust").write_text(
