@@ -2,6 +2,7 @@
 
 import asyncio
 import signal
+from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
 
@@ -71,6 +72,15 @@ def test_a_new_producer_continues_after_a_commit_whose_outcome_is_unknown(
     assert results_of(ottla_servers, topic) == [b"first", b"last"]
 
 
+@pytest.fixture
+def _ctrl_c_interrupts() -> Iterator[None]:
+    """Make SIGINT raise KeyboardInterrupt, even if the tests run in the background, where it is ignored."""
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    yield
+    signal.signal(signal.SIGINT, previous)
+
+
+@pytest.mark.usefixtures("_ctrl_c_interrupts")
 def test_a_handler_that_ctrl_c_has_interrupted_writes_into_no_later_transaction(
     ottla_servers: str, topic: str
 ) -> None:
