@@ -23,6 +23,8 @@ class Store(NamedTuple):
     """The block of the page that names the store, with the bucket of the test."""
     variables: str
     bucket: str
+    list_objects: Callable[[], dict[str, str | None]]
+    """Returns the ETag of every object in the bucket, by path."""
 
 
 @contextmanager
@@ -35,7 +37,11 @@ def s3_store(page: Path, directory: Path, peer: str) -> Iterator[Store]:
         variables = (
             f"AWS_ENDPOINT_URL={server.url}\nAWS_ACCESS_KEY_ID={USER}\nAWS_SECRET_ACCESS_KEY={SECRET}\n"
         )
-        yield Store(settings.replace("BUCKET", BUCKET), variables, BUCKET)
+
+        def list_objects() -> dict[str, str | None]:
+            return {entry["path"]: entry["e_tag"] for entry in server.bucket.list().collect()}
+
+        yield Store(settings.replace("BUCKET", BUCKET), variables, BUCKET, list_objects)
 
 
 def move_history_to_the_store(admin: Callable[[str], str], list_logs: Callable[[], str]) -> None:
@@ -47,6 +53,11 @@ def move_history_to_the_store(admin: Callable[[str], str], list_logs: Callable[[
         timeout_s=240,
         interval_s=5,
     )
+
+
+def read_oldest_record(topic: str) -> str:
+    """Return the command that prints the value of the first record in partition 0."""
+    return f"console-consumer --topic {topic} --partition 0 --offset earliest --max-messages 1"
 
 
 def expect_leader_without_history(

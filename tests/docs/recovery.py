@@ -85,6 +85,12 @@ def drill_values() -> Any:
     return yaml.safe_load(text)
 
 
+def drill_mirror_variables(bucket: str) -> str:
+    """Return the lines that the page adds to `drill.env` for tiered storage."""
+    (text,) = [block.text for block in blocks(DRILL_PAGE) if "OTTLA_BACKUP_MIRROR" in block.text]
+    return text.replace("BUCKET", bucket)
+
+
 def expect_restored_state(output: str) -> None:
     """Check the output of the drill's verification for a topic, a group and a user."""
     assert {"vitals", _TOPIC, "connect-pager", "ward"} <= set(output.split()), output

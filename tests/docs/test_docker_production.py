@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import ssl
 from collections.abc import Iterator
@@ -57,6 +58,11 @@ class Production:
 
     def follow(self, heading: str) -> str:
         return self.run(commands_of(_PAGE, heading))
+
+    def follow_in_a_terminal(self, heading: str) -> str:
+        """Follow a section with a terminal as the standard input and output, as an operator would."""
+        commands = shlex.quote("set -e\n" + commands_of(_PAGE, heading))
+        return self.run(f"script --quiet --return --command {commands} /dev/null")
 
     def url(self, port: int, path: str) -> str:
         return f"https://{_SERVICE_HOSTS[port]}:{self.ports[port]}{path}"
@@ -123,7 +129,7 @@ def test_no_procedure_loses_or_doubles_a_record(production: Production) -> None:
 @pytest.mark.needs("docker")
 def test_a_drill_leaves_production_alone_and_a_recovery_replaces_it(production: Production) -> None:
     production.follow("Install")
-    production.follow("Add an application")
+    production.follow_in_a_terminal("Add an application")  # pipes a password
     add_connector_and_backup(production)
     gateway = production.run("docker network inspect bridge --format '{{(index .IPAM.Config 0).Gateway}}'")
     load = Load(f"127.0.0.1:{production.ports[19091]}", production.directory / "ca.crt")
@@ -231,7 +237,12 @@ def test_a_standby_is_promoted_without_the_backup_and_serves_the_history(
         with load.running():
             history.move_history_to_the_store(lambda command: production.run(f"./ottla {command}"), list_logs)
         add_connector_and_backup(production, store.variables)
-        destroy(production)
+        next_restore_point(production.run, "./ottla")
+        production.run("./ottla restore topics /backups/first --topic vitals --as vitals-copy")
+        assert production.run(f"./ottla {history.read_oldest_record('vitals-copy')}").split() == ["0"]
+
+        point = destroy(production)
+        follow_drill_with_mirror(production, store, point)
         production.run("""
             sed -i 's/history-1/history-2/; s/PREFIX/history-1/' tiering.env mirror.env
             echo OTTLA_RESTORE_FOLLOW=true >> restore.env
@@ -246,6 +257,33 @@ def test_a_standby_is_promoted_without_the_backup_and_serves_the_history(
         recovery.finish_recovery(production.run, _PAGE, f"--mirror s3://{store.bucket}/history-1")
         assert history.FIRST_SEGMENT not in list_logs().split()
         load.expect_all_records()
+
+
+def follow_drill_with_mirror(production: Production, store: history.Store, point: str) -> None:
+    """Check that a drill reads the oldest records from the mirror, and changes no object in the bucket."""
+
+    def run(commands: str) -> str:
+        return production.run(f"cd ../..\n{commands}")
+
+    project = f"ottla-drill-{os.getpid()}"
+    *steps, delete = recovery.drill_steps("Docker", project, point)
+    compose = f"docker compose -p {project} -f deploy/drill/compose.yaml"
+    variables = BACKUP_KEY + store.variables + recovery.drill_mirror_variables(store.bucket)
+    (production.directory / "../drill/drill.env").write_text(variables)
+    (production.directory / "../drill/.env").write_text(f"RESTORE_DIRECTORY={production.directory}/backups\n")
+    objects = store.list_objects()
+
+    try:
+        for step in steps:
+            run(step)
+
+        local_files = run(f"{compose} exec -T broker-1 sh -c 'ls /var/lib/kafka/data/logs/vitals-?'")
+        assert history.FIRST_SEGMENT not in local_files.split()
+        assert run(f"{compose} run --rm -T admin {history.read_oldest_record('vitals')}").split() == ["0"]
+    finally:
+        run(delete)
+
+    assert store.list_objects() == objects
 
 
 @pytest.mark.slow
