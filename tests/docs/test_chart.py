@@ -29,6 +29,7 @@ _ALL_OBJECTS = (
     ",metrics.podMonitor=true,secrets.issuerRef.name=hospital"
 )
 _POINT = "2026-03-01T14:29:57.120Z"
+_NEW_STORE = {"url": "/backups/second", "secret": "new-key", "claim": "new"}
 _OLD_STORE: dict[str, Any] = {"url": "/backups/first", "secret": "old-key", "claim": "old"}
 _KUBERNETES_WITH_BROKEN_SIDECARS = """
 PODS, EVENTS, STATEFUL_SETS = "pods", "events", "sets"
@@ -363,9 +364,18 @@ def backup_access(pod: Any) -> tuple[str, str, bool] | None:
         return None
 
     secret = container["envFrom"][-1]["secretRef"]["name"]
-    claim = volumes["ottla-backups"]["persistentVolumeClaim"]
-    assert claim["readOnly"] == mounts["ottla-backups"]["readOnly"]
-    return secret, claim["claimName"], not claim["readOnly"]
+    claim = volumes["ottla-backups"]["persistentVolumeClaim"]["claimName"]
+    return secret, claim, not mounts["ottla-backups"]["readOnly"]
+
+
+def test_the_kubelet_may_change_the_ownership_only_of_the_release_s_own_backup() -> None:
+    def is_read_only(restore: dict[str, Any]) -> bool:
+        admin = pods(render(backup=_NEW_STORE, restore=restore | {"brokers": 3}))["admin"]
+        volumes = {volume["name"]: volume for volume in admin["spec"]["volumes"]}
+        return bool(volumes["ottla-backups"]["persistentVolumeClaim"]["readOnly"])
+
+    assert not is_read_only(restore={})
+    assert is_read_only(restore=_OLD_STORE | {"follow": True})
 
 
 @pytest.mark.parametrize(
@@ -380,8 +390,7 @@ def backup_access(pod: Any) -> tuple[str, str, bool] | None:
 def test_the_administrator_can_write_only_to_the_old_backup_and_only_during_a_recovery(
     restore: dict[str, Any], expected: tuple[str, str, bool]
 ) -> None:
-    backup = {"url": "/backups/second", "secret": "new-key", "claim": "new"}
-    rendered = pods(render("", backup=backup, restore=restore | {"brokers": 3}))
+    rendered = pods(render("", backup=_NEW_STORE, restore=restore | {"brokers": 3}))
     assert backup_access(rendered["admin"]) == expected
     assert backup_access(rendered["broker"]) in (None, ("old-key", "old", False))
 

@@ -83,8 +83,12 @@ affinity: # the scheduler ignores the constraints above on machines without a zo
       - secret: {name: {{ $name }}-passwords, items: [{key: {{ . }}, path: {{ . }}.password}]}
       {{- end }}
 {{- with (.store).claim }}
-{{- /* Unless the volume itself is read-only, the kubelet changes the group and mode of its files to match fsGroup. */}}
-- {name: ottla-backups, persistentVolumeClaim: {claimName: {{ quote . }}, readOnly: {{ not $.writesToStore }}}}
+{{- /*
+The kubelet changes a writable volume's files to match fsGroup, even if the mount is read-only. That must not happen to
+another cluster's backup. The release's own claim needs it in every pod, because it may happen only on the first mount.
+*/}}
+{{- $isWritable := or $.writesToStore (eq . $.root.Values.backup.claim) }}
+- {name: ottla-backups, persistentVolumeClaim: {claimName: {{ quote . }}, readOnly: {{ not $isWritable }}}}
 {{- end }}
 {{- $group := include "ottla.podValues" . | fromJson }}
 {{- range $group.volumes }}
