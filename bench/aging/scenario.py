@@ -29,6 +29,13 @@ class Operation(NamedTuple):
 
 
 OPERATIONS = (
+    # The backup runs while broker 1 still leads every partition. That is the worst case for its memory,
+    # because one response then fills a whole round of fetches.
+    Operation("backup", backups.back_up, is_in_kafka=False),
+    Operation("restore", backups.restore, is_in_kafka=False),
+    Operation("standby catches up", backups.follow, is_in_kafka=False),
+    Operation("promotion", backups.promote, is_in_kafka=False),
+    Operation("promotion after a kill", backups.promote, backups.kill_new_standby, is_in_kafka=False),
     Operation("22 replicas catch up", failures.catch_up),
     Operation("preferred election", failures.elect, failures.lead_on_broker_2),
     Operation("clean shutdown", failures.shut_down, partial(failures.lead_on_broker_2, partition=READINGS)),
@@ -41,11 +48,6 @@ OPERATIONS = (
     Operation("ListOffsets after an import", partial(logs.find_by_time, partition=IMPORTED)),
     Operation("200 read_committed fetches", logs.fetch_committed),
     Operation("move between disks", logs.move_between_disks),
-    Operation("backup", backups.back_up, is_in_kafka=False),
-    Operation("restore", backups.restore, is_in_kafka=False),
-    Operation("standby catches up", backups.follow, is_in_kafka=False),
-    Operation("promotion", backups.promote, is_in_kafka=False),
-    Operation("promotion after a kill", backups.promote, backups.kill_new_standby, is_in_kafka=False),
     Operation("segment roll", logs.roll),
     Operation("compaction", logs.compact),
     Operation("retention", logs.expire),

@@ -1,6 +1,7 @@
 """Keys, and objects in a directory."""
 
 import asyncio
+import tracemalloc
 from pathlib import Path
 
 import pytest
@@ -8,7 +9,7 @@ from click.testing import CliRunner
 
 from ottla.backup.copying.series_writer import SeriesWriter
 from ottla.backup.errors import BackupError, ConcurrentWriter, DamagedObject
-from ottla.backup.repository.manifest import Manifest, RestorePoint
+from ottla.backup.repository.manifest import Manifest, PartitionCopy, RestorePoint
 from ottla.backup.repository.repository import Repository
 from ottla.cli.commands.backup import list_points
 from ottla.host.object_stores.directory import DirectoryObjects
@@ -78,3 +79,19 @@ def test_a_damaged_manifest_hides_no_other_series_from_the_list(damaged: int, tm
             asyncio.run(writer.write_point(point, time_ms=series * 1000))
     (tmp_path / f"000001/manifests/{damaged:010}").write_bytes(b"")
     assert "1970-01-01T00:00:02.002Z" in CliRunner().invoke(list_points, [str(tmp_path)]).output
+
+
+def test_small_chunks_do_not_keep_their_fetch_responses_in_memory(tmp_path: Path) -> None:
+    writer = SeriesWriter(write(tmp_path, None), Manifest(1, series_began_ms=0))
+    copy = PartitionCopy(1, start_offset=0, end_offset=0, caught_up_ms=0)
+    response_bytes = 1024 * 1024
+
+    tracemalloc.start()
+    try:
+        for _ in range(10):
+            writer.add(copy, memoryview(bytes(response_bytes))[:100])
+        retained_bytes, _ = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+
+    assert retained_bytes < response_bytes

@@ -16,7 +16,7 @@ class SeriesWriter:
     def __init__(self, repository: Repository, last: Manifest) -> None:
         self._repository = repository
         self._chunks: list[Chunk] = []
-        self._batches: list[memoryview] = []
+        self._batches: list[bytes] = []
         self._upload: asyncio.Task[None] | None = None
         self._last_content: object = None
         self.manifest = last
@@ -25,7 +25,9 @@ class SeriesWriter:
     def add(self, copy: PartitionCopy, batches: memoryview) -> None:
         """Add the batches with which `copy` now ends."""
         self._chunks.append(Chunk(copy.id, len(batches), copy.end_offset))
-        self._batches.append(batches)
+        # A view would keep its whole fetch response in memory, which `is_full` doesn't count. That adds up
+        # while responses mostly contain transaction states, which the backup reads but doesn't store.
+        self._batches.append(bytes(batches))
         copy.size += len(batches)
         self.manifest.series_bytes += len(batches)
 
