@@ -16,13 +16,10 @@ pytestmark = pytest.mark.integration
 _SEEDS = range(1, 15 * EFFORT + 1)
 _WITHOUT_BUG = {Invariant.DELETE_RECORDS, Invariant.NO_UNEXPECTED_ERRORS}
 _SHORT_FORM = {
-    "voters do not compare logs",
     "a follower accepts any high watermark",
-    "`min.insync.replicas` is ignored",
     "a new leader keeps the old epoch",
     "eligible leader replicas are off",
     "a transaction is complete after its first marker",
-    "members of a chain start at unstable offsets",
     "client: everyone gets all partitions",
     "client's API: an abort keeps the buffer",
     "client's API: held records count as handled",
