@@ -251,6 +251,20 @@ def test_history_that_a_point_lacks_is_not_taken_for_expired_after_its_restore(l
 
 
 @with_history
+async def test_a_run_without_the_mirror_still_names_the_history_that_its_series_lacks(
+    site: TieredSite,
+) -> None:
+    await site.tier.delete(keys_with("Zacarias", site.tier.objects))
+    await site.back_up()
+    await site.write("Rosa")
+
+    omissions = (await site.back_up(mirror=None)).restore_point.omissions
+
+    assert "this run can't check" in omissions[0]
+    assert "lacks history of vitals-0 between the offsets 0" in omissions[-1]
+
+
+@with_history
 async def test_late_segments_of_any_epoch_count_although_the_newest_is_lost(site: TieredSite) -> None:
     await site.back_up(mirror=None)
     site.lose_disk()

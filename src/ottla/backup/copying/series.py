@@ -12,10 +12,10 @@ from ottla.backup.copying.leaders import Leaders, no_leader
 from ottla.backup.copying.log_copier import LogCopier
 from ottla.backup.copying.metadata import ClusterMetadata
 from ottla.backup.copying.recovery_line import markers_to_roll_back
-from ottla.backup.copying.series_history import SeriesHistory
+from ottla.backup.copying.series_history import SeriesHistory, describe_holes, find_holes
 from ottla.backup.copying.series_writer import SeriesWriter
 from ottla.backup.copying.transactions import Window
-from ottla.backup.errors import BackupError, UnstableCluster
+from ottla.backup.errors import BackupError, DamagedObject, UnstableCluster
 from ottla.backup.mirror.mirror import Mirror
 from ottla.backup.progress import ProgressCallback
 from ottla.backup.repository.manifest import Manifest, RestorePoint
@@ -27,6 +27,7 @@ from ottla.overview.cluster.backup_status import STATUS_PARTITION
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC, TRANSACTION_STATE_TOPIC, is_internal
 from ottla.protocol.wire.metadata_records import encode_metadata_record
+from ottla.server.core.tiering.spans import Span
 
 _CAUGHT_UP_S: Final = 1.0
 """The backup has caught up if it copies all new records within this time."""
@@ -57,6 +58,7 @@ class Series:
     ) -> None:
         self.manifest = last
         self._cluster = cluster
+        self._repository = repository
         self._cluster_id = repository.cluster_id
         self._credentials = credentials
         self._clocks = clocks
@@ -69,6 +71,8 @@ class Series:
             if mirror is None
             else SeriesHistory(mirror, self._leaders, repository, last, is_only_series=is_only_series)
         )
+        self._holes_without_mirror: dict[int, list[Span]] | None = None
+        """Missing history that earlier runs found. A run without the mirror can't change it."""
         self._copier = LogCopier(self._leaders, self._writer, clocks, self._history, excess_bytes_min)
         self._metadata = ClusterMetadata(cluster)
         self._metadata_topics: dict[str, bytes] = {}
@@ -78,6 +82,9 @@ class Series:
 
     async def add_point(self, progress: ProgressCallback, warnings: list[str]) -> None:
         """Try once to add a restore point. After UnstableCluster or a client's error, try again."""
+        if self._history is None and self._holes_without_mirror is None:
+            self._holes_without_mirror = await self._load_holes()
+
         await self._clocks.refresh()
         await self._catch_up(progress)
         copies = dict(self.manifest.copies())
@@ -132,6 +139,12 @@ class Series:
         if self._history:
             self._history.close()
 
+    async def _load_holes(self) -> dict[int, list[Span]]:
+        try:
+            return find_holes(self.manifest, await self._repository.history(self.manifest))
+        except DamagedObject:
+            return {}  # restore points must continue, and each still warns that its history is unchecked
+
     def _check_may_lag(self, offline: list[TopicPartition]) -> None:
         """Raise UnstableCluster unless a restore point can have these partitions as they were last copied.
 
@@ -165,6 +178,7 @@ class Series:
                 "The history is in a mirror that this run can't check. Add --tier and --mirror, or copy all "
                 "history into the backup with --new-base."
             )
+            yield from describe_holes(self.manifest, self._holes_without_mirror or {})
 
     async def _catch_up(self, progress: ProgressCallback) -> None:
         """Copy in rounds, until a round is short, or no longer much shorter than the round before."""

@@ -1,6 +1,7 @@
 """Lets a series leave the history of tiered partitions to the mirror."""
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from math import inf
 from typing import Final
@@ -17,7 +18,7 @@ from ottla.server.core.log.leader_epochs import EpochStart
 from ottla.server.core.log.producer_entry import NO_OFFSET
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.tiering.history import spans_between
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.records import PartitionId, SegmentCopy
 from ottla.server.core.tiering.spans import Span
 
 _LIST_BYTES_PER_S: Final = 1000
@@ -60,12 +61,7 @@ class SeriesHistory:
 
     def omissions(self) -> Iterator[str]:
         yield from self._mirror.problems()
-        for partition, copy in self._manifest.copies():
-            if holes := [hole for hole in self._holes.get(copy.id, ()) if hole.end > copy.log_start_offset]:
-                yield (
-                    f"The backup lacks history of {partition} between the offsets {holes[0].start} and "
-                    f"{holes[-1].end - 1}, which is not in the mirror."
-                )
+        yield from describe_holes(self._manifest, self._holes)
 
     async def update(self, partitions: list[TopicPartition]) -> None:
         """Move the starts of these tiered partitions over their mirrored segments, if that is due.
@@ -174,6 +170,29 @@ class SeriesHistory:
             }
         ids = (producer.producer_id for producer in producers)
         self._manifest.producer_id_max = max([self._manifest.producer_id_max, *ids])
+
+
+def find_holes(manifest: Manifest, history: MirroredHistory) -> dict[int, list[Span]]:
+    """Return, by copy id, the offsets that are neither in a series nor in its list of mirrored segments."""
+    listed = defaultdict[PartitionId, list[SegmentCopy]](list)
+    for remote in history.copies:
+        listed[remote.partition].append(remote)
+
+    return {
+        copy.id: _holes(listed[manifest.id_of(partition)], history.prefixes[copy.id], copy.log_start_offset)
+        for partition, copy in manifest.copies()
+        if copy.has_history
+    }
+
+
+def describe_holes(manifest: Manifest, holes_by_copy: dict[int, list[Span]]) -> Iterator[str]:
+    """Yield a warning for each partition with missing history that has not expired yet."""
+    for partition, copy in manifest.copies():
+        if holes := [hole for hole in holes_by_copy.get(copy.id, ()) if hole.end > copy.log_start_offset]:
+            yield (
+                f"The backup lacks history of {partition} between the offsets {holes[0].start} and "
+                f"{holes[-1].end - 1}, which is not in the mirror."
+            )
 
 
 def _holes(copies: Iterable[SegmentCopy], prefix: RemotePrefix, start: int) -> list[Span]:
