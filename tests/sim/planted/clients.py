@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from ottla.client.consuming.membership import Membership
+from ottla.client.core.consumer import fetched as fetched_module
 from ottla.client.core.consumer.fetch_session import FetchSession
 from ottla.client.core.consumer.fetched import FetchedPartition, _Reader
 from ottla.client.core.consumer.fetcher import Fetcher
@@ -14,7 +15,7 @@ from ottla.client.core.producer.producer import ProducerCore, Written
 from ottla.client.core.producer.transactions import Transactions
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.invariants import Invariant
-from tests.sim.planted.planting import Plant, PlantedBug, instead
+from tests.sim.planted.planting import Plant, PlantedBug, all_of, instead
 from tests.sim.planted.scenarios import Programs
 from tests.sim.scenarios.programs.consuming import ConsumingProgram
 from tests.sim.scenarios.worlds import CLUSTER, PROGRAM, TRANSACTIONS
@@ -78,7 +79,12 @@ def _aborted_records_are_returned() -> Plant:
 
 
 def _old_data_is_read_after_a_revocation() -> Plant:
-    return instead(Fetcher, "is_current", lambda self, fetched: True)
+    return instead(Fetcher, "is_current", lambda *_: True)
+
+
+def _consumers_decode_one_batch_at_a_time() -> Plant:
+    """Leave part of each response undecoded. Otherwise, a program's few records form one list."""
+    return all_of(Programs(ConsumingProgram)(), instead(fetched_module, "_JOINED_RECORDS_MAX", 1))
 
 
 def _the_position_after_a_fetch_is_that_before_it() -> Plant:
@@ -157,7 +163,7 @@ BUGS = (
         _READS,
         _old_data_is_read_after_a_revocation,
         PROGRAM,
-        Programs(ConsumingProgram),
+        _consumers_decode_one_batch_at_a_time,
     ),
     _bug("records are fetched again", _READS, _the_position_after_a_fetch_is_that_before_it),
     _bug(

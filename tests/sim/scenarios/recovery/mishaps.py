@@ -21,7 +21,9 @@ from ottla.sim.invariants import Invariant, Violation
 from tests.sim.scenarios.object_store import SimStore
 from tests.sim.scenarios.recovery.second_site import SecondSite
 
-_RUN_S: Final = 4
+_SECOND_BACKUP_S: Final = 4
+_FULL_COPY_S: Final = 15
+"""Without its key pair, the backup needs several rounds to try every segment before a full copy can end."""
 
 
 class Mishaps:
@@ -61,7 +63,7 @@ class Mishaps:
         other = await Repository.open_or_create(SimStore(), None, repository.cluster_id)
         stores = self._stores._replace(takes_over=self._random.random() < 0.5)
         with suppress(BackupError):
-            await self._follow(other, stores, keep_ms=1_000)
+            await self._follow(other, stores, keep_ms=1_000, duration_s=_SECOND_BACKUP_S)
         async for store, key in self._needed(repository):
             if key not in store.objects:
                 raise Violation(Invariant.COMPLETE_HISTORY, f"a second backup has deleted {key}")
@@ -72,7 +74,8 @@ class Mishaps:
             return
         before = await _segments_of(repository, await find_point(repository))
         settings = self._stores.settings._replace(key_pairs={}, key_pair_id=None)
-        await self._follow(repository, self._stores._replace(settings=settings), keep_ms=None)
+        stores = self._stores._replace(settings=settings)
+        await self._follow(repository, stores, keep_ms=None, duration_s=_FULL_COPY_S)
         if dropped := before - await _segments_of(repository, await find_point(repository)):
             raise Violation(Invariant.COMPLETE_HISTORY, f"a full copy has dropped {min(dropped)}")
 
@@ -88,7 +91,9 @@ class Mishaps:
         for key in sorted(segments):
             yield self._mirror, key
 
-    async def _follow(self, repository: Repository, stores: MirrorStores, keep_ms: int | None) -> None:
+    async def _follow(
+        self, repository: Repository, stores: MirrorStores, *, keep_ms: int | None, duration_s: float
+    ) -> None:
         options = BackupOptions(
             follows=True, interval_s=1, keep_ms=keep_ms, needs_new_base=True, mirror=stores
         )
@@ -96,7 +101,7 @@ class Mishaps:
         backup = Backup(cluster, repository, options, on_point=lambda _: asyncio.sleep(0))
         try:
             with suppress(TimeoutError):
-                await asyncio.wait_for(backup.run(), _RUN_S)
+                await asyncio.wait_for(backup.run(), duration_s)
         finally:
             await cluster.close()
 
