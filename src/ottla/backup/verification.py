@@ -1,10 +1,10 @@
 """Checks that a backup is what was written, and that its mirror has the segments of all restore points."""
 
-from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from ottla.backup.copying.series_history import find_holes
 from ottla.backup.errors import DamagedObject
 from ottla.backup.mirror.claims import is_mirror_of
 from ottla.backup.mirror.stores import keys_of, mirror_owner, segment_keys
@@ -13,8 +13,6 @@ from ottla.backup.repository.manifest import Manifest, MirroredHistory
 from ottla.backup.repository.points import time_text
 from ottla.backup.repository.repository import Repository
 from ottla.host.ports import ObjectStore
-from ottla.server.core.tiering.history import spans_between
-from ottla.server.core.tiering.records import PartitionId, SegmentCopy
 from ottla.server.core.tiering.spans import Span
 
 
@@ -64,16 +62,7 @@ class _Holes:
 
     def update(self, manifest: Manifest, history: MirroredHistory) -> None:
         """Search a new list of segments, which thousands of restore points can share."""
-        listed = defaultdict[PartitionId, list[SegmentCopy]](list)
-        for remote in history.copies:
-            listed[remote.partition].append(remote)
-        self._by_copy_id.clear()
-        for partition, copy in manifest.copies():
-            if copy.has_history:
-                remotes = listed[manifest.id_of(partition)]
-                epochs = history.prefixes[copy.id].epochs
-                spans = spans_between(remotes, epochs, copy.log_start_offset, copy.start_offset)
-                self._by_copy_id[copy.id] = [span for span in spans if span.copy is None]
+        self._by_copy_id = find_holes(manifest, history)
 
     def add_point(self, point: Manifest) -> None:
         problems = (

@@ -178,11 +178,14 @@ def find_holes(manifest: Manifest, history: MirroredHistory) -> dict[int, list[S
     for remote in history.copies:
         listed[remote.partition].append(remote)
 
-    return {
-        copy.id: _holes(listed[manifest.id_of(partition)], history.prefixes[copy.id], copy.log_start_offset)
-        for partition, copy in manifest.copies()
-        if copy.has_history
-    }
+    holes = {}
+    for partition, copy in manifest.copies():
+        if copy.has_history:
+            remotes = listed[manifest.id_of(partition)]
+            epochs = history.prefixes[copy.id].epochs
+            spans = spans_between(remotes, epochs, copy.log_start_offset, copy.start_offset)
+            holes[copy.id] = [span for span in spans if span.copy is None]
+    return holes
 
 
 def describe_holes(manifest: Manifest, holes_by_copy: dict[int, list[Span]]) -> Iterator[str]:
