@@ -22,7 +22,7 @@ class BlockingClient:
     def send(self, request: Message) -> None:
         """Send a request without waiting. Call `answer` to read the response."""
         if self._connection.versions is None:
-            self._socket.sendall(self._connection.opening())
+            self._socket.sendall(self._connection.encode_api_versions_request())
             self._until(OPENED)
         self._socket.sendall(self._connection.request(request, "asked"))
 

@@ -32,7 +32,7 @@ _EVENT = {
 
 async def connect_avro(_: Members) -> Calls:
     """Serialize an event with nested structs, optional fields and a default."""
-    converter = AvroConverter.configured({"schema.registry.url": "mock://budgets"})
+    converter = AvroConverter.from_properties({"schema.registry.url": "mock://budgets"})
     converter.serialize("readings", _ENVELOPE, _EVENT)  # registers the schema
     with count_calls({_HOST}, per=1) as calls:
         context_of(_HOST).run(converter.serialize, "readings", _ENVELOPE, _EVENT)

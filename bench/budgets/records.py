@@ -115,7 +115,7 @@ async def _run_task(cluster: Members, connector: type[Sink | Source], **settings
         "sasl.mechanism": "PLAIN",
         "sasl.jaas.config": f'{LOGIN_MODULE} username="{USER}" password="{PASSWORD}";',
     }
-    worker = WorkerConfig.configured(
+    worker = WorkerConfig.from_properties(
         {
             "bootstrap.servers": ",".join(cluster.settings(_HOST)["bootstrap_servers"]),
             "key.converter": "org.apache.kafka.connect.storage.StringConverter",

@@ -27,7 +27,13 @@ from ottla.server.core.log.leader_epochs import EpochStart, encode_epochs
 from ottla.server.core.log.producer_snapshots import SnapshotContent
 from ottla.server.core.log.segment_files import file_name
 from ottla.server.core.tiering import layout
-from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy, start_record, update_record
+from ottla.server.core.tiering.records import (
+    CopyState,
+    PartitionId,
+    RemoteSegmentMetadata,
+    start_record,
+    update_record,
+)
 
 HISTORY = TopicPartition("history", 0)
 INPUT = "input"
@@ -84,7 +90,7 @@ def _append(log: Path, new: Iterable[bytearray]) -> None:
 
 def _upload(
     store: Path, partition: PartitionId, epochs: list[EpochStart], count: int
-) -> Iterator[SegmentCopy]:
+) -> Iterator[RemoteSegmentMetadata]:
     snapshot = bytes(SnapshotContent().encode())
     first_ms = _now_ms() - _AGE_MS
     ends = [*(entry.start_offset for entry in epochs[1:]), count]
@@ -94,7 +100,7 @@ def _upload(
             time_ms = first_ms + offset * _AGE_MS // count
             record = Record(offset, time_ms, None, value_at(offset))
             segment = bytes(build_batch([record], base_offset=offset, leader_epoch=epoch))
-            copy = SegmentCopy(
+            copy = RemoteSegmentMetadata(
                 partition=partition,
                 id=(2**64 + offset).to_bytes(16),
                 base_offset=offset,
@@ -115,7 +121,7 @@ def _upload(
             yield copy
 
 
-def _write_objects(store: Path, copy: SegmentCopy, segment: bytes, indexes: layout.Indexes) -> None:
+def _write_objects(store: Path, copy: RemoteSegmentMetadata, segment: bytes, indexes: layout.Indexes) -> None:
     manifest = layout.new_manifest(copy, indexes, layout.BLOCK_BYTES, overhead=0, key=None)
     stem = store / layout.object_key("", copy, "")
     stem.parent.mkdir(parents=True, exist_ok=True)
@@ -124,7 +130,7 @@ def _write_objects(store: Path, copy: SegmentCopy, segment: bytes, indexes: layo
     stem.with_suffix(layout.MANIFEST).write_bytes(msgspec.json.encode(manifest))
 
 
-def _listing(copy: SegmentCopy) -> bytearray:
+def _listing(copy: RemoteSegmentMetadata) -> bytearray:
     time_ms = copy.max_timestamp
     return _batch_of([start_record(copy, 1, time_ms), update_record(copy, CopyState.FINISHED, 1, time_ms)])
 

@@ -14,7 +14,7 @@ from ottla.backup.restoring.nodes import restore_nodes
 from ottla.client import Consumer, Producer
 from ottla.client.administering.topic_descriptions import described_topics
 from ottla.client.connecting.cluster import cluster_of
-from ottla.client.core.admin.features import Direction, update_features
+from ottla.client.core.admin.features import FeatureUpgradeType, update_features
 from ottla.server.core.metadata.features import ELR_VERSION
 from ottla.server.runtime.peers.broker_lifecycle import RegistrationFailed
 from ottla.sim.cluster.isr_checker import newest_image
@@ -110,7 +110,9 @@ def test_a_broker_that_missed_the_restore_does_not_lead_with_its_empty_log(
 ) -> None:
     @on_site()
     async def check(site: Site) -> None:
-        await cluster_of(site.admin).call(update_features({ELR_VERSION: elr_level}, Direction.SAFE_DOWNGRADE))
+        await cluster_of(site.admin).call(
+            update_features({ELR_VERSION: elr_level}, FeatureUpgradeType.SAFE_DOWNGRADE)
+        )
         members = add_machines(site.world, 1, 2, {})
         empty, restored = members.brokers[missing], members.brokers[1 - missing]
         members = await restore(site, members, without=[empty])

@@ -281,7 +281,7 @@ def test_streams_exits_and_then_discards_its_local_state(tmp_path: Path, is_glob
 
 
 def registry() -> TopicReader:
-    return TopicReader(RegistryConfig.configured({"kafkastore.bootstrap.servers": SERVERS}))
+    return TopicReader(RegistryConfig.from_properties({"kafkastore.bootstrap.servers": SERVERS}))
 
 
 @on_site()

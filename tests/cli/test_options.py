@@ -2,7 +2,7 @@
 
 import pytest
 
-from ottla.cli.java.exceptions import Ended
+from ottla.cli.java.exceptions import ToolExit
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.kafka import console_consumer, consumer_groups, groups, topics
 
@@ -97,21 +97,21 @@ def test_an_option_can_require_another_one() -> None:
 
 
 def test_an_error_is_printed_with_the_usage(capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(Ended) as ended:
+    with pytest.raises(ToolExit) as ended:
         USAGE.parse_or_end(["--bogus"])
     assert ended.value.code == 1
     assert capsys.readouterr().err == f"bogus is not a recognized option\n{USAGE.text}"
 
 
 def test_required_and_exclusive_options_are_checked(capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(Ended):
+    with pytest.raises(ToolExit):
         USAGE.require(parsed(), "topic")
     assert capsys.readouterr().err.startswith('Missing required argument "[topic]"\n')
-    with pytest.raises(Ended):
+    with pytest.raises(ToolExit):
         USAGE.exclude(parsed("--topic", "t", "--include", "i"), "topic", "include")
     message = 'Option "[topic]" can\'t be used with option "[include]"\n'
     assert capsys.readouterr().err.startswith(message)
-    with pytest.raises(Ended):
+    with pytest.raises(ToolExit):
         USAGE.require_one(parsed(), "topic", "include")
     message = "Exactly one of the following arguments is required: [topic], [include]\n"
     assert capsys.readouterr().err.startswith(message)

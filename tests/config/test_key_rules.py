@@ -34,7 +34,7 @@ def test_a_typo_is_refused_with_the_right_spelling(
 
 @pytest.mark.parametrize("typo", ["rest.pasword.file", "value.converter.schema.enable"])
 def test_a_worker_does_not_start_with_a_typo(typo: str) -> None:
-    config = WorkerConfig.configured({typo: "x", "offset.storage.file.filename": "offsets"})
+    config = WorkerConfig.from_properties({typo: "x", "offset.storage.file.filename": "offsets"})
     with pytest.raises(ConfigException, match="Did you mean"):
         asyncio.run(run_worker(config, [], asyncio.Event(), print))
 

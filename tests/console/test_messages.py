@@ -16,7 +16,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.console.config import ConsoleConfig
 from ottla.overview.records.cursor import Cursor, Range
 from ottla.overview.records.leaders import Leaders
-from ottla.overview.records.single import write_record
+from ottla.overview.records.single_record import write_record
 from ottla.protocol.records.records import Header
 from ottla.testing import Kafka, schema_registry
 from tests.console.conftest import Audit

@@ -8,7 +8,7 @@ import pytest
 from jinja2 import Environment, nodes
 
 from ottla.console.rendering.language import spanish
-from ottla.server.config.meanings import meanings
+from ottla.server.config.descriptions import meanings
 from tests.support.paths import ROOT
 
 _SOURCE = ROOT / "src/ottla"

@@ -74,7 +74,7 @@ def credentials_of_botocore(url: str) -> None:
 
 
 def read_as_sink(properties: dict[str, str]) -> None:
-    store = S3SinkConnector.configured({"s3.bucket.name": "b"} | properties).new_store()
+    store = S3SinkConnector.from_properties({"s3.bucket.name": "b"} | properties).new_store()
     with suppress(ConnectError, Retry):
         asyncio.run(store.get("key"))
 

@@ -36,27 +36,27 @@ def frame(correlation: int, response: ApiVersionsResponse | HeartbeatResponse, v
 
 def opened(**versions: tuple[int, int]) -> ClientConnection:
     connection = ClientConnection("me")
-    connection.opening()
+    connection.encode_api_versions_request()
     ((token, _),) = connection.receive(frame(0, serves(**(versions or {"heartbeat": (0, 4)})), 4))
     assert token is OPENED
     return connection
 
 
 def test_the_first_request_is_api_versions() -> None:
-    source = Reader(ClientConnection("me").opening())
+    source = Reader(ClientConnection("me").encode_api_versions_request())
     assert source.int32() == source.remaining
     assert (source.int16(), source.int16(), source.int32()) == (API_VERSIONS, 4, 0)
 
 
 def test_api_versions_is_sent_again_in_a_version_that_the_node_supports() -> None:
     connection = ClientConnection("me")
-    connection.opening()
+    connection.encode_api_versions_request()
     response = serves(api_versions=(0, 2))
     response.error_code = ErrorCode.UNSUPPORTED_VERSION
     ((token, version),) = connection.receive(frame(0, response, 0))
     assert token is REOPEN
     assert version == 2
-    connection.opening(version)
+    connection.encode_api_versions_request(version)
     ((token, _),) = connection.receive(frame(1, serves(heartbeat=(0, 1)), 2))
     assert token is OPENED
     assert connection.versions == {HEARTBEAT: (0, 1)}

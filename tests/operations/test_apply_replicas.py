@@ -23,7 +23,9 @@ def orders(factor: int, min_isr: int) -> dict[str, TopicDeclaration]:
 
 
 async def move(cluster: SmallCluster, goal: Goal) -> None:
-    await Mover(cluster.client, 1_000_000).reach(goal, plan_moves(await fetch_layout(cluster.client), goal))
+    await Mover(cluster.client, 1_000_000).execute_plan(
+        goal, plan_moves(await fetch_layout(cluster.client), goal)
+    )
 
 
 async def plan(cluster: SmallCluster, topics: dict[str, TopicDeclaration]) -> list[PlannedChange]:

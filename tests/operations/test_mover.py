@@ -19,7 +19,9 @@ pytestmark = pytest.mark.integration
 
 
 async def reach(cluster: SmallCluster, goal: Goal) -> Layout:
-    await Mover(cluster.client, 1_000_000).reach(goal, plan_moves(await fetch_layout(cluster.client), goal))
+    await Mover(cluster.client, 1_000_000).execute_plan(
+        goal, plan_moves(await fetch_layout(cluster.client), goal)
+    )
     return await fetch_layout(cluster.client)
 
 
@@ -42,7 +44,7 @@ def test_the_only_replica_of_a_topic_that_is_newer_than_the_plan_moves_too() -> 
         goal = Goal(leaving=frozenset({2}))
         moves = plan_moves(await reach(cluster, Goal(replication_factor=2)), goal)
         await cluster.client.call(create_topic("new", 3, 1))
-        await asyncio.wait_for(Mover(cluster.client, 1_000_000).reach(goal, moves), 30)
+        await asyncio.wait_for(Mover(cluster.client, 1_000_000).execute_plan(goal, moves), 30)
         assert 2 not in (await fetch_layout(cluster.client)).brokers
 
     in_a_cluster(check)

@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from ottla.operations.planner.batches import batches
-from ottla.operations.planner.layout import Broker, Goal, Impossible, Layout, Move, Partition
+from ottla.operations.planner.layout import Broker, Goal, Layout, Move, Partition, PlanningError
 from ottla.operations.planner.plan import moves_in_progress, plan_moves
 from ottla.protocol.ids import TopicPartition
 from tests.operations.layouts import (
@@ -144,7 +144,7 @@ def test_a_move_to_a_lost_broker_is_redirected() -> None:
     ],
 )
 def test_an_impossible_goal_is_refused_with_the_reason(layout: Layout, goal: Goal, reason: str) -> None:
-    with pytest.raises(Impossible, match=reason):
+    with pytest.raises(PlanningError, match=reason):
         plan_moves(layout, goal)
 
 

@@ -86,7 +86,7 @@ def test_a_converter_sends_the_token_of_its_source(
             "bearer.auth.token": "fixed",
             "bearer.auth.issuer.endpoint.url": file.as_uri(),
         }
-        _, value = AvroConverter.configured(OAUTH | keys).deserialize("beds", b"\0\0\0\0\1\x0e")
+        _, value = AvroConverter.from_properties(OAUTH | keys).deserialize("beds", b"\0\0\0\0\1\x0e")
     assert value == 7
 
 

@@ -10,7 +10,7 @@ import pytest
 import sqlalchemy as sa
 from pyarrow import parquet
 
-from ottla.client.schemas.avro_logical import time_number
+from ottla.client.schemas.avro_logical import encode_temporal
 from ottla.client.serdes.invalid_data import InvalidData
 from ottla.connect import DataError, Record, Schema, Type
 from ottla.connect.connectors.fhir.cursor import parse_instant
@@ -96,7 +96,7 @@ def sql_source(column: object, text: str) -> Any:
 
 def avro(name: str, text: str) -> int:
     kind = "int" if name in ("date", "time-millis") else "long"
-    return time_number(text, AvroType(kind, attributes={"logicalType": name}), "$")
+    return encode_temporal(text, AvroType(kind, attributes={"logicalType": name}), "$")
 
 
 PARQUET = Parquet("none")

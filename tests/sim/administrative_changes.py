@@ -16,7 +16,7 @@ from ottla.client.core.admin.committed_offsets import (
 from ottla.client.core.admin.configs import alter_configs
 from ottla.client.core.admin.delegation_tokens import create_token, describe_tokens, expire_token
 from ottla.client.core.admin.elections import elect_leaders
-from ottla.client.core.admin.features import Direction, update_features
+from ottla.client.core.admin.features import FeatureUpgradeType, update_features
 from ottla.client.core.admin.groups import delete_group
 from ottla.client.core.admin.quorum import VoterEndpoint, add_voter, describe_quorum, remove_voter
 from ottla.client.core.admin.quotas import alter_quotas
@@ -145,7 +145,7 @@ async def _register_stopped_broker(cluster: SmallCluster) -> None:
 
 async def _make_quorum_dynamic(cluster: SmallCluster) -> None:
     await asyncio.sleep(5)  # the voters must first describe themselves to their leader
-    await _calls(update_features({"kraft.version": 1}, Direction.UPGRADE))(cluster)
+    await _calls(update_features({"kraft.version": 1}, FeatureUpgradeType.UPGRADE))(cluster)
 
 
 async def _directory_id(cluster: SmallCluster) -> bytes:
@@ -249,7 +249,7 @@ CHANGES = {
         prepare=_calls(create_token()),
     ),
     "change a feature": Change(
-        _calls(update_features({"group.version": 0}, Direction.SAFE_DOWNGRADE)),
+        _calls(update_features({"group.version": 0}, FeatureUpgradeType.SAFE_DOWNGRADE)),
         _in_metadata(lambda image: not image.features.get("group.version")),
     ),
     "unregister a broker": Change(

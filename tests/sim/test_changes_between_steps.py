@@ -234,7 +234,7 @@ def test_a_coordinator_loads_the_last_commit_or_resigns(change: Change) -> None:
         await change_while_suspended(change, log, steps)
 
         responses: list[Any] = []
-        groups.read("g", fetches()).read(responses.append)
+        groups.read("g", fetches()).on_result(responses.append)
         if change in (compaction, disk_move):
             assert responses[0][0].offset == _NEWEST
         elif change is retention:

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from ottla.client.core.admin.features import Direction, update_features
+from ottla.client.core.admin.features import FeatureUpgradeType, update_features
 from ottla.client.core.admin.topics import create_topic
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.wire.messages.api_versions_request import ApiVersionsRequest
@@ -20,7 +20,7 @@ _KAFKA_4_4 = {"metadata.version": 33, "kraft.version": 1, "share.version": 2}
 async def _upgrade(cluster: SmallCluster, *, validate_only: bool = False) -> set[str]:
     """Return the errors of an upgrade, after the voters had time to describe themselves to their leader."""
     await asyncio.sleep(5)
-    call = update_features(_KAFKA_4_4, Direction.UPGRADE, validate_only=validate_only)
+    call = update_features(_KAFKA_4_4, FeatureUpgradeType.UPGRADE, validate_only=validate_only)
     return {str(error) for error in (await cluster.client.call(call)).values() if error is not None}
 
 

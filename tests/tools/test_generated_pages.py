@@ -18,7 +18,9 @@ def test_all_generated_pages_are_up_to_date() -> None:
 
 
 def test_exactly_the_supported_keys_have_a_description() -> None:
-    described = tomllib.loads((ROOT / "src/ottla/server/config/meanings.toml").read_text(encoding="utf-8"))
+    described = tomllib.loads(
+        (ROOT / "src/ottla/server/config/descriptions.toml").read_text(encoding="utf-8")
+    )
     of_topics = {broker for synonyms in TOPIC_SYNONYMS.values() for broker, _ in synonyms}
     assert set(described["topic"]) == set(TOPIC_SUPPORTED)
     assert set(described["broker"]) | of_topics >= set(BROKER_SUPPORTED)

@@ -13,11 +13,11 @@ from tests.support.paths import ROOT
 _CLASS_OR_OPERATOR = r"[A-Z][a-z]\w*|(Admin|\w*Stream|\w*Table)\.(?!start|close|metrics)\w+"
 _TITLES = "Aggregations Applications Errors Processors Settings Testing Tests Tracing Windows"
 _WITHOUT_COUNTERPART = {
-    "clients": "CallOverdue ClusterRestored ConnectionFailed EarlierRecordFailed Health Kafka LastRebalance "
-    "NotAConsumerGroup OneOf PartitionResults Supervisor Topic WaitingRecord",
+    "clients": "ClusterRestored ConnectionFailed EarlierRecordFailed HandlerTimedOut Health Kafka "
+    "LastRebalance NotAConsumerGroup OneOf PartitionResults Supervisor Topic WaitingRecord",
     "streams": "BufferFull HeldResult LateRecord MockValuesContext SimulatedTestDriver Summary TableReader "
     "TimerCall map_values_async max mean min sum summarize with_key",
-    "connect": "ConnectorTask Plugin RefusedByReceiver RetriableDataError SinkDriver SinkExtras "
+    "connect": "ConnectorTask Plugin RejectedByReceiver RetriableDataError SinkDriver SinkExtras "
     "SinkTaskExtras SourceDriver TaskStopped",
 }
 

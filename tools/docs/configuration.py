@@ -21,7 +21,7 @@ from ottla.server.config.definitions import (
     ConfigKey,
     Definitions,
 )
-from ottla.server.config.meanings import meanings
+from ottla.server.config.descriptions import meanings
 from ottla.server.config.support import Reasons
 from ottla.server.node.configuration.files import environment_properties
 from ottla.server.node.first_start.quick_start import Ports, alone_properties

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ottla.client.core.consumer.fetcher import OffsetOutOfRange as OffsetOutOfRange
     from ottla.client.core.consumer.record import ConsumerRecord as ConsumerRecord
     from ottla.client.core.consumer.share_session import Acknowledgement as Acknowledgement
-    from ottla.client.core.failure_policy import CallOverdue as CallOverdue
+    from ottla.client.core.failure_policy import HandlerTimedOut as HandlerTimedOut
     from ottla.client.core.health import Health as Health
     from ottla.client.core.health import WaitingRecord as WaitingRecord
     from ottla.client.core.outages import is_connection_error as is_connection_error
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from ottla.protocol.errors import InvalidTopic as InvalidTopic
     from ottla.protocol.errors import KafkaError as KafkaError
     from ottla.protocol.errors import ProducerFenced as ProducerFenced
-    from ottla.protocol.errors import RecordRefused as RecordRefused
+    from ottla.protocol.errors import RecordRejected as RecordRejected
     from ottla.protocol.errors import RecordTooLarge as RecordTooLarge
     from ottla.protocol.errors import RequestTimedOut as RequestTimedOut
     from ottla.protocol.errors import TopicAlreadyExists as TopicAlreadyExists
@@ -60,7 +60,7 @@ _MODULES = {
     "ApiError": "ottla.protocol.errors",
     "AuthenticationFailed": "ottla.protocol.errors",
     "AuthorizationFailed": "ottla.protocol.errors",
-    "CallOverdue": "ottla.client.core.failure_policy",
+    "HandlerTimedOut": "ottla.client.core.failure_policy",
     "CallTimedOut": "ottla.client.connecting.attempt",
     "ClusterRestored": "ottla.client.core.restored_cluster",
     "CommitFailed": "ottla.protocol.errors",
@@ -84,7 +84,7 @@ _MODULES = {
     "ProducerFenced": "ottla.protocol.errors",
     "RebalanceListener": "ottla.client.consuming.rebalance_listener",
     "RecordMetadata": "ottla.client.producing.deliveries",
-    "RecordRefused": "ottla.protocol.errors",
+    "RecordRejected": "ottla.protocol.errors",
     "RecordTooLarge": "ottla.protocol.errors",
     "RegistryError": "ottla.client.serdes.serde",
     "RequestTimedOut": "ottla.protocol.errors",

@@ -29,8 +29,8 @@ from ottla.client.core.admin import transactions as transaction_calls
 from ottla.client.core.admin.cluster import DescribedCluster
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.admin.configs import ConfigEntry, ConfigSource, Synonym
-from ottla.client.core.admin.delegation_tokens import Token
-from ottla.client.core.admin.features import Direction, Features
+from ottla.client.core.admin.delegation_tokens import DelegationToken
+from ottla.client.core.admin.features import Features, FeatureUpgradeType
 from ottla.client.core.admin.groups import (
     DescribedGroup,
     DescribedMember,
@@ -43,7 +43,7 @@ from ottla.client.core.admin.groups import (
 from ottla.client.core.admin.log_dirs import LogDir, ReplicaInfo
 from ottla.client.core.admin.offsets import FoundOffset
 from ottla.client.core.admin.quorum import DescribedQuorum, VoterEndpoint
-from ottla.client.core.admin.quotas import Component
+from ottla.client.core.admin.quotas import ClientQuotaFilterComponent
 from ottla.client.core.admin.reassignments import Reassignment
 from ottla.client.core.admin.records import DeletedRecords
 from ottla.client.core.admin.share_groups import DescribedShareGroup, ShareMember, ShareOffset
@@ -75,12 +75,13 @@ __all__ = [
     "AclFilter",
     "ActiveProducer",
     "Admin",
+    "ClientQuotaFilterComponent",
     "CommittedOffset",
-    "Component",
     "ConfigEntry",
     "ConfigResource",
     "ConfigResourceType",
     "ConfigSource",
+    "DelegationToken",
     "DeletedRecords",
     "DescribedCluster",
     "DescribedGroup",
@@ -93,8 +94,8 @@ __all__ = [
     "DescribedTopic",
     "DescribedTransaction",
     "DescriptionStatus",
-    "Direction",
     "ElectionType",
+    "FeatureUpgradeType",
     "Features",
     "FoundOffset",
     "GroupListing",
@@ -121,7 +122,6 @@ __all__ = [
     "ShareOffset",
     "StreamsMember",
     "Synonym",
-    "Token",
     "TopicListing",
     "TransactionListing",
     "VoterEndpoint",

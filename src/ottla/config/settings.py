@@ -192,7 +192,7 @@ class Configurable:
         dataclass(kw_only=True, eq=False, repr=False)(cls)
 
     @classmethod
-    def configured(cls, properties: Mapping[str, str]) -> Self:
+    def from_properties(cls, properties: Mapping[str, str]) -> Self:
         """Return an instance with the settings in `properties`. Raises ConfigException."""
         given = (definition.as_given(properties) for definition in definitions(cls))
         return cls(

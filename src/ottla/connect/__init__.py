@@ -8,7 +8,7 @@ from ottla.connect.api.converter import Converter
 from ottla.connect.api.errors import (
     ConnectError,
     DataError,
-    RefusedByReceiver,
+    RejectedByReceiver,
     RetriableDataError,
     Retry,
     TaskStopped,
@@ -30,7 +30,7 @@ __all__ = [
     "Header",
     "Predicate",
     "Record",
-    "RefusedByReceiver",
+    "RejectedByReceiver",
     "RetriableDataError",
     "Retry",
     "Schema",

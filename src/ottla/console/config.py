@@ -61,8 +61,8 @@ class ConsoleConfig(ServiceConfig):
                 raise ConfigException(f"{key} must have the form http://HOST:PORT, without credentials.")
 
     @classmethod
-    def configured(cls, properties: Mapping[str, str]) -> Self:
-        config = super().configured(properties)
+    def from_properties(cls, properties: Mapping[str, str]) -> Self:
+        config = super().from_properties(properties)
         given = config.properties = {key: value.strip() for key, value in config.properties.items()}
         try:
             config.masks = DisplayMasks(with_prefix(given, "show."))

@@ -235,7 +235,7 @@ class Channel(asyncio.BufferedProtocol):
         self._transport = cast("asyncio.Transport", transport)  # uvloop's transport is not a subclass
         if self.traffic is not None:
             self.traffic.connections += 1
-        self._transport.write(self.connection.opening())
+        self._transport.write(self.connection.encode_api_versions_request())
 
     def get_buffer(self, sizehint: int) -> memoryview:
         missing = self.connection.partial_frame
@@ -258,7 +258,7 @@ class Channel(asyncio.BufferedProtocol):
                 self._finish_opening(None)
             elif token is REOPEN:
                 assert self._transport is not None, "data came from a transport"
-                self._transport.write(self.connection.opening(response))
+                self._transport.write(self.connection.encode_api_versions_request(response))
             else:
                 assert isinstance(token, int), "our own tokens are numbers"
                 future = self._waiting.pop(token)

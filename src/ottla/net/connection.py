@@ -1,7 +1,8 @@
 """The client side of a connection without I/O: encodes requests and matches responses to them.
 
-`opening` and `request` return bytes to send, `receive` decodes received bytes. The first request is always
-ApiVersions. A node that does not support its version responds with version 0 (KIP-511).
+`encode_api_versions_request` and `request` return bytes to send, and `receive` decodes received bytes. The
+first request is always ApiVersions. A node that does not support its version responds with version 0
+(KIP-511).
 """
 
 import struct
@@ -43,7 +44,6 @@ class _Sent(NamedTuple):
     token: Hashable
     key: int
     version: int
-    raw: bool
 
 
 class _OpeningToken:
@@ -78,14 +78,14 @@ class ClientConnection:
     def in_flight(self) -> int:
         return len(self._sent)
 
-    def opening(self, version: int = 4) -> bytes:
+    def encode_api_versions_request(self, version: int = 4) -> bytes:
         """Return the ApiVersions request that must be sent first."""
         name, number = self._software
         request = ApiVersionsRequest()
         if version >= 3:
             request.client_software_name = name
             request.client_software_version = number
-        return self._encode(request, version, _OPENING, raw=False)
+        return self._encode(request, version, _OPENING)
 
     def version_of(self, request: type[Message] | Message) -> int:
         """Return the highest version of this API that both sides support. Raises UnsupportedVersion."""
@@ -103,9 +103,7 @@ class ClientConnection:
 
     def request(self, request: Message, token: Hashable, version: int | None = None) -> bytes:
         """Encode a request. Its response will have the same `token`."""
-        return self._encode(
-            request, self.version_of(request) if version is None else version, token, raw=False
-        )
+        return self._encode(request, self.version_of(request) if version is None else version, token)
 
     def expect_no_response(self) -> None:
         """Called after `request` if the node will not respond (Produce with acks=0)."""
@@ -181,7 +179,7 @@ class ClientConnection:
             self._frame = larger
         return self._frame
 
-    def _encode(self, request: Message, version: int, token: Hashable, *, raw: bool) -> bytes:
+    def _encode(self, request: Message, version: int, token: Hashable) -> bytes:
         key = request.KEY
         out = bytearray(_HEAD.pack(0, key, version, self._next_correlation()))
         put_nullable_string(out, self._client_id)
@@ -194,7 +192,7 @@ class ClientConnection:
                 f"A number is out of range for its field in {type(request).__name__}."
             ) from error
         _SIZE.pack_into(out, 0, len(out) - 4)
-        self._sent.append(_Sent(token, key, version, raw))
+        self._sent.append(_Sent(token, key, version))
         return bytes(out)
 
     def _next_correlation(self) -> int:
@@ -237,7 +235,7 @@ class _Mark:
 OPENED = _Mark()
 """Token of the successful ApiVersions response. Requests can be sent from now on."""
 REOPEN = _Mark()
-"""Token that tells the caller to retry ApiVersions with `opening(response)`, in a supported version."""
+"""Token that tells the caller to retry ApiVersions in the supported version that the response names."""
 
 
 def _name(key: int) -> str:

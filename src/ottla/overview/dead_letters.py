@@ -16,7 +16,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, LetterId, ReplayObstacle
 from ottla.client.dead_letters.fetching import fetch, fetch_letters
 from ottla.client.dead_letters.id_set import IdSet
-from ottla.client.dead_letters.states import SUFFIX, DeadLetterStatus, State, StateRecord, States
+from ottla.client.dead_letters.states import SUFFIX, DeadLetterStatus, State, StateRecord, StateTopic
 from ottla.client.serdes.schema_ids import KEY_HEADER
 from ottla.overview.findings import Finding, NotFound, Severity, Suggestion
 from ottla.overview.records.masking import ORIGIN_HEADERS
@@ -116,7 +116,7 @@ class DeadLetterTopic:
     def __init__(self, cluster: Cluster, name: str) -> None:
         self.name = name
         self._cluster = cluster
-        self._states = States(cluster, name)
+        self._states = StateTopic(cluster, name)
         self._refreshing = asyncio.Lock()
         self._reset()
 

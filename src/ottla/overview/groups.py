@@ -68,7 +68,7 @@ class PartitionProgress(NamedTuple):
         """The offset of the first unprocessed record, if the group lags."""
         return max(self.committed or 0, self.start or 0)
 
-    def aged(self, written_ms: int | None, now_ms: int) -> "PartitionProgress":
+    def with_lag_time(self, written_ms: int | None, now_ms: int) -> "PartitionProgress":
         """Add the result of `time_of_record`. Transaction markers and aborted records alone are no lag."""
         if written_ms is None:
             return self._replace(lag=0, behind_ms=0)
@@ -305,7 +305,7 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
             except KafkaError:  # the age stays unknown
                 continue
             else:
-                partitions[name] = progress.aged(written_ms, now_ms)
+                partitions[name] = progress.with_lag_time(written_ms, now_ms)
     return group._replace(partitions=partitions)
 
 

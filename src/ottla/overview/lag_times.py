@@ -118,7 +118,7 @@ class LagTimes:
         if not progress.lag or progress.end is None:
             return progress._replace(behind_ms=0 if progress.lag == 0 else None)
         if (read := self._reads.get((name, progress.first))) is not None:
-            return progress.aged(read.time.written_ms, now_ms)
+            return progress.with_lag_time(read.time.written_ms, now_ms)
         aged = progress._replace(behind_ms=self._estimate_ms(name, progress.first, progress.end, now_ms))
         return aged.unreadable() if name.topic in self._denied_ms else aged
 

@@ -14,7 +14,7 @@ from ottla.client.core.admin.streams_groups import describe_streams_group
 from ottla.overview.brokers import Brokers, call_or_none, known_offsets
 from ottla.overview.findings import NotFound
 from ottla.overview.groups import GroupProgress, fetch_groups, time_of_record
-from ottla.overview.phrases import listed
+from ottla.overview.phrases import join_truncated
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
@@ -131,7 +131,7 @@ async def plan_reset(
         warnings.append(
             Text(
                 "Skipped because they have no responding leader or no offset to move: {partitions}.",
-                partitions=listed(left_out),
+                partitions=join_truncated(left_out),
             )
         )
     times_ms = await _first_times(cluster, moves, ends)

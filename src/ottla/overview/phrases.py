@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from ottla.overview.text import Text
 
 
-def listed(names: Iterable[object], most: int = 5) -> str:
+def join_truncated(names: Iterable[object], most: int = 5) -> str:
     """Join names, like `orders-0, orders-1 and 3 more`."""
     words = [str(name) for name in names]
     if len(words) <= most:
@@ -13,7 +13,7 @@ def listed(names: Iterable[object], most: int = 5) -> str:
     return Text("{names} and {count} more", names=", ".join(words[:most]), count=len(words) - most)
 
 
-def all_of(names: Iterable[object]) -> str:
+def join_with_and(names: Iterable[object]) -> str:
     """Join names with `and`."""
     *others, last = map(str, names)
     return Text("{first} and {last}", first=", ".join(others), last=last) if others else last

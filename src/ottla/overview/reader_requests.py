@@ -16,12 +16,12 @@ from ottla.client.core.admin.offsets import EARLIEST, LATEST
 from ottla.client.core.dead_letter import LetterId, group_of
 from ottla.client.core.health import NO_OFFSET, position_text
 from ottla.client.dead_letters.reader_entries import Resend, ResendEnd, SkipRequest
-from ottla.client.dead_letters.states import StateRecord, States
+from ottla.client.dead_letters.states import StateRecord, StateTopic
 from ottla.client.runtime.ports import current_ports, wall_ms
 from ottla.overview.dead_letters import DeadLetterTopic
 from ottla.overview.findings import NotFound
 from ottla.overview.groups import fetch_groups
-from ottla.overview.phrases import joined, listed
+from ottla.overview.phrases import join_truncated, joined
 from ottla.overview.readers import Readers, ResendStatus, wait_text
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.text import Text
@@ -177,7 +177,7 @@ async def plan_resend(
             "{reader} does not read {topic}. Its topics are: {topics}.",
             reader=reader,
             topic=topic,
-            topics=listed(group.topics),
+            topics=join_truncated(group.topics),
         )
         raise NotFound(text)
     view = await cluster.refresh([topic])
@@ -199,7 +199,7 @@ async def plan_resend(
         if cut := [name for name, offsets in ranges.items() if offsets.start == starts[name] > 0]:
             text = Text(
                 "Older messages in {names} have been deleted, possibly including some in this time range.",
-                names=listed(cut),
+                names=join_truncated(cut),
             )
             warning = joined(text, warning)
     else:
@@ -297,7 +297,7 @@ def _check_offsets(partition: TopicPartition, wanted: range, stored: range) -> N
         raise NotFound(text)
 
 
-def _removals_of_old_requests(states: States) -> Iterator[StateRecord]:
+def _removals_of_old_requests(states: StateTopic) -> Iterator[StateRecord]:
     """Remove each request before its end, so that a reader never sees it open again."""
     entries = states.entries
     for resend in entries.of(Resend).values():

@@ -10,12 +10,12 @@ from ottla.client.core.admin.groups import GroupListing, GroupType
 from ottla.client.core.dead_letter import SINK_GROUP_PREFIX, ReplayObstacle, group_of, reader_name
 from ottla.client.core.health import NO_OFFSET, position_text
 from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, SkipRequest, WaitReport
-from ottla.client.dead_letters.states import SUFFIX, States
+from ottla.client.dead_letters.states import SUFFIX, StateTopic
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.dead_letters import OBSTACLES
 from ottla.overview.findings import Finding, NotFound, Severity, Suggestion
 from ottla.overview.groups import GroupsState
-from ottla.overview.phrases import joined, listed
+from ottla.overview.phrases import join_truncated, joined
 from ottla.overview.text import Text
 from ottla.protocol.errors import KafkaError
 
@@ -51,7 +51,7 @@ class Readers:
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
-        self._topics: dict[str, States] = {}
+        self._topics: dict[str, StateTopic] = {}
         self._refreshing = asyncio.Lock()
         self.unread: dict[str, str] = {}
         """The state topics that could not be read, each with the reason."""
@@ -60,7 +60,7 @@ class Readers:
         """Read the new records of all state topics. Raises KafkaError if listing the topics fails."""
         unread: dict[str, str] = {}
 
-        async def read(states: States) -> None:
+        async def read(states: StateTopic) -> None:
             try:
                 async with asyncio.timeout(timeout_s):
                     await states.read_to_end()
@@ -72,7 +72,7 @@ class Readers:
         async with self._refreshing:
             names = sorted((await self.cluster.refresh(None)).topics)
             self._topics = {
-                name: self._topics.get(name) or States(self.cluster, name.removesuffix(SUFFIX))
+                name: self._topics.get(name) or StateTopic(self.cluster, name.removesuffix(SUFFIX))
                 for name in names
                 if name.endswith(SUFFIX)
             }
@@ -108,7 +108,7 @@ class Readers:
             return name
         return max(of_group, key=lambda reader: self.states_of(reader).entries.of(Registration)[reader].at_ms)
 
-    def states_of(self, reader: str) -> States:
+    def states_of(self, reader: str) -> StateTopic:
         """Return the state topic that a reader has used last. Raises NotFound."""
         if reader not in self.names():
             raise self._not_found(reader)
@@ -118,7 +118,7 @@ class Readers:
     def _not_found(self, reader: str) -> NotFound:
         texts = [Text("No consumer {reader} accepts requests.", reader=reader), NEEDS_DEAD_LETTERS]
         if names := self.names():
-            texts.append(Text("These consumers do: {readers}.", readers=listed(names)))
+            texts.append(Text("These consumers do: {readers}.", readers=join_truncated(names)))
         texts += [unread_text(topic, reason) for topic, reason in self.unread.items()]
         return NotFound(joined(*texts))
 
@@ -151,7 +151,7 @@ class Readers:
         return sorted(found, key=lambda status: (-status.request.at_ms, status.request.partition))
 
 
-def _status(states: States, resend: Resend) -> ResendStatus:
+def _status(states: StateTopic, resend: Resend) -> ResendStatus:
     position, later = states.entries.progress(resend)
     finished = position - resend.start + sum(offset > position for offset in later)
     if (end := states.entries.of(ResendEnd).get(resend.id)) is None:

@@ -8,7 +8,7 @@ from ottla.overview.brokers import Brokers, known_offsets, probe_brokers
 from ottla.overview.cluster.state import ClusterState
 from ottla.overview.disks import Disk, fetch_disks
 from ottla.overview.findings import Finding, Severity, Suggestion
-from ottla.overview.phrases import duration_text, joined, listed
+from ottla.overview.phrases import duration_text, join_truncated, joined
 from ottla.overview.text import Text
 from ottla.overview.tiering.copies import RemoteCopies
 from ottla.overview.tiering.tiers import STALLED_MS
@@ -44,7 +44,7 @@ def _unreadable_history(topics: Mapping[str, Sequence[PartitionState]]) -> Findi
     ]
     if not names:
         return None
-    what = Text("History in tiered storage is unreadable for {partitions}.", partitions=listed(names))
+    what = Text("History in tiered storage is unreadable for {partitions}.", partitions=join_truncated(names))
     return Finding(Severity.CRITICAL, what, Suggestion(Text("Check the leaders' logs for the cause.")))
 
 
@@ -59,7 +59,7 @@ async def late_uploads(
         return _unknown_uploads(unknown) if unknown else None
     recent = await known_offsets(cluster, brokers, late, wall_ms() - STALLED_MS)
     rates = {name: _bytes_from(late[name], offset) / STALLED_MS for name, offset in recent.items()}
-    what = Text("Uploads to tiered storage are behind for {partitions}.", partitions=listed(late))
+    what = Text("Uploads to tiered storage are behind for {partitions}.", partitions=join_truncated(late))
     advice = Text("Segments stay on the disks until they are copied. Check the leaders' logs for the cause.")
     if is_restored(cluster.view.cluster_id):
         advice = joined(advice, Text("A restored cluster uploads only after `ottla backup hand-over`."))
@@ -68,7 +68,8 @@ async def late_uploads(
 
 def _unknown_uploads(partitions: Sequence[TopicPartition]) -> Finding:
     what = Text(
-        "It is unknown whether tiered storage keeps up with {partitions}.", partitions=listed(partitions)
+        "It is unknown whether tiered storage keeps up with {partitions}.",
+        partitions=join_truncated(partitions),
     )
     advice = Text("The topic __remote_log_metadata must be available, and you need permission to read it.")
     return Finding(Severity.INFO, what, Suggestion(advice))

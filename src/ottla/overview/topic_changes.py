@@ -15,7 +15,7 @@ from ottla.client.core.admin import configs
 from ottla.client.core.admin.topics import create_partitions, delete_topics
 from ottla.client.runtime.ports import wall_ms
 from ottla.overview.brokers import call_or_none, known_offsets, probe_brokers, validate
-from ottla.overview.phrases import listed
+from ottla.overview.phrases import join_truncated
 from ottla.overview.text import Text
 from ottla.overview.topic_names import holds_program_state
 from ottla.overview.topics import PartitionState
@@ -88,7 +88,8 @@ class TopicPlanner:
         """Plan to delete the records up to the known end offsets. Records that arrive later stay."""
         if self._offline:
             text = Text(
-                "Clients can't read or write {partitions}: no leader.", partitions=listed(self._offline)
+                "Clients can't read or write {partitions}: no leader.",
+                partitions=join_truncated(self._offline),
             )
             raise ApiError(ErrorCode.LEADER_NOT_AVAILABLE, text)
         if "delete" not in (await self._visible_values(self._resource)).get("cleanup.policy", "delete"):

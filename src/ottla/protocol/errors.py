@@ -277,7 +277,7 @@ class RecordTooLarge(ApiError, codes="MESSAGE_TOO_LARGE RECORD_LIST_TOO_LARGE"):
     """
 
 
-class RecordRefused(ApiError, codes="INVALID_RECORD INVALID_TIMESTAMP"):
+class RecordRejected(ApiError, codes="INVALID_RECORD INVALID_TIMESTAMP"):
     """The topic rejected the record, for example because the topic is compacted and the record has no key.
 
     Java: `InvalidRecordException`.

@@ -15,7 +15,7 @@ def is_internal(topic: str) -> bool:
     return topic in _INTERNAL
 
 
-def name_refusal(topic: str) -> str | None:
+def topic_name_error(topic: str) -> str | None:
     """Return Kafka's message for an invalid topic name (`Topic.validate`), or None."""
     if not topic:
         return "Topic name is invalid: the empty string is not allowed"

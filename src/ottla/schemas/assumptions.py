@@ -9,7 +9,7 @@ from ottla.schemas.conflicts import Budget, Conflict
 CONFLICTS_MAX: Final = 10
 
 
-class Assumptions:
+class ComparisonCache:
     """Remembers the result for each pair, so that shared parts are compared once."""
 
     def __init__(self, budget: Budget) -> None:

@@ -61,12 +61,12 @@ class ServiceConfig(Configurable):
     def of(cls, properties: Mapping[str, str]) -> Self:
         """Check the names of the settings, and parse their values. Raises ConfigException."""
         check_keys(cls.title, properties, cls.key_rules())
-        return cls.configured(properties)
+        return cls.from_properties(properties)
 
     @classmethod
-    def configured(cls, properties: Mapping[str, str]) -> Self:
+    def from_properties(cls, properties: Mapping[str, str]) -> Self:
         resolved = resolve_variables(properties)
-        config = super().configured(resolved)
+        config = super().from_properties(resolved)
         config.properties = resolved
         config.variable_sources = sources_of(properties)
         return config

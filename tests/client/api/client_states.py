@@ -11,7 +11,7 @@ import pytest
 
 from ottla.client import ApiError, ConsumerRecord, KafkaError, TopicPartition, TransactionState, blocking
 from ottla.client.admin import ConfigResource, ConfigResourceType
-from ottla.client.blocking.calling import Caller
+from ottla.client.blocking.loop_bridge import Caller
 from tests.client.api.every_call import Api, Arguments, arguments_for
 
 _READING = ("__aiter__", "__iter__", "poll", "process", "process_in_transactions")

@@ -13,7 +13,7 @@ from typing import Any, Literal, TypeVar, Union, get_args, get_origin, get_type_
 
 import ottla.client
 import ottla.client.blocking
-from ottla.client.blocking.calling import background_loop
+from ottla.client.blocking.loop_bridge import background_loop
 
 _WITHIN_S = 20
 NUMBERS = (0, -1, -7, 2**31, 2**63, -(2**63) - 1, 10**400)

@@ -17,7 +17,7 @@ class Pump(Sink):
     def write(self, records): ...
 class FastPump(Pump):
     rate = 2
-assert FastPump.configured({"rate": "3"}).rate == 3
+assert FastPump.from_properties({"rate": "3"}).rate == 3
 """
 
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from ottla.client.blocking import Admin, Consumer, Producer
-from ottla.client.blocking.calling import background_loop
+from ottla.client.blocking.loop_bridge import background_loop
 from ottla.client.connecting.cluster import cluster_of
 from tests.support.waiting import wait_until
 

@@ -47,7 +47,7 @@ def test_a_child_of_multiprocessing_writes_its_records_before_it_ends(
 THREADS = """
 from concurrent.futures import ThreadPoolExecutor
 from threading import Barrier
-from ottla.client.blocking.calling import background_loop
+from ottla.client.blocking.loop_bridge import background_loop
 
 def first_use(_):
     together.wait()

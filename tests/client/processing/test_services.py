@@ -314,7 +314,7 @@ def test_a_record_that_always_outlasts_its_transaction_becomes_a_dead_letter() -
             )
         letters = map(DeadLetter, await committed_records(servers, "failed"))
         assert [(letter.stored.value, letter.error_class, letter.attempts) for letter in letters] == [
-            (b"slow", "CallOverdue", 2)
+            (b"slow", "HandlerTimedOut", 2)
         ]
         assert [record.value for record in await committed_records(servers, "out")] == [b"quick"]
 

@@ -30,7 +30,7 @@ def test_instances_do_not_share_a_mutable_default() -> None:
         wards: list[str] = []  # noqa: RUF012
         _seen: set[int] = set()  # noqa: RUF012
 
-    first, second = Lab.configured({}), Lab.configured({})
+    first, second = Lab.from_properties({}), Lab.from_properties({})
     assert (first.wards, first._seen) == ([], set())
     assert first.wards is not second.wards
     assert first._seen is not second._seen
@@ -42,7 +42,7 @@ def test_an_attribute_with_an_underscore_is_no_setting() -> None:
         _count: int = 0
         _SHARED: ClassVar[list[int]] = []
 
-    assert Lab.configured({".count": "1"})._count == 0
+    assert Lab.from_properties({".count": "1"})._count == 0
 
 
 def test_a_subclass_changes_a_default_without_an_annotation() -> None:
@@ -52,14 +52,14 @@ def test_a_subclass_changes_a_default_without_an_annotation() -> None:
     class Other(Lab):
         port = 2
 
-    assert (Other.configured({}).port, Other.configured({"lab.port": "3"}).port) == (2, 3)
+    assert (Other.from_properties({}).port, Other.from_properties({"lab.port": "3"}).port) == (2, 3)
 
 
 @pytest.mark.parametrize("annotation", [list[int], list[Path], Literal[1, 2], "NotImported"])
 def test_a_type_that_a_setting_would_not_have_is_refused(annotation: object) -> None:
     lab: Any = type("Lab", (Configurable,), {"__annotations__": {"ports": annotation}})
     with pytest.raises(ConfigException, match=r"Lab\.ports is a setting"):
-        lab.configured({"ports": "1"})
+        lab.from_properties({"ports": "1"})
 
 
 def test_a_second_dataclass_decorator_is_refused_because_it_drops_checks() -> None:
@@ -68,7 +68,7 @@ def test_a_second_dataclass_decorator_is_refused_because_it_drops_checks() -> No
         port: int = setting(default=1, at_least=1)
 
     with pytest.raises(ConfigException, match="Remove @dataclass"):
-        Lab.configured({"port": "0"})
+        Lab.from_properties({"port": "0"})
 
 
 def _generator(_: object) -> Iterator[None]:

@@ -30,7 +30,7 @@ def test_texts_become_values_of_the_annotated_types() -> None:
         "mode": "PUSH",
         "key.file": "k",
     }
-    lab = Lab.configured(given)
+    lab = Lab.from_properties(given)
     assert (lab.host, lab.port, lab.uses_tls, lab.wards, lab.mode) == ("a", 1, True, ["x", "y"], "push")
     assert lab.key_file == Path("k")
 
@@ -48,16 +48,16 @@ def test_texts_become_values_of_the_annotated_types() -> None:
 )
 def test_a_wrong_value_is_refused_with_kafkas_words(key: str, text: str, reason: str) -> None:
     with pytest.raises(ConfigException, match=f"^Invalid value {text} for configuration {key}: {reason}$"):
-        Lab.configured({"host": "a", key: text})
+        Lab.from_properties({"host": "a", key: text})
 
 
 def test_a_key_without_a_default_is_required() -> None:
     with pytest.raises(ConfigException, match='Missing required configuration "host"'):
-        Lab.configured({})
+        Lab.from_properties({})
 
 
 def test_a_secret_is_not_printed() -> None:
-    assert f"{Lab.configured({'host': 'a', 'password': 'word'}).password}" == "[hidden]"
+    assert f"{Lab.from_properties({'host': 'a', 'password': 'word'}).password}" == "[hidden]"
 
 
 def test_the_text_below_a_setting_documents_it() -> None:
@@ -69,4 +69,4 @@ def test_an_attribute_that_is_no_setting_is_explained() -> None:
         rows: dict[str, int]
 
     with pytest.raises(ConfigException, match=r"Wrong\.rows is a setting, because it has an annotation"):
-        Wrong.configured({})
+        Wrong.from_properties({})

@@ -62,7 +62,7 @@ def test_a_module_that_can_not_be_imported_is_explained(plugins: Plugins) -> Non
 
 
 def worker_with_providers(allowed: Path) -> WorkerConfig:
-    return WorkerConfig.configured(
+    return WorkerConfig.from_properties(
         {
             "allowed.paths": str(allowed),
             "config.providers": "dir,env",
@@ -92,7 +92,7 @@ def test_variables_of_a_connector_never_reach_the_credentials_of_the_worker(
         (tmp_path / name).write_text("password=secret")
     (tmp_path / "lab.password").write_text("open")
     (tmp_path / "link").symlink_to(tmp_path / "worker.password")
-    worker = WorkerConfig.configured(
+    worker = WorkerConfig.from_properties(
         {
             "config.providers": "dir,file,env",
             "config.providers.dir.class": f"{PROVIDER}.DirectoryConfigProvider",
@@ -130,7 +130,7 @@ def test_connectors_can_not_reach_code_or_passwords_of_the_worker(
 ) -> None:
     files = tmp_path / "files"
     keys = {"plugin.path": tmp_path, "allowed.paths": files, "rest.password.file": files / "users"}
-    worker = WorkerConfig.configured({key: str(path) for key, path in keys.items()})
+    worker = WorkerConfig.from_properties({key: str(path) for key, path in keys.items()})
     assert worker.allows(files / name) == is_allowed
 
 
@@ -144,7 +144,7 @@ def test_a_module_in_an_allowed_folder_below_the_plugins_is_not_imported(
     for name in ("evil.py", "deep/evil.py"):
         (uploads / name).write_text("def run(record): return record")
     (tmp_path / "ward_link").symlink_to(uploads)
-    worker = WorkerConfig.configured({"plugin.path": str(tmp_path), "allowed.paths": str(uploads)})
+    worker = WorkerConfig.from_properties({"plugin.path": str(tmp_path), "allowed.paths": str(uploads)})
     with pytest.raises(UnknownPlugin):
         pickle.loads(pickle.dumps(worker.plugins)).find(Transformation, f"{module}.run")
 
@@ -152,4 +152,4 @@ def test_a_module_in_an_allowed_folder_below_the_plugins_is_not_imported(
 @pytest.mark.parametrize("name", ["offsets", "offsets.tmp", "offsets.lock"])
 def test_connectors_can_not_reach_the_files_of_offsets(tmp_path: Path, name: str) -> None:
     keys = {"allowed.paths": str(tmp_path), "offset.storage.file.filename": str(tmp_path / "offsets")}
-    assert not WorkerConfig.configured(keys).allows(tmp_path / name)
+    assert not WorkerConfig.from_properties(keys).allows(tmp_path / name)

@@ -93,4 +93,4 @@ def test_a_skipped_line_that_is_too_long_names_the_limit(tmp_path: Path) -> None
 )
 def test_contradictory_csv_settings_are_rejected(config: dict[str, str], reason: str, tmp_path: Path) -> None:
     with pytest.raises(ConfigException, match=reason):
-        FolderSource.configured({"folder": str(tmp_path), "topic": "t", **CSV, **config})
+        FolderSource.from_properties({"folder": str(tmp_path), "topic": "t", **CSV, **config})

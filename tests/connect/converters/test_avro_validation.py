@@ -25,7 +25,7 @@ def struct(**fields: Schema) -> Schema:
 
 
 def round_trip(schema: Schema | None, value: Any, *, uses_latest: bool = False, url: str = "") -> Any:
-    converter = AvroConverter.configured(
+    converter = AvroConverter.from_properties(
         {"schema.registry.url": url or f"mock://{uuid4()}", "use.latest.version": str(uses_latest)}
     )
     return converter.deserialize("t", converter.serialize("t", schema, value))[1]

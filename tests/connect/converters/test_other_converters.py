@@ -49,7 +49,7 @@ def test_bytes_for_the_string_converter_name_the_right_converter() -> None:
 @pytest.mark.parametrize("name", ["UTF-9", "hex", "punycode"])
 def test_a_name_that_is_no_character_set_is_refused(name: str) -> None:
     with pytest.raises(ConfigException, match="Unsupported encoding"):
-        StringConverter.configured({"converter.encoding": name})
+        StringConverter.from_properties({"converter.encoding": name})
 
 
 def test_a_number_that_is_too_large_is_not_cut() -> None:

@@ -59,7 +59,7 @@ def url() -> str:
 
 
 def converter(class_: type[Converter], url: str, **keys: str) -> Converter:
-    return class_.configured(
+    return class_.from_properties(
         {"schema.registry.url": url, **{k.replace("_", "."): v for k, v in keys.items()}}
     )
 

@@ -19,7 +19,7 @@ class Greedy(Source):
 
 
 def tasks_of(connector_class: str, keys: Mapping[str, str]) -> tuple[dict[str, str], ...]:
-    worker = WorkerConfig.configured({})
+    worker = WorkerConfig.from_properties({})
     worker.plugins = Plugins(known=[Greedy])
     return asyncio.run(split(worker, {"name": "a", "connector.class": connector_class, **keys})).tasks
 
@@ -50,7 +50,7 @@ class Copying(Source):
 
 def split_with_values(folder: Path, values: str) -> Split:
     (folder / "values").write_text(values)
-    worker = WorkerConfig.configured(with_files(folder))
+    worker = WorkerConfig.from_properties(with_files(folder))
     worker.plugins = Plugins(known=[Copying])
     keys = {key: f"${{file:{folder}/values:{key}}}" for key in ("pin", "user")}
     return asyncio.run(split(worker, {"name": "a", "connector.class": "Copying", **keys}))
@@ -64,4 +64,4 @@ def test_tasks_have_the_variables_whose_values_the_connector_has_copied(tmp_path
 
 def test_a_variable_does_not_add_white_space_to_the_key_of_a_task(tmp_path: Path) -> None:
     [task] = split_with_values(tmp_path, "pin=tiger\\n\nuser=admin").tasks
-    assert WorkerConfig.configured(with_files(tmp_path)).resolve(task)["url"] == "db/tiger"
+    assert WorkerConfig.from_properties(with_files(tmp_path)).resolve(task)["url"] == "db/tiger"

@@ -21,7 +21,7 @@ BASIC_AUTH = "org.apache.kafka.connect.rest.basic.auth.extension.BasicAuthSecuri
 
 
 def login_of(properties: dict[str, str]) -> object:
-    return rest_service(WorkerConfig.configured(properties)).authenticator
+    return rest_service(WorkerConfig.from_properties(properties)).authenticator
 
 
 @pytest.mark.parametrize(
@@ -75,4 +75,4 @@ def test_kafkas_extension_names_its_password_file_in_the_jaas_file(
 )
 def test_other_workers_get_a_listener_that_they_can_reach(properties: dict[str, str], url: str) -> None:
     listeners = [parse_listener("http://localhost:1"), parse_listener("https://worker:2")]
-    assert advertised_url(WorkerConfig.configured(properties), listeners) == url
+    assert advertised_url(WorkerConfig.from_properties(properties), listeners) == url

@@ -15,7 +15,7 @@ LAB = {"name": "lab", "connector.class": "rest_plugins.Lab", "host": "lab.exampl
 
 
 def validated(properties: dict[str, str], worker: dict[str, str] | None = None) -> dict[str, Any]:
-    config = WorkerConfig.configured(
+    config = WorkerConfig.from_properties(
         {"plugin.path": str(Path(__file__).parent / "plugins"), **(worker or {})}
     )
     result = asyncio.run(validate(config, properties, []))

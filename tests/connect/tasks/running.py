@@ -93,7 +93,7 @@ def worker_config(bootstrap: str = "localhost:9092", keys: Mapping[str, str] | N
         **{f"{part}.converter": "task_plugins.Text" for part in ("key", "value", "header")},
         **(keys or {}),
     }
-    return (DistributedConfig if "group.id" in properties else WorkerConfig).configured(properties)
+    return (DistributedConfig if "group.id" in properties else WorkerConfig).from_properties(properties)
 
 
 def exactly_once(offsets_topic: str) -> dict[str, str]:
@@ -113,7 +113,7 @@ def configured(connector: Connector, keys: Mapping[str, str] | None = None) -> C
         "errors.retry.delay.max.ms": "5",
         **(keys or {}),
     }
-    config = (SourceConfig if isinstance(connector, Source) else SinkConfig).configured(properties)
+    config = (SourceConfig if isinstance(connector, Source) else SinkConfig).from_properties(properties)
     return Configured(connector, config, properties)
 
 

@@ -19,7 +19,7 @@ async def test_restarts_after_an_invalid_row_do_not_repeat_earlier_rows(kafka: K
     keys = {"value.converter": "JsonConverter", "value.converter.schemas.enable": "false"}
     storage = Storage()
     for _ in range(2):
-        source = SqlSource.configured({"connection.url": f"jdbc:sqlite:{db.path}", "mode": "bulk"})
+        source = SqlSource.from_properties({"connection.url": f"jdbc:sqlite:{db.path}", "mode": "bulk"})
         with pytest.raises(ConnectError, match="Field n"):
             await runner(kafka.bootstrap, source, keys, {"allowed.paths": str(tmp_path)}, storage).run()
     assert await values(kafka, topic) == ['{"n":1}', '{"n":2}']

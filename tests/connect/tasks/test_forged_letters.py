@@ -23,7 +23,7 @@ ROUTER = {
 
 
 def mllp(topic: str) -> Source:
-    return MllpSource.configured({"topic": topic, "port": str(free_ports(1)[0])})
+    return MllpSource.from_properties({"topic": topic, "port": str(free_ports(1)[0])})
 
 
 async def replay(kafka: Kafka, source: Source, context: dict[str, str], **keys: str) -> list[OpenLetter]:

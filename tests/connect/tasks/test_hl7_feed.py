@@ -37,7 +37,7 @@ class Lab:
 def sink_of(kafka: Kafka, topic: str, port: int, more: dict[str, str]) -> Runner:
     keys = {"name": topic, "topics": topic, "host": "127.0.0.1", "port": str(port)}
     keys = MllpSink.with_defaults(keys | {"value.converter": "Hl7Converter"} | more)
-    return runner(kafka.bootstrap, MllpSink.configured(keys), keys, IMPATIENT)
+    return runner(kafka.bootstrap, MllpSink.from_properties(keys), keys, IMPATIENT)
 
 
 @pytest.mark.parametrize(

@@ -29,9 +29,9 @@ async def test_a_task_survives_a_rebalance_while_its_store_is_away(kafka: Kafka,
     keys, worker = {"name": topic, "topics": topic}, {**QUICK, "allowed.paths": str(tmp_path)}
     for partition in (0, 1):
         kafka.produce(topic, b"%d" % partition, partition=partition)
-    async with running(runner(kafka.bootstrap, CutOff.configured(own), keys, worker)) as first:
+    async with running(runner(kafka.bootstrap, CutOff.from_properties(own), keys, worker)) as first:
         await until(lambda: first.progress.records == 2)
-        async with running(runner(kafka.bootstrap, S3SinkConnector.configured(own), keys, worker)):
+        async with running(runner(kafka.bootstrap, S3SinkConnector.from_properties(own), keys, worker)):
             await until(lines)
             is_back.set()
             await until(lambda: len(lines()) == 2)

@@ -150,7 +150,7 @@ class Pushing(Reading):
 async def test_a_source_is_closed_and_opened_after_an_outage_and_repeats_no_record(
     kafka: Kafka, kafka_topic: str, kind: type[Reading]
 ) -> None:
-    source = kind.configured({"topic": kafka_topic})
+    source = kind.from_properties({"topic": kafka_topic})
     async with running(runner(kafka.bootstrap, source)) as task:
         await until(lambda: task.progress.records >= 3)
     assert await values(kafka, kafka_topic) == ["1", "2", "3"]

@@ -22,7 +22,7 @@ async def test_a_replayed_row_does_not_move_the_stored_offset(kafka: Kafka, tmp_
     topic = kafka.topic()
     letters = kafka.topic()
     kafka.produce(topic, b'{"bed": 1}', b'{"bed": 2}')
-    sink = SqlSink.configured(
+    sink = SqlSink.from_properties(
         {
             "connection.url": f"jdbc:sqlite:{tmp_path}/db",
             "table.name.format": "beds",
@@ -51,7 +51,7 @@ async def test_a_replayed_record_gets_an_object_of_its_own(kafka: Kafka, tmp_pat
     kafka.produce(topic, b"no JSON", b"2")
     async with operating(kafka.bootstrap, letters) as operator:
         for converter, open_count in ((JSON, 1), ({}, 0)):
-            sink = S3SinkConnector.configured({"store.folder": str(tmp_path)})
+            sink = S3SinkConnector.from_properties({"store.folder": str(tmp_path)})
             async with running(
                 runner(kafka.bootstrap, sink, settings(topic, letters, topics=topic) | converter)
             ):

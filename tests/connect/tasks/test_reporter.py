@@ -23,7 +23,7 @@ def reporting(kafka: Kafka, topic: str, server: WebServer, more: dict[str, str])
         "http.api.url": server.url,
         "reporter.bootstrap.servers": kafka.bootstrap,
     }
-    return runner(kafka.bootstrap, HttpSink.configured(keys | more), keys | more)
+    return runner(kafka.bootstrap, HttpSink.from_properties(keys | more), keys | more)
 
 
 @in_loop

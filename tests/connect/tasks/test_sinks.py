@@ -319,7 +319,7 @@ async def test_a_task_that_ends_within_a_write_commits_what_the_target_has_accep
             "consumer.override.max.poll.records": batch_size,
             "errors.retry.delay.max.ms": "60000",
         }
-        task = runner(kafka.bootstrap, HttpSink.configured({"http.api.url": server.url}), keys)
+        task = runner(kafka.bootstrap, HttpSink.from_properties({"http.api.url": server.url}), keys)
         ending = asyncio.create_task(task.run())
         await until(lambda: ending.done() or task.progress.last_error)
         task.stop()

@@ -142,6 +142,6 @@ def test_any_payload_can_stand_beside_any_schema() -> None:
 @pytest.mark.parametrize("step", STEPS)
 def test_transformations_take_any_record(step: str) -> None:
     name, *settings = step.split()
-    plugin = Plugins().find(Transformation, name).configured(dict(each.split("=") for each in settings))
+    plugin = Plugins().find(Transformation, name).from_properties(dict(each.split("=") for each in settings))
     for schema, value in TYPED:
         attempt(plugin.apply, SourceRecord(topic="t", value_schema=schema, value=value, timestamp_ms=2**62))

@@ -38,7 +38,7 @@ def ask_java(questions: list[Any]) -> list[Any]:
 
 
 def create(settings: Json) -> Any:
-    return PLUGINS[settings["type"]].configured(settings)
+    return PLUGINS[settings["type"]].from_properties(settings)
 
 
 def run(case: Json) -> Any:

@@ -17,7 +17,11 @@ class ConsoleRequest:
 
 
 def create(name: str, settings: str) -> Transformation:
-    return Plugins().find(Transformation, name).configured(dict(each.split("=") for each in settings.split()))
+    return (
+        Plugins()
+        .find(Transformation, name)
+        .from_properties(dict(each.split("=") for each in settings.split()))
+    )
 
 
 def changed(name: str, settings: str, value: Any) -> Any:

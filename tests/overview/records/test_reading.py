@@ -24,7 +24,7 @@ from ottla.overview.records.reading import read_step
 from ottla.overview.records.registered import Schemas
 from ottla.overview.records.search import Search
 from ottla.overview.records.shown_fields import DisplayMask
-from ottla.overview.records.single import read_record, write_record
+from ottla.overview.records.single_record import read_record, write_record
 from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.murmur2 import partition_for_key

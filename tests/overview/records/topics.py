@@ -10,7 +10,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.settings import ClientSettings
 from ottla.overview.records.cursor import Cursor
-from ottla.overview.records.decoding import Decoder, Shown
+from ottla.overview.records.decoding import Decoder, DisplayRecord
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import Selection, open_cursor
 from ottla.overview.records.reading import Step, read_step
@@ -87,5 +87,5 @@ def read_all(
     return with_cluster(bootstrap, read)
 
 
-def texts(records: Iterable[Shown]) -> list[str]:
+def texts(records: Iterable[DisplayRecord]) -> list[str]:
     return [each.value.text for each in records if each.value]

@@ -195,7 +195,7 @@ def test_a_waiting_request_gets_one_response_if_the_disk_fails(monkeypatch: pyte
         found = PendingFetch(reader.partitions, reader._deadlines, requested, params).begin(at())
         assert isinstance(found, Deferred)
         responses = list[list[FetchResult]]()
-        found.read(responses.append)
+        found.on_result(responses.append)
         monkeypatch.setattr(MemoryFile, "read", _fail)
         reader.append(1)
         for _ in range(2):  # the failure wakes the request once more
@@ -221,14 +221,14 @@ def test_a_follower_gets_the_records_that_its_own_fetch_has_caused(has_session: 
         reader.ask((0, 0), (1, 0))
         coordinator = reader.partitions.find("orders", 1)
         assert coordinator is not None
-        coordinator.wait_committed(Offset(1), 10**9, at()).read(lambda _: reader.append(0))
+        coordinator.wait_committed(Offset(1), 10**9, at()).on_result(lambda _: reader.append(0))
         named = [RequestedPartition("orders", ORDERS.id, *each) for each in _requested(((0, 0), (1, 1)))]
         reader.session.update({named[1].key: named[1]}, [])
         params = FetchParams(1, 1_000_000, 10**6, read_committed=False, follower=FOLLOWER)
         session = reader.session if has_session else None
         found = PendingFetch(reader.partitions, reader._deadlines, named, params, session).begin(at())
         assert isinstance(found, Deferred)
-        found.read(responses.append)
+        found.on_result(responses.append)
         await wait_until_async(lambda: responses, timeout_s=5)
         assert [each.requested.partition for each in responses[0] if each.size] == [0]
 

@@ -16,7 +16,7 @@ from ottla.server.core.replication.config import ReplicationConfig
 from ottla.server.core.replication.follower import FollowerReplica, TruncateTo
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
-from ottla.server.runtime.partitions.copying import carry_out
+from ottla.server.runtime.partitions.follower_effects import carry_out
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.log_directory import LogDirectory
 from ottla.server.runtime.partitions.partition import Partition

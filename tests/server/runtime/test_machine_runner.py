@@ -129,7 +129,7 @@ class Bench:
 
     def submit(self, command: Command[SumContext, Response]) -> Deferred[Response]:
         deferred = self.runner.submit(command)
-        deferred.read(self.heard.append)
+        deferred.on_result(self.heard.append)
         return deferred
 
     def commit(self) -> None:

@@ -96,7 +96,7 @@ def verify(coordinator: RespondingCoordinator, *requests: tuple[Sequence[int], b
         for result, (partitions, add) in zip(results, requests, strict=True):
             names = [TopicPartition("t", index) for index in partitions]
             refused = verifier.verify("x", ProducerIdAndEpoch(1, 0), names, add=add)
-            refused.read(result.set_result)
+            refused.on_result(result.set_result)
         return await asyncio.gather(*results)
 
     return asyncio.run(ask())

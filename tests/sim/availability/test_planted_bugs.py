@@ -14,8 +14,8 @@ from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.metadata.brokers import BrokersImage
 from ottla.server.core.metadata.partitions import PartitionRegistration
 from ottla.server.core.replication.disk_space import DirectorySpace, DiskSpace, LowSpace
+from ottla.server.core.replication.election_guard import must_withhold
 from ottla.server.core.replication.leader import LeaderReplica
-from ottla.server.core.replication.shortened import must_withhold
 from ottla.server.runtime.partitions.cleaning import Cleaner
 from ottla.server.runtime.peers import directory_assignments
 from ottla.server.runtime.peers.directory_assignments import DirectoryAssignments

@@ -11,13 +11,13 @@ from tests.sim.scenarios.worlds import GROWTH
 
 
 def _new_topics_are_overlooked() -> Plant:
-    async def reach(self: Mover, goal: Goal, moves: Sequence[Move]) -> None:
+    async def execute_plan(self: Mover, goal: Goal, moves: Sequence[Move]) -> None:
         await self._move(moves)
         for broker in goal.leaving:
             await self._unregister(broker)
         await self._throttle.remove()
 
-    return instead(Mover, "reach", reach)
+    return instead(Mover, "execute_plan", execute_plan)
 
 
 def _every_rate_is_permanent() -> Plant:

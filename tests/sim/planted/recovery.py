@@ -15,8 +15,8 @@ from ottla.protocol.ids import Offset
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producer_snapshots import SnapshotContent
 from ottla.server.core.log.remote_prefix import RemotePrefix
-from ottla.server.core.tiering.layout import RemoteDamage
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.layout import CorruptRemoteSegment
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 from ottla.server.runtime.tiering import objects
 from ottla.server.runtime.tiering.objects import Objects
 from ottla.sim.invariants import Invariant
@@ -36,7 +36,7 @@ def _listing_finds_nothing() -> Plant:
 
 
 def _copies_are_listed_without_a_transfer() -> Plant:
-    async def skip_first(self: Objects, copy: SegmentCopy, target: Any) -> None:
+    async def skip_first(self: Objects, copy: RemoteSegmentMetadata, target: Any) -> None:
         if copy.base_offset or copy.partition.topic != "bills":
             await transfer(self, copy, target)
 
@@ -45,7 +45,7 @@ def _copies_are_listed_without_a_transfer() -> Plant:
 
 
 def _prefix_has_no_producers() -> Plant:
-    async def without_producers(self: Mirror, copy: SegmentCopy) -> RemotePrefix | None:
+    async def without_producers(self: Mirror, copy: RemoteSegmentMetadata) -> RemotePrefix | None:
         found = await prefix(self, copy)
         return found and found._replace(producer_snapshot=bytes(SnapshotContent().encode()))
 
@@ -54,7 +54,7 @@ def _prefix_has_no_producers() -> Plant:
 
 
 def _mirror_expires_with_the_cluster() -> Plant:
-    async def ignore_series(self: Mirror, _: Iterable[SegmentCopy]) -> None:
+    async def ignore_series(self: Mirror, _: Iterable[RemoteSegmentMetadata]) -> None:
         await expire(self, ())
 
     expire = Mirror.expire
@@ -131,7 +131,7 @@ BUGS = tuple(
         (
             "a missing key pair counts as damage",
             [Invariant.COMPLETE_HISTORY],
-            lambda: instead(objects, "UndecryptableCopy", RemoteDamage),
+            lambda: instead(objects, "UndecryptableCopy", CorruptRemoteSegment),
         ),
     )
 )

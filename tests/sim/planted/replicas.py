@@ -6,7 +6,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import LeaderEpoch, Offset
 from ottla.protocol.records.batch import batches
 from ottla.server.core.log.partition_log import Appended, PartitionLog
-from ottla.server.core.log.producer_state import Staged
+from ottla.server.core.log.producer_state import PendingProducerUpdates
 from ottla.server.core.replication import fetch_plan
 from ottla.server.core.replication.ack_waiters import AckWaiters
 from ottla.server.core.replication.follower import FollowerReplica
@@ -56,7 +56,9 @@ def _a_follower_accepts_any_high_watermark() -> Plant:
 
 
 def _a_new_leader_has_no_producer_state() -> Plant:
-    return instead(PartitionLog, "_stage_assigned", lambda self, data, found, origin: Staged())
+    return instead(
+        PartitionLog, "_stage_assigned", lambda self, data, found, origin: PendingProducerUpdates()
+    )
 
 
 def _a_commit_is_effective_before_it_is_replicated() -> Plant:

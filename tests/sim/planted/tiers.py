@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from ottla.server.core.tiering.history import History
-from ottla.server.core.tiering.records import CopyState, SegmentCopy
+from ottla.server.core.tiering.records import CopyState, RemoteSegmentMetadata
 from ottla.server.core.tiering.remote_segment import RemoteSegment
 from ottla.server.runtime.tiering.found_copies import FoundCopies
 from ottla.server.runtime.tiering.tier import Tier
@@ -25,7 +25,7 @@ def _remote_aborts_are_ignored() -> Plant:
 
 
 def _copies_are_forgotten_first() -> Plant:
-    async def delete(self: Tier, copies: Sequence[SegmentCopy]) -> None:
+    async def delete(self: Tier, copies: Sequence[RemoteSegmentMetadata]) -> None:
         await self.metadata.update(copies, CopyState.DELETING)
         await self.metadata.update(copies, CopyState.DELETED)
         await self.objects.delete(copies)

@@ -7,7 +7,7 @@ from ottla.protocol.errors import ErrorCode
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.producer_entry import NO_OFFSET
-from ottla.server.core.log.producer_state import Staged
+from ottla.server.core.log.producer_state import PendingProducerUpdates
 from ottla.server.core.transactions import timeouts
 from ottla.server.core.transactions.context import TransactionsContext
 from ottla.server.core.transactions.end_transaction import EndTransaction, _prepare
@@ -72,7 +72,9 @@ def _a_new_coordinator_does_not_load(*statuses: TransactionStatus) -> Plant:
 def _followers_do_not_know_open_transactions() -> Plant:
     stage = PartitionLog._stage_assigned
 
-    def without_starts(self: PartitionLog, data: Any, found: Iterable[Any], origin: Origin) -> Staged | None:
+    def without_starts(
+        self: PartitionLog, data: Any, found: Iterable[Any], origin: Origin
+    ) -> PendingProducerUpdates | None:
         staged = stage(self, data, found, origin)
         if staged is not None:
             staged.started.clear()

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from ottla.streams.processors.copying import copy_of
+from ottla.streams.processors.deep_copy import copy_of
 
 
 @dataclass(frozen=True)

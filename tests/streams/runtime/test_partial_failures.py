@@ -12,7 +12,7 @@ from ottla.client import Admin, MetricName
 from ottla.client.admin import Acl, Operation, PatternType, PermissionType, ResourceType
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.core.admin.configs import describe_configs
-from ottla.client.core.failure_policy import CallOverdue
+from ottla.client.core.failure_policy import HandlerTimedOut
 from ottla.client.serdes.serde import RegistryError
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError
@@ -275,7 +275,7 @@ def test_an_overdue_call_is_a_failed_attempt(guarantee: str, timeout: str) -> No
         await asyncio.sleep(5)
         assert waits(process) == [(FIRST, 2, "")]
         await asyncio.sleep(10)
-        assert waits(process) == [(FIRST, 2, "CallOverdue")]
+        assert waits(process) == [(FIRST, 2, "HandlerTimedOut")]
         await asyncio.sleep(15)
         assert set(await values(node)) == {1, 2, 4}
         assert await values(node, FAILED) == [-3]
@@ -292,7 +292,7 @@ def test_an_overdue_call_that_is_not_skipped_ends_the_application(settings: Any)
 
     async def check(node: SimulatedNode) -> None:
         await prepare(node, [-1])
-        with pytest.raises(CallOverdue, match="handler_timeout_ms=1000"):
+        with pytest.raises(HandlerTimedOut, match="handler_timeout_ms=1000"):
             await node.start(app)
 
     with_a_node(check)

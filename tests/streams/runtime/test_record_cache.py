@@ -13,7 +13,7 @@ from ottla.client.serdes.serde import serde_for
 from ottla.streams import App, SessionWindows, Topic, TopologyTestDriver, windowed
 from ottla.streams.tasks.record_cache import RecordCache
 from ottla.streams.topology.user_function import discard
-from ottla.streams.topology.work import CacheFlush, Current
+from ottla.streams.topology.work import CacheFlush, TaskActivity
 from tests.streams.simulated_node import SERVERS, SimulatedNode, with_a_node
 
 pytestmark = pytest.mark.integration
@@ -147,10 +147,10 @@ def test_the_test_driver_commits_after_each_record() -> None:
 
 
 def test_the_cache_needs_no_more_memory_than_its_setting() -> None:
-    current = Current(0, CacheFlush(0))
+    current = TaskActivity(0, CacheFlush(0))
     cache = RecordCache(current)
     cache.bytes_max = 500_000
-    hold = cache.holding_back(discard, serde_for(str), serde_for(int))
+    hold = cache.caching_forwarder(discard, serde_for(str), serde_for(int))
     tracemalloc.start()
     try:
         for number in range(5_000):

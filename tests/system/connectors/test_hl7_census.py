@@ -94,7 +94,7 @@ def test_an_invalid_movement_is_rejected_and_leaves_the_bed(database: Database, 
 
 def test_the_table_of_times_is_true() -> None:
     config = {key.removeprefix("transforms.row."): value for key, value in settings(TIME_SETTINGS).items()}
-    transform = ExtractHl7Fields.configured(config)
+    transform = ExtractHl7Fields.from_properties(config)
     rows = re.findall(r"^\| `(2026.*)` \| (.*) \| (.*) \|$", PAGE.read_text(encoding="utf-8"), re.MULTILINE)
     assert rows
     for text, timestamp, day in rows:
@@ -106,7 +106,7 @@ def test_the_table_of_times_is_true() -> None:
 
 def test_timestamp_converter_misreads_hl7_times_as_the_page_warns() -> None:
     def converted(pattern: str, text: str) -> Any:
-        converter = TimestampConverter.configured({"target.type": "Timestamp", "format": pattern})
+        converter = TimestampConverter.from_properties({"target.type": "Timestamp", "format": pattern})
         return converter.apply(Record(topic="adt", value=text)).value
 
     assert converted("yyyyMMddHHmm", "20260211213015") == datetime(2026, 2, 13, 23, 15, tzinfo=UTC)
@@ -115,5 +115,5 @@ def test_timestamp_converter_misreads_hl7_times_as_the_page_warns() -> None:
 
 @pytest.mark.parametrize("flag", ["Y", "yes", "1"])
 def test_cast_turns_a_flag_into_false_as_the_page_warns(flag: str) -> None:
-    cast = Cast.configured({"spec": "boolean"})
+    cast = Cast.from_properties({"spec": "boolean"})
     assert cast.apply(Record(topic="adt", value=flag)).value is False

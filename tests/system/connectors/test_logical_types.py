@@ -67,13 +67,13 @@ def new_row(name: str, entries: dict[str, Entry], via: Any = None) -> Row:
     if name in FOREIGN:
         own, record = FOREIGN[name]
         data = record(entries, settings["schema.registry.url"])
-        schema, value = own.configured(settings).deserialize("test", data)
+        schema, value = own.from_properties(settings).deserialize("test", data)
     else:
         schema = Schema(Type.STRUCT, name="Row", fields={key: entry.type for key, entry in entries.items()})
         value = {key: entry.value for key, entry in entries.items()}
     if via is not None:
         settings = {"schemas.enable": "true"} if via is JsonConverter else settings
-        data = via.configured(settings).serialize("test", schema, value)
+        data = via.from_properties(settings).serialize("test", schema, value)
     converter = {f"value.converter.{key}": text for key, text in settings.items()}
     return Row(entries, {"value.converter": (via or own).class_name, **converter}, data, schema, value)
 
@@ -198,7 +198,7 @@ def test_a_converter_can_write_with_the_schema_that_it_has_read(name: str) -> No
     registry = SchemaRegistry(url)
     registry.register_blocking("test-value", registry.latest_blocking("row")[1])
     settings = {"schema.registry.url": url, "use.latest.version": "true", "auto.register.schemas": "false"}
-    configured = converter.configured(settings)
+    configured = converter.from_properties(settings)
     schema, value = configured.deserialize("test", data)
     assert configured.deserialize("test", configured.serialize("test", schema, value)) == (schema, value)
 

@@ -273,7 +273,9 @@ def test_a_device_can_not_forge_the_headers_of_the_source(
 def test_a_new_filter_begins_before_the_one_that_it_replaces_ends(server: Mosquitto, name: str) -> None:
     async def change() -> None:
         subscriber = Subscriber()
-        await subscriber.open(MqttConfig.configured({"mqtt.server.uri": server.uri}), name, is_clean=True)
+        await subscriber.open(
+            MqttConfig.from_properties({"mqtt.server.uri": server.uri}), name, is_clean=True
+        )
         with closing(subscriber.connection):
             subscriber.subscribe([f"{name}/#"], 1, obsolete=[f"{name}/7"])
             await asyncio.to_thread(wait_until, lambda: server.log.count(f"SUBSCRIBE from {name}"), equals=2)
@@ -321,7 +323,7 @@ def test_a_record_above_a_limit_that_the_server_does_not_announce_affects_only_i
 
 def test_a_server_that_closes_at_each_message_makes_no_record_wrong(tmp_path: Path, name: str) -> None:
     async def publish(uri: str) -> None:
-        keys = MqttConfig.configured({"mqtt.server.uri": uri})
+        keys = MqttConfig.from_properties({"mqtt.server.uri": uri})
         with closing(Publisher(keys, name, 1, retains=True, has_topic_per_key=False)) as publisher:
             await publisher.publish([(name, bytes(100_000))])
 

@@ -19,7 +19,7 @@ from ottla.connect.connectors.postgres.review import review
 from ottla.connect.connectors.postgres.session import Session
 from ottla.connect.connectors.postgres.slot import Retention
 from ottla.connect.connectors.postgres.source import PostgresSource
-from ottla.connect.connectors.sql import hanging
+from ottla.connect.connectors.sql import hang_detector
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.testing import SinkDriver, SourceDriver
 from tests.support.certificates import create_certificates
@@ -178,7 +178,7 @@ def test_a_mask_that_loses_the_old_name_does_not_expose_the_backlog(
             "table.include.list": "public.(beds|cots)",
             "column.mask.with.2.chars": columns,
         }
-        config = CaptureConfig.configured(database.capture_keys() | keys)
+        config = CaptureConfig.from_properties(database.capture_keys() | keys)
         async with aclosing(await Session.connect(config.libpq_options())) as session:
             return " ".join((await review(session, config, progress)).refusals.values())
 
@@ -679,7 +679,7 @@ def test_an_interrupted_snapshot_begins_again_if_its_key_gets_another_order(data
 def test_a_server_that_hangs_during_a_snapshot_is_left(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(hanging, "SILENCE_S", 0.1)
+    monkeypatch.setattr(hang_detector, "SILENCE_S", 0.1)
     rows = "insert into t select id, repeat('x', 1000000) from generate_series(1, 20) id"
     database.execute(f"create table t (id int primary key, note text); {rows}")
     blocked = "select pid from pg_stat_activity where wait_event = 'ClientWrite' and query like 'COPY%'"
@@ -694,7 +694,7 @@ def test_a_server_that_hangs_during_a_snapshot_is_left(
 def test_a_snapshot_that_waits_for_a_transaction_is_not_taken_for_a_hang(
     database: Database, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(hanging, "SILENCE_S", 0.05)
+    monkeypatch.setattr(hang_detector, "SILENCE_S", 0.05)
     database.execute(BEDS)
     with capture(database) as source, database.connect() as slow, ThreadPoolExecutor(1) as thread:
         slow.execute("insert into beds values (1, 0)")
@@ -707,14 +707,14 @@ def test_a_query_does_not_wait_for_a_process_that_hangs(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def query() -> None:
-        keys = PostgresSource.configured({"topic.prefix": "db", **database.capture_keys()})
+        keys = PostgresSource.from_properties({"topic.prefix": "db", **database.capture_keys()})
         async with aclosing(await Session.connect(keys.libpq_options())) as session:
             waiting = "select 1 from pg_stat_activity where pid = %s and wait_event = 'ClientRead'"
             wait_until(lambda: database.execute(waiting, session.pid))
             with frozen(session.pid):
                 await asyncio.wait_for(session.query("select 1"), 30)
 
-    monkeypatch.setattr(hanging, "SILENCE_S", 0.05)
+    monkeypatch.setattr(hang_detector, "SILENCE_S", 0.05)
     with pytest.raises(Retry):
         asyncio.run(query())
 

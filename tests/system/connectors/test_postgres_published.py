@@ -43,7 +43,7 @@ VIEW = """
 
 async def found(database: Database, publication: str) -> list[tuple[str, list[str], bool]]:
     keys = database.capture_keys() | {"topic.prefix": "db", "publication.name": publication}
-    config = CaptureConfig.configured(keys)
+    config = CaptureConfig.from_properties(keys)
     async with aclosing(await Session.connect(config.libpq_options())) as session:
         await session.query("set lock_timeout = 1000")
         tables = await published_tables(session, config)

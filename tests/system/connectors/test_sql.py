@@ -8,7 +8,7 @@ import psycopg
 import pytest
 
 from ottla.connect import ConnectError, DataError, Retry
-from ottla.connect.connectors.sql import hanging, table_reader
+from ottla.connect.connectors.sql import hang_detector, table_reader
 from ottla.connect.connectors.sql.libpq import connection_error
 from ottla.connect.connectors.sql.sink import SqlSink
 from ottla.connect.connectors.sql.source import SqlSource
@@ -310,7 +310,7 @@ def test_a_field_with_a_reserved_name_is_an_invalid_record(database: Database, n
 def test_the_source_leaves_a_server_that_hangs(
     database: Database, monkeypatch: pytest.MonkeyPatch, option: str, silence_s: float
 ) -> None:
-    monkeypatch.setattr(hanging, "SILENCE_S", silence_s)
+    monkeypatch.setattr(hang_detector, "SILENCE_S", silence_s)
     database.execute(f"{RESULTS}; {OLD}")
     with source_of(database, connection_url=database.jdbc_keys()["connection.url"] + option) as source:
         assert ids(source) == [1]
@@ -321,7 +321,7 @@ def test_the_source_leaves_a_server_that_hangs(
 
 
 def test_the_sink_waits_for_a_slow_statement(database: Database, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(hanging, "SILENCE_S", 0.05)
+    monkeypatch.setattr(hang_detector, "SILENCE_S", 0.05)
     database.execute("create table test (n int, id serial, pause text default pg_sleep(0.4)::text)")
     with sink_of(database) as sink:
         sink.write({"n": 1})

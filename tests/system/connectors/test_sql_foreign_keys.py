@@ -42,7 +42,7 @@ def task_of(kafka: Kafka, target: Any, topics: str, more: dict[str, str]) -> Run
     keys = SqlSink.with_defaults(
         keys | {"value.converter.schemas.enable": "false"} | target.jdbc_keys() | more
     )
-    return runner(kafka.bootstrap, SqlSink.configured(keys), keys, {"task.stuck.timeout.ms": "100"})
+    return runner(kafka.bootstrap, SqlSink.from_properties(keys), keys, {"task.stuck.timeout.ms": "100"})
 
 
 def with_dead_letters(kafka: Kafka) -> dict[str, str]:

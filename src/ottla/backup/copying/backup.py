@@ -28,7 +28,7 @@ from ottla.client.core.settings import ClientSettings
 from ottla.host.ports import StoreUnavailable
 from ottla.net.channel import Disconnected
 from ottla.protocol.errors import ApiError, KafkaError
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 
 _log = logging.getLogger("ottla.backup")
 _SERIES_MS: Final = 30 * 86_400_000
@@ -245,7 +245,7 @@ class Backup:
     async def _expire_mirror(self) -> None:
         if self._mirror is None:
             return
-        listed: dict[bytes, SegmentCopy] = {}
+        listed: dict[bytes, RemoteSegmentMetadata] = {}
         try:
             async for last in last_manifests(self._repository):
                 listed |= {copy.id: copy for copy in (await self._repository.history(last)).copies}

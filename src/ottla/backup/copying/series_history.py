@@ -18,7 +18,7 @@ from ottla.server.core.log.leader_epochs import EpochStart
 from ottla.server.core.log.producer_entry import NO_OFFSET
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.tiering.history import spans_between
-from ottla.server.core.tiering.records import PartitionId, SegmentCopy
+from ottla.server.core.tiering.records import PartitionId, RemoteSegmentMetadata
 from ottla.server.core.tiering.spans import Span
 
 _LIST_BYTES_PER_S: Final = 1000
@@ -46,7 +46,7 @@ class SeriesHistory:
         self._is_only_series = is_only_series
         self._is_loaded = False
         self._written = MirroredHistory()
-        self._listed: dict[bytes, SegmentCopy] = {}
+        self._listed: dict[bytes, RemoteSegmentMetadata] = {}
         self._prefixes: dict[int, RemotePrefix] = {}
         self._holes: dict[int, list[Span]] = {}
         """By copy id, the offsets that neither the series nor its list has."""
@@ -174,7 +174,7 @@ class SeriesHistory:
 
 def find_holes(manifest: Manifest, history: MirroredHistory) -> dict[int, list[Span]]:
     """Return, by copy id, the offsets that are neither in a series nor in its list of mirrored segments."""
-    listed = defaultdict[PartitionId, list[SegmentCopy]](list)
+    listed = defaultdict[PartitionId, list[RemoteSegmentMetadata]](list)
     for remote in history.copies:
         listed[remote.partition].append(remote)
 
@@ -198,11 +198,11 @@ def describe_holes(manifest: Manifest, holes_by_copy: dict[int, list[Span]]) -> 
             )
 
 
-def _holes(copies: Iterable[SegmentCopy], prefix: RemotePrefix, start: int) -> list[Span]:
+def _holes(copies: Iterable[RemoteSegmentMetadata], prefix: RemotePrefix, start: int) -> list[Span]:
     return [span for span in spans_between(copies, prefix.epochs, start, prefix.end) if span.copy is None]
 
 
-def _prefix_without_producers(copies: Iterable[SegmentCopy], end: int) -> RemotePrefix:
+def _prefix_without_producers(copies: Iterable[RemoteSegmentMetadata], end: int) -> RemotePrefix:
     """Return what the other copies reveal of a prefix whose last segment is lost.
 
     Its epochs begin at offset 0, because a broker takes missing offsets before the first epoch for expired.

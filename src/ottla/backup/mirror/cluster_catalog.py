@@ -11,7 +11,7 @@ from ottla.overview.records.leaders import Leaders
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 from ottla.server.core.tiering.catalog import Catalog
-from ottla.server.core.tiering.records import CopyState, SegmentCopy
+from ottla.server.core.tiering.records import CopyState, RemoteSegmentMetadata
 from ottla.server.runtime.tiering.metadata_topic import apply_batches
 from ottla.server.runtime.tiering.peer_requests import PeerUnavailable
 
@@ -33,17 +33,17 @@ class ClusterCatalog:
         """The number of partitions of the topic, or 0 if it was not found yet."""
         return len(self._catalogs)
 
-    def copies(self) -> Iterator[SegmentCopy]:
+    def copies(self) -> Iterator[RemoteSegmentMetadata]:
         """Yield all copies that may have objects."""
         for catalog in self._catalogs:
             yield from _copies(catalog)
 
-    def pop_changed(self) -> Iterator[SegmentCopy]:
+    def pop_changed(self) -> Iterator[RemoteSegmentMetadata]:
         """Yield the copies in those partitions of the topic that had new records since the last call."""
         while self._changed:
             yield from _copies(self._catalogs[self._changed.pop()])
 
-    def is_finished(self, copy: SegmentCopy) -> bool:
+    def is_finished(self, copy: RemoteSegmentMetadata) -> bool:
         return any(catalog.state_of(copy) is CopyState.FINISHED for catalog in self._catalogs)
 
     async def catch_up(self) -> None:
@@ -75,6 +75,6 @@ class ClusterCatalog:
                 apply_batches(memoryview(fetched.records), catalog, TopicPartition(leaders.topic.name, index))
 
 
-def _copies(catalog: Catalog) -> Iterator[SegmentCopy]:
+def _copies(catalog: Catalog) -> Iterator[RemoteSegmentMetadata]:
     for partition in catalog.partitions:
         yield from catalog.copies(partition)

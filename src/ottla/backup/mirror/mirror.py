@@ -22,8 +22,8 @@ from ottla.host.ports import ObjectStore
 from ottla.protocol.errors import KafkaError
 from ottla.server.config.tiering import StoreSettings
 from ottla.server.core.log.remote_prefix import RemotePrefix
-from ottla.server.core.tiering.layout import RemoteDamage, UndecryptableCopy
-from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy
+from ottla.server.core.tiering.layout import CorruptRemoteSegment, UndecryptableCopy
+from ottla.server.core.tiering.records import CopyState, PartitionId, RemoteSegmentMetadata
 
 _log = logging.getLogger("ottla.backup")
 _LISTING_INTERVAL_S: Final = 3600
@@ -57,11 +57,11 @@ class Mirror:
     ) -> None:
         """Raises ConfigException if the key pairs can't be read."""
         self.catalog = ClusterCatalog(cluster)
-        self.copies = defaultdict[PartitionId, dict[bytes, SegmentCopy]](dict)
+        self.copies = defaultdict[PartitionId, dict[bytes, RemoteSegmentMetadata]](dict)
         """The copies in the mirror that the cluster or a series of this process has listed, by their ids."""
-        self.pending: dict[PartitionId, list[SegmentCopy]] = {}
+        self.pending: dict[PartitionId, list[RemoteSegmentMetadata]] = {}
         """The copies that wait for their transfer, oldest first."""
-        self.in_use: dict[int, Iterable[SegmentCopy]] = {}
+        self.in_use: dict[int, Iterable[RemoteSegmentMetadata]] = {}
         """By series, the copies that its next restore points will list."""
         self.outage = ""
         """Why the last attempt to use the stores has failed, if it has."""
@@ -75,12 +75,12 @@ class Mirror:
         self._target = open_tier(stores.settings._replace(key_prefix=""), stores.target)
         self._seen: set[bytes] = set()
         """The ids of the copies in `copies`, `pending` and `_failures`."""
-        self._failures: dict[SegmentCopy, str] = {}
-        self._undecryptable: set[SegmentCopy] = set()
+        self._failures: dict[RemoteSegmentMetadata, str] = {}
+        self._undecryptable: set[RemoteSegmentMetadata] = set()
         """The copies in `pending` and `_failures` whose key pair this process lacks."""
         self._absent: set[PartitionId] = set()
         """The partitions whose topic had no object in the cluster's store at their last failure."""
-        self._unverified: list[SegmentCopy] = []
+        self._unverified: list[RemoteSegmentMetadata] = []
         self._verified_blocks = 0
         """How much of the last copy in `_unverified` was read."""
         self._listed_s = -inf
@@ -152,23 +152,23 @@ class Mirror:
             async with self._attempt():
                 await self._find_new()
 
-    def adopt(self, copies: Iterable[SegmentCopy]) -> None:
+    def adopt(self, copies: Iterable[RemoteSegmentMetadata]) -> None:
         """Add the copies that a series lists. Later series keep them even if the cluster loses its list."""
         for copy in copies:
             if copy.id not in self._seen:
                 self._seen.add(copy.id)
                 self.copies[copy.partition][copy.id] = copy
 
-    async def prefix(self, copy: SegmentCopy) -> RemotePrefix | None:
+    async def prefix(self, copy: RemoteSegmentMetadata) -> RemotePrefix | None:
         """Return the state of a log after a mirrored copy, or None if the mirror can't serve the copy now."""
         async with self._attempt(), asyncio.timeout(_PREFIX_TIMEOUT_S):
             try:
                 return await self._target.prefix(copy, start=0)
-            except RemoteDamage as damage:
+            except CorruptRemoteSegment as damage:
                 self._repair(copy, damage)
         return None
 
-    async def expire(self, listed: Iterable[SegmentCopy]) -> None:
+    async def expire(self, listed: Iterable[RemoteSegmentMetadata]) -> None:
         """Delete the copies that are neither `listed` nor in the cluster. Raises KafkaError."""
         await self._check_owner()
         if await self._claimant.is_shared():
@@ -212,7 +212,7 @@ class Mirror:
         self.outage = ""
         self._progress_s = self._clock()
 
-    def _mirrored(self) -> list[SegmentCopy]:
+    def _mirrored(self) -> list[RemoteSegmentMetadata]:
         return [copy for copies in self.copies.values() for copy in copies.values()]
 
     async def _list(self) -> None:
@@ -229,19 +229,19 @@ class Mirror:
         new = (copy for copy in self.catalog.pop_changed() if copy.id not in self._seen)
         self._enqueue(filter(self._is_wanted, new))
 
-    def _is_wanted(self, copy: SegmentCopy) -> bool:
+    def _is_wanted(self, copy: RemoteSegmentMetadata) -> bool:
         return copy.state is CopyState.FINISHED and copy.partition.topic not in self._excluded
 
-    def _repair(self, copy: SegmentCopy, damage: RemoteDamage) -> None:
+    def _repair(self, copy: RemoteSegmentMetadata, damage: CorruptRemoteSegment) -> None:
         """Transfer an unreadable copy again. Damage to its wrapped key looks like a missing key pair."""
         if isinstance(damage, UndecryptableCopy) and copy.id in self.copies[copy.partition]:
             self._undecryptable.add(copy)
         self._transfer_again([copy])
 
-    def _transfer_again(self, copies: Iterable[SegmentCopy]) -> None:
+    def _transfer_again(self, copies: Iterable[RemoteSegmentMetadata]) -> None:
         self._enqueue(copy for copy in copies if self.copies[copy.partition].pop(copy.id, None))
 
-    def _enqueue(self, copies: Iterable[SegmentCopy]) -> None:
+    def _enqueue(self, copies: Iterable[RemoteSegmentMetadata]) -> None:
         for copy in sorted(copies, key=_end):
             self._seen.add(copy.id)
             insort(self.pending.setdefault(copy.partition, []), copy, key=_end)
@@ -250,7 +250,7 @@ class Mirror:
         """Transfer the newest pending copies of each partition, and return their number."""
         slots = asyncio.Semaphore(_CONCURRENT_COPIES)
 
-        async def transfer(copy: SegmentCopy) -> None:
+        async def transfer(copy: RemoteSegmentMetadata) -> None:
             async with slots:
                 await self._transfer(copy)
             waiting = self.pending[copy.partition]
@@ -264,10 +264,10 @@ class Mirror:
         await gather_all(map(transfer, newest))
         return len(newest)
 
-    async def _transfer(self, copy: SegmentCopy) -> None:
+    async def _transfer(self, copy: RemoteSegmentMetadata) -> None:
         try:
             await self._source.mirror(copy, self._store)
-        except RemoteDamage as damage:
+        except CorruptRemoteSegment as damage:
             if await has_topic(self._stores.source, self._stores.settings.key_prefix, copy):
                 self._absent.discard(copy.partition)
             else:
@@ -300,12 +300,12 @@ class Mirror:
                     blocks -= 1
                 if self._verified_blocks < stored.manifest.block_count:
                     return
-            except RemoteDamage as damage:
+            except CorruptRemoteSegment as damage:
                 self._repair(copy, damage)
                 blocks -= 1
             self._unverified.pop()
             self._verified_blocks = 0
 
 
-def _end(copy: SegmentCopy) -> int:
+def _end(copy: RemoteSegmentMetadata) -> int:
     return copy.end_offset

@@ -5,7 +5,7 @@ from ottla.host.ports import ObjectStore
 from ottla.server.config.tiering import StoreSettings
 from ottla.server.core.replication.throttle import Throttle
 from ottla.server.core.tiering.layout import INDEXES, LOG, MANIFEST, object_key
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.tiering.objects import Objects
 
@@ -29,12 +29,12 @@ async def top_names(store: ObjectStore) -> list[str]:
     return [name for name in await store.names("") if not name.startswith((".", "lost+found"))]
 
 
-def keys_of(copy: SegmentCopy) -> list[str]:
+def keys_of(copy: RemoteSegmentMetadata) -> list[str]:
     stem = object_key("", copy, "")
     return [stem + suffix for suffix in (MANIFEST, INDEXES, LOG)]
 
 
-async def has_topic(store: ObjectStore, key_prefix: str, copy: SegmentCopy) -> bool:
+async def has_topic(store: ObjectStore, key_prefix: str, copy: RemoteSegmentMetadata) -> bool:
     """Return whether a store has anything in the directory of a copy's topic."""
     directory, _partition, _name = object_key(key_prefix, copy, "").rsplit("/", 2)
     return bool(await store.names(directory))

@@ -14,7 +14,7 @@ from msgspec import Struct, field, msgpack
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC, is_internal
 from ottla.server.core.log.remote_prefix import RemotePrefix
-from ottla.server.core.tiering.records import PartitionId, SegmentCopy
+from ottla.server.core.tiering.records import PartitionId, RemoteSegmentMetadata
 
 POSITION_TOPICS: Final = (GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC)
 """The topics that hold the positions of groups."""
@@ -94,7 +94,7 @@ class Chunk(Struct, array_like=True):
 class MirroredHistory(Struct):
     """What the restore points of a series need to know of the mirror."""
 
-    copies: list[SegmentCopy] = field(default_factory=list)
+    copies: list[RemoteSegmentMetadata] = field(default_factory=list)
     """The remote segments. Those of deleted records and topics stay listed, for earlier restore points."""
     prefixes: dict[int, RemotePrefix] = field(default_factory=dict)
     """By copy id, the leader epochs and the producers at the `start_offset` of each copy with history."""
@@ -208,7 +208,7 @@ class Manifest(Struct):
     def id_of(self, partition: TopicPartition) -> PartitionId:
         return PartitionId(partition.topic, self.topics[partition.topic].id, partition.partition)
 
-    def remote_copies(self, history: MirroredHistory) -> list[SegmentCopy]:
+    def remote_copies(self, history: MirroredHistory) -> list[RemoteSegmentMetadata]:
         """Return the listed segments that have records of this manifest's partitions."""
         copies = {self.id_of(partition): copy for partition, copy in self.copies()}
         return [

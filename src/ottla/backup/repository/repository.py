@@ -16,7 +16,7 @@ from ottla.backup.repository.read_ahead import READS_MAX, Read, Result, read_ahe
 from ottla.backup.repository.sealing import Checksums, Encryption
 from ottla.host.ports import ObjectStore, StoreUnavailable
 from ottla.protocol.records.buffer import Buffer
-from ottla.protocol.topics import METADATA_TOPIC, name_refusal
+from ottla.protocol.topics import METADATA_TOPIC, topic_name_error
 
 FORMAT_VERSION: Final = 1
 _HEADER: Final = "backup.json"
@@ -258,7 +258,7 @@ class Repository:
 
 def _check_topic_names(path: str, topics: Iterable[str]) -> None:
     """Raise DamagedObject for a name that no cluster allows, because a restore builds paths from names."""
-    if any(name_refusal(topic) or topic == METADATA_TOPIC for topic in topics):
+    if any(topic_name_error(topic) or topic == METADATA_TOPIC for topic in topics):
         raise DamagedObject(f"The object {path} has an invalid topic name.")
 
 

@@ -14,7 +14,7 @@ from ottla.protocol.records.control import end_transaction
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.records import Record, records
 from ottla.server.core.tiering.history import spans_between
-from ottla.server.core.tiering.layout import RemoteDamage
+from ottla.server.core.tiering.layout import CorruptRemoteSegment
 from ottla.server.core.tiering.spans import Span
 from ottla.server.runtime.tiering.objects import Objects
 
@@ -114,7 +114,9 @@ class CommittedRecords:
 
 async def _batches_of(mirror: Objects, partition: TopicPartition, span: Span) -> AsyncIterator[bytes]:
     if span.copy is None:
-        raise RemoteDamage(f"The mirror is missing offsets {span.start} to {span.end - 1} of {partition}.")
+        raise CorruptRemoteSegment(
+            f"The mirror is missing offsets {span.start} to {span.end - 1} of {partition}."
+        )
     stored = await mirror.open(span.copy)
     data = b""
     for number in range(stored.manifest.block_count):

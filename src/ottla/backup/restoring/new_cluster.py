@@ -25,7 +25,7 @@ from ottla.server.core.metadata.configs import ALL_BROKERS
 from ottla.server.core.metadata.image import EMPTY, MetadataImage
 from ottla.server.core.metadata.partitions import NO_LEADER
 from ottla.server.core.metadata.replay import apply_all
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 from ottla.server.runtime.tiering.metadata_topic import new_topic
 
 BROKER_EPOCH: Final = 0
@@ -117,7 +117,7 @@ class NewCluster:
         return apply_all(self._stored, self._records())
 
     @cached_property
-    def remote_copies(self) -> list[SegmentCopy]:
+    def remote_copies(self) -> list[RemoteSegmentMetadata]:
         return self.manifest.remote_copies(self.history)
 
     def topic_id(self, topic: str) -> bytes:

@@ -9,7 +9,7 @@ from typing import Final
 from ottla.backup.errors import BackupError
 from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.repository import Repository
-from ottla.backup.restoring.filling import fill
+from ottla.backup.restoring.batch_loader import fill
 from ottla.backup.restoring.new_cluster import BROKER_EPOCH, NewCluster
 from ottla.backup.restoring.node import RETIRED_STAGING, STAGING, NodeToRestore, names_in, remove
 from ottla.backup.restoring.remote_metadata import metadata_logs

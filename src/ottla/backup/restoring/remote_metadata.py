@@ -10,7 +10,13 @@ from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.records import Record
 from ottla.protocol.wire.metadata_records import encode_metadata_record
-from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy, start_record, update_record
+from ottla.server.core.tiering.records import (
+    CopyState,
+    PartitionId,
+    RemoteSegmentMetadata,
+    start_record,
+    update_record,
+)
 
 _COPIES_PER_BATCH: Final = 100
 
@@ -18,7 +24,7 @@ _COPIES_PER_BATCH: Final = 100
 def metadata_logs(cluster: NewCluster, node_id: int) -> dict[int, Iterator[Buffer]]:
     """Return the batches of each partition of which a node gets a replica."""
     index_of = cache(PartitionId.metadata_partition)
-    listed = defaultdict[int, list[SegmentCopy]](list)
+    listed = defaultdict[int, list[RemoteSegmentMetadata]](list)
     for copy in sorted(cluster.remote_copies, key=lambda copy: copy.base_offset):
         listed[index_of(copy.partition, len(cluster.metadata_replicas))].append(copy)
     return {
@@ -28,7 +34,7 @@ def metadata_logs(cluster: NewCluster, node_id: int) -> dict[int, Iterator[Buffe
     }
 
 
-def _batches(cluster: NewCluster, copies: Sequence[SegmentCopy]) -> Iterator[Buffer]:
+def _batches(cluster: NewCluster, copies: Sequence[RemoteSegmentMetadata]) -> Iterator[Buffer]:
     broker = cluster.brokers[0]
     time_ms = cluster.manifest.point_ms
     for first in range(0, len(copies), _COPIES_PER_BATCH):

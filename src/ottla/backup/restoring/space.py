@@ -6,7 +6,7 @@ from pathlib import PurePosixPath
 
 from ottla.backup.errors import BackupError
 from ottla.backup.repository.repository import Repository
-from ottla.backup.restoring.filling import plan, reading_for
+from ottla.backup.restoring.batch_loader import plan, reading_for
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.backup.restoring.staged_logs import StagedLogs

@@ -13,8 +13,8 @@ from ottla.backup.progress import ProgressCallback, no_progress
 from ottla.backup.repository.manifest import Manifest, MirroredHistory
 from ottla.backup.repository.points import last_manifests, time_text
 from ottla.backup.repository.repository import Repository
+from ottla.backup.restoring.batch_loader import fill, is_stored
 from ottla.backup.restoring.checkpoint import Target
-from ottla.backup.restoring.filling import fill, is_stored
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
 from ottla.backup.restoring.nodes import check_backup, check_nodes, claim, require_claim

@@ -13,8 +13,8 @@ from ottla.config.config_exception import ConfigException
 from ottla.host.object_stores.urls import store_at
 from ottla.host.ports import ObjectStore, StoreUnavailable
 from ottla.server.config.tiering import URL, StoreSettings, has_tiered_storage, store_settings
-from ottla.server.core.tiering.layout import RemoteDamage
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.layout import CorruptRemoteSegment
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 from ottla.server.runtime.tiering.objects import Objects
 
 _TIMEOUT_S: Final = 15
@@ -34,8 +34,8 @@ class TierCheck:
         self._store = node.object_store
         self._objects: Objects | None = None
         self._history_object = ""
-        self._copies: list[SegmentCopy] = []
-        self._due = deque[SegmentCopy]()
+        self._copies: list[RemoteSegmentMetadata] = []
+        self._due = deque[RemoteSegmentMetadata]()
         self._turn = 0
 
     async def problem(self, cluster: NewCluster) -> str:
@@ -46,7 +46,7 @@ class TierCheck:
         try:
             async with asyncio.timeout(_TIMEOUT_S):
                 await self._check(cluster)
-        except (BackupError, ConfigException, StoreUnavailable, RemoteDamage, TimeoutError) as error:
+        except (BackupError, ConfigException, StoreUnavailable, CorruptRemoteSegment, TimeoutError) as error:
             cause = str(error) or "Its store is not responding."
             return f"Node {config.node_id} can't read the history of the tiered topics. {cause}"
         return ""

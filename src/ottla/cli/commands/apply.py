@@ -28,7 +28,7 @@ from ottla.operations.apply.quotas import plan_quotas
 from ottla.operations.apply.topics import plan_topics
 from ottla.operations.apply.users import plan_users
 from ottla.operations.mover.fetching import fetch_layout
-from ottla.operations.planner.layout import Goal, Impossible
+from ottla.operations.planner.layout import Goal, PlanningError
 from ottla.operations.planner.plan import plan_moves
 from ottla.web.http_client import PeerUnreachable
 
@@ -78,7 +78,7 @@ async def _plan(
     """Return all changes, in an order in which each finds what it needs."""
 
     async def move(goal: Goal) -> None:
-        with naming("replicas", Impossible):
+        with naming("replicas", PlanningError):
             await reach_goal(
                 cluster, goal, plan_moves(await fetch_layout(cluster), goal), DEFAULT_BYTES_PER_S
             )

@@ -27,7 +27,7 @@ from ottla.client.runtime.ports import wall_ms
 from ottla.operations.missing_permission import missing_permission
 from ottla.overview.findings import NotFound
 from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Shown
+from ottla.overview.records.decoding import DisplayRecord
 from ottla.overview.records.fields import parse_paths
 from ottla.overview.records.opening import Selection, at_end
 from ottla.overview.records.registered import Schemas
@@ -278,7 +278,7 @@ class _Tail:
             sys.stdout.buffer.writelines(self._format(records))
             sys.stdout.flush()
 
-    async def _step(self, limit: int, total: int) -> list[Shown]:
+    async def _step(self, limit: int, total: int) -> list[DisplayRecord]:
         with _progress_line(total - self._timeline.remaining, total):
             records = await self._timeline.step(limit)
         self._report_gaps(self._timeline.take_notices())
@@ -313,7 +313,7 @@ class _Tail:
 
 def _output_format(
     options: SimpleNamespace, *, shows_topic: bool
-) -> Callable[[Sequence[Shown]], Iterator[bytes]]:
+) -> Callable[[Sequence[DisplayRecord]], Iterator[bytes]]:
     if options.json:
         return as_json
     if options.values_only:

@@ -4,7 +4,7 @@ import sys
 from typing import ClassVar
 
 
-class Ended(Exception):
+class ToolExit(Exception):
     """Makes the tool exit with this code. All output is already printed."""
 
     def __init__(self, code: int) -> None:

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from ottla import KAFKA_VERSION
-from ottla.cli.java.exceptions import Ended, JavaException
+from ottla.cli.java.exceptions import JavaException, ToolExit
 from ottla.cli.java.number import INT, LONG, is_number
 
 _OPTION = re.compile(
@@ -175,7 +175,7 @@ class Usage:
     def end(self, message: str) -> NoReturn:
         """Print an error and the help text, and exit."""
         sys.stderr.write(f"{message}\n{self.text}")
-        raise Ended(1)
+        raise ToolExit(1)
 
     def help_or_version(self, options: Options, arguments: list[str], message: str) -> None:
         """Print the help text or the version and exit, if the user asks for it or gives no arguments."""
@@ -183,7 +183,7 @@ class Usage:
             self.end(message)
         if options.has("version"):
             sys.stdout.write(f"{KAFKA_VERSION}\n")
-            raise Ended(0)
+            raise ToolExit(0)
 
     def require(self, options: Options, *names: str) -> None:
         for name in names:

@@ -5,30 +5,30 @@ from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from collections.abc import Collection
 from typing import NoReturn
 
-from ottla.cli.java.exceptions import Ended
+from ottla.cli.java.exceptions import ToolExit
 from ottla.cli.java.number import INT, LONG, is_number
 
 
 class ToolParser(ArgumentParser):
-    """A parser that raises Ended instead of exiting. An invalid command line has the exit code 1."""
+    """A parser that raises ToolExit instead of exiting. An invalid command line has the exit code 1."""
 
     def parse(self, arguments: list[str], *, help_code: int = 1) -> Namespace:
         """Parse a command line. `help_code` is the exit code of `--help`, which differs between the tools."""
         try:
             return self.parse_args(arguments)
         except SystemExit:
-            raise Ended(help_code) from None
+            raise ToolExit(help_code) from None
 
     def parse_intermixed(self, arguments: list[str]) -> Namespace:
         """Like `parse`, but positional arguments may stand on both sides of an option."""
         try:
             return self.parse_intermixed_args(arguments)
         except SystemExit:
-            raise Ended(1) from None
+            raise ToolExit(1) from None
 
     def error(self, message: str) -> NoReturn:
         sys.stderr.write(f"{self.format_usage()}{self.prog}: error: {message}\n")
-        raise Ended(1)
+        raise ToolExit(1)
 
 
 def with_full_command(arguments: list[str], commands: Collection[str]) -> list[str]:

@@ -9,7 +9,7 @@ import click
 from ottla.cli.toolkit.options import confirm
 from ottla.cli.toolkit.output import printable
 from ottla.operations.apply.change import ApplyRefused, PlannedChange, check_plan
-from ottla.overview.phrases import listed
+from ottla.overview.phrases import join_truncated
 from ottla.protocol.errors import KafkaError
 from ottla.web.http_client import PeerUnreachable
 
@@ -42,7 +42,7 @@ def _show(changes: Sequence[PlannedChange], undeclared: Sequence[str]) -> None:
     if not changes:
         print("The cluster already matches the files.")
     if undeclared:
-        print(printable(f"Not in the files, and deleted only with --prune: {listed(undeclared)}."))
+        print(printable(f"Not in the files, and deleted only with --prune: {join_truncated(undeclared)}."))
 
 
 def _as_json(changes: Sequence[PlannedChange], *, dry_run: bool) -> dict[str, object]:

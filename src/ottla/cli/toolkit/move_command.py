@@ -20,10 +20,10 @@ from ottla.host.signals import add_signal_handler, remove_signal_handler
 from ottla.operations.mover.fetching import fetch_layout
 from ottla.operations.mover.mover import Mover
 from ottla.operations.mover.permissions import refusal_of_moves
-from ottla.operations.planner.layout import Goal, Impossible, Layout, Move
+from ottla.operations.planner.layout import Goal, Layout, Move, PlanningError
 from ottla.operations.planner.plan import moves_in_progress, plan_moves
 from ottla.ottla_command import ottla_command
-from ottla.overview.phrases import all_of
+from ottla.overview.phrases import join_with_and
 from ottla.protocol.errors import KafkaError
 
 DEFAULT_BYTES_PER_S: Final = 50_000_000
@@ -71,7 +71,7 @@ class MoveCommand:
         try:
             layout = run_connected(self.target, _fetch_layout)
             moves = self._cancel(layout) if self.cancel else self._move(layout)
-        except Impossible as error:
+        except PlanningError as error:
             raise click.ClickException(str(error)) from None
         except asyncio.CancelledError:
             raise click.exceptions.Exit(128 + signal.SIGTERM) from None
@@ -86,12 +86,12 @@ class MoveCommand:
             self._print([f"Broker {broker} is not registered, and has no replicas."])
         self._print(plan_screen(layout, moves, self.throttle) if moves else ["Nothing needs to move."])
         if leaving:
-            self._print([f"To unregister: broker {all_of(leaving)}."])
+            self._print([f"To unregister: broker {join_with_and(leaving)}."])
         if self.dry_run:
             return moves
         if moves or leaving:
             if refusal := run_connected(self.target, lambda cluster: refusal_of_moves(cluster, moves)):
-                raise Impossible(f"Nothing was changed. {refusal}")
+                raise PlanningError(f"Nothing was changed. {refusal}")
             if not self.yes:
                 confirm("Carry out this plan?")
         # Even an empty plan runs, to remove the throttle of a command that was killed.
@@ -125,12 +125,12 @@ async def reach_goal(cluster: Cluster, goal: Goal, moves: Sequence[Move], bytes_
     """Move replicas with a progress bar. After an error or a signal, cancel the unfinished moves."""
     display = ProgressDisplay()
     mover = Mover(cluster, bytes_per_s, on_progress=display.show, on_notice=display.notify)
-    moving = asyncio.ensure_future(mover.reach(goal, moves))
+    moving = asyncio.ensure_future(mover.execute_plan(goal, moves))
     add_signal_handler(signal.SIGTERM, moving.cancel)
     try:
         with display.bar:
             await moving
-    except (asyncio.CancelledError, Impossible, KafkaError):
+    except (asyncio.CancelledError, PlanningError, KafkaError):
         try:
             await mover.cancel(mover.unfinished)
         except KafkaError as error:
@@ -149,6 +149,6 @@ async def _fetch_layout(cluster: Cluster) -> Layout:
         return await fetch_layout(cluster)
     except CallTimedOut:
         overview = ottla_command("status", cluster.address)
-        raise Impossible(
+        raise PlanningError(
             f"The brokers or the controllers are not responding. To see which: {overview}"
         ) from None

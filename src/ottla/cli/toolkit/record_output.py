@@ -7,7 +7,7 @@ from typing import Final
 import click
 
 from ottla.cli.toolkit.output import time_text
-from ottla.overview.records.decoding import Content, Shown
+from ottla.overview.records.decoding import Content, DisplayRecord
 from ottla.overview.records.display import in_full, one_line, tokens, visible
 from ottla.overview.records.export import json_line
 from ottla.overview.records.fields import Fields
@@ -26,7 +26,7 @@ _TSV_ESCAPES: Final = str.maketrans({"\\": r"\\", "\t": r"\t", "\n": r"\n", "\r"
 _NO_LINE_BREAKS: Final = str.maketrans("", "", "\r\n")
 
 
-def as_json(records: Sequence[Shown]) -> Iterator[bytes]:
+def as_json(records: Sequence[DisplayRecord]) -> Iterator[bytes]:
     """Yield each whole record as a line of JSON, which is UTF-8 in any locale."""
     for record in records:
         _check_decoded(record.key)
@@ -34,7 +34,7 @@ def as_json(records: Sequence[Shown]) -> Iterator[bytes]:
         yield json_line(record.topic, record)
 
 
-def as_values(records: Sequence[Shown], paths: Sequence[str]) -> Iterator[bytes]:
+def as_values(records: Sequence[DisplayRecord], paths: Sequence[str]) -> Iterator[bytes]:
     """Yield each complete value, or its fields separated by tabs."""
     for record in records:
         value = record.value
@@ -53,7 +53,9 @@ def as_values(records: Sequence[Shown], paths: Sequence[str]) -> Iterator[bytes]
         yield data + b"\n"
 
 
-def as_blocks(records: Sequence[Shown], *, shows_topic: bool, word: Word | None = None) -> Iterator[bytes]:
+def as_blocks(
+    records: Sequence[DisplayRecord], *, shows_topic: bool, word: Word | None = None
+) -> Iterator[bytes]:
     """Yield a title line for each record, followed by its headers and its value with `word` highlighted."""
     for record in records:
         yield _encoded(_block(record, word, shows_topic=shows_topic))
@@ -69,7 +71,7 @@ class FieldTable:
         self._widths = list(map(len, self._titles))
         self._has_started = False
 
-    def lines(self, records: Sequence[Shown]) -> Iterator[bytes]:
+    def lines(self, records: Sequence[DisplayRecord]) -> Iterator[bytes]:
         rows = list(map(self._cells, records))
         for row in rows:
             self._widths = list(map(max, self._widths, map(len, row)))
@@ -82,7 +84,7 @@ class FieldTable:
     def _line(self, cells: Sequence[str]) -> str:
         return "  ".join(map(str.ljust, cells, self._widths)).rstrip()
 
-    def _cells(self, record: Shown) -> list[str]:
+    def _cells(self, record: DisplayRecord) -> list[str]:
         columns = map(Fields(record).column, self._paths)
         return [
             time_text(record.timestamp_ms, with_ms=True),
@@ -105,11 +107,11 @@ def _encoded(text: str) -> bytes:
     return plain.encode(sys.stdout.encoding, "backslashreplace")
 
 
-def _dead_letter_mark(record: Shown) -> str:
+def _dead_letter_mark(record: DisplayRecord) -> str:
     return click.style("  (dead letter)", "red") if record.is_dead_letter else ""
 
 
-def _block(record: Shown, word: Word | None, *, shows_topic: bool) -> str:
+def _block(record: DisplayRecord, word: Word | None, *, shows_topic: bool) -> str:
     title = click.style(time_text(record.timestamp_ms, with_ms=True), dim=True)
     if shows_topic:
         title += f"  {click.style(record.topic, 'magenta')}"

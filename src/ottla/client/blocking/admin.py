@@ -3,7 +3,7 @@
 from typing import Self
 
 from ottla.client import admin
-from ottla.client.blocking.calling import BlockingClient, plain, waiting
+from ottla.client.blocking.loop_bridge import BlockingClient, plain, waiting
 from ottla.client.configuring.configured_by import configured_by
 from ottla.client.core.settings import ClientSettings
 

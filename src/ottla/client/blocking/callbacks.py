@@ -11,8 +11,8 @@ from queue import Empty
 from typing import Any, TypeVar
 
 from ottla.client.blocking.background_call import BackgroundCall
-from ottla.client.blocking.calling import Caller
 from ottla.client.blocking.greenlets import LazyQueue
+from ottla.client.blocking.loop_bridge import Caller
 from ottla.client.consuming import rebalance_listener
 from ottla.client.consuming.user_code import Exit, call_in_loop, call_plain, check_plain, raising_exits
 from ottla.protocol.ids import TopicPartition

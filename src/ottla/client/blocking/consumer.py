@@ -7,7 +7,7 @@ from typing import Generic, Self
 
 from ottla.client import consumer
 from ottla.client.blocking.callbacks import Callbacks, ForwardingListener, RebalanceListener
-from ottla.client.blocking.calling import BlockingClient, plain, waiting
+from ottla.client.blocking.loop_bridge import BlockingClient, plain, waiting
 from ottla.client.blocking.producer import Producer
 from ottla.client.configuring.arguments import check_ranges
 from ottla.client.configuring.configured_by import reading_configured_by

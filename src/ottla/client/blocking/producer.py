@@ -10,8 +10,8 @@ from multiprocessing.util import Finalize, register_after_fork
 from typing import Any, ParamSpec, Self, TypeVar, overload
 
 from ottla.client import producer
-from ottla.client.blocking.calling import BlockingClient, background_loop, plain, waiting
 from ottla.client.blocking.delivery_thread import DeliveryThread
+from ottla.client.blocking.loop_bridge import BlockingClient, background_loop, plain, waiting
 from ottla.client.configuring.configured_by import configured_by
 from ottla.client.core.health import Health
 from ottla.client.core.producer.appender import Headers

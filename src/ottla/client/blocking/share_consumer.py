@@ -7,7 +7,7 @@ from typing import Generic, Self
 
 from ottla.client import share_consumer
 from ottla.client.blocking.callbacks import Callbacks
-from ottla.client.blocking.calling import BlockingClient, plain, waiting
+from ottla.client.blocking.loop_bridge import BlockingClient, plain, waiting
 from ottla.client.configuring.configured_by import reading_configured_by
 from ottla.client.consuming.record_reader import blocking_deserializer
 from ottla.client.consuming.stop_signals import stopped_by_signals

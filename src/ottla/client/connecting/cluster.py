@@ -16,7 +16,7 @@ from ottla.client.connecting.staggered import first_to_open
 from ottla.client.core.admin.cluster import CONTROLLERS, describe_cluster
 from ottla.client.core.call import (
     MOVED,
-    Anyone,
+    AnyNode,
     Call,
     CallTarget,
     Controller,
@@ -89,7 +89,7 @@ class Cluster:
         self._reconnect_at_s: dict[int, float] = {}
         """By node, the time of the event loop at which the back-off after its last failure ends."""
         self.is_closed = False
-        self._responsiveness = Responsiveness(lambda: self.request(Anyone(), metadata_request([])))
+        self._responsiveness = Responsiveness(lambda: self.request(AnyNode(), metadata_request([])))
         self._coordinators: dict[Coordinator, NodeAddress] = {}
         self._failure_detector = FailureDetector(self.view, self._new_channel, self._leave_unlisted)
 
@@ -157,7 +157,7 @@ class Cluster:
         names = None if topics is None else list(topics)
         create = create and not any(topic in self.never_created for topic in names or ())
         request = metadata_request(names, create=create)
-        response = await self.call(Call(name, Anyone(), request, self._checked))
+        response = await self.call(Call(name, AnyNode(), request, self._checked))
         self.view.update(response, everything=everything)
         errors = {
             topic.name: error_code(topic.error_code).name
@@ -189,13 +189,13 @@ class Cluster:
         """Return an open channel to `to`. Raises Disconnected, RetriableError and ApiError."""
         self.check_open()
         self._responsiveness.loop = asyncio.get_running_loop()
-        if isinstance(to, Anyone) and not self.uses_controllers:
+        if isinstance(to, AnyNode) and not self.uses_controllers:
             return await self._any_channel(connection_name)
         # A client that only calls a coordinator needs the metadata too, to fail over and to notice a restore.
         if not self.view.nodes:
             await self._refresh_nodes()
         match to:
-            case Controller() | Anyone():
+            case Controller() | AnyNode():
                 return await self._open(self._node(self.view.controller_id), connection_name)
             case Node(id):
                 return await self._open(self._node(id), connection_name)

@@ -11,11 +11,11 @@ from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.client.core.dead_letter import CONNECT, LetterId, letter_headers, origin_of
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.creation import create_dead_letter_topic
-from ottla.client.dead_letters.states import DeadLetterStatus, State, States
+from ottla.client.dead_letters.states import DeadLetterStatus, State, StateTopic
 from ottla.client.producer import Producer
 from ottla.client.runtime.ports import wall_ms
 from ottla.client.serdes.invalid_data import describe_error, frames_of, text_of
-from ottla.protocol.errors import ApiError, KafkaError, RecordRefused, RecordTooLarge
+from ottla.protocol.errors import ApiError, KafkaError, RecordRejected, RecordTooLarge
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
 
@@ -80,7 +80,7 @@ class DeadLetters:
     async def request_replay(self, letter: LetterId, origin: TopicPartition) -> None:
         """Ask this reader to handle one of its dead letters again, as an operator would."""
         assert self.reader is not None, "only a consumer with a name gets replays"
-        states = States(cluster_of(self.producer), self.topic)
+        states = StateTopic(cluster_of(self.producer), self.topic)
         await states.read_to_end()
         if not states.exists:
             await states.create()
@@ -124,7 +124,7 @@ async def dead_letters_to(
 
 def is_refused_content(error: Exception) -> bool:
     """Return whether the producer or the broker has refused a record, for its size or its missing key."""
-    return isinstance(error, RecordTooLarge | RecordRefused)
+    return isinstance(error, RecordTooLarge | RecordRejected)
 
 
 def loggable(error: Exception) -> str:

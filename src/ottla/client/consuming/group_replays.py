@@ -11,7 +11,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.core.health import WaitingRecord
 from ottla.client.dead_letters.replays import ReplayTarget, follow_requests
-from ottla.client.dead_letters.requests import Replay, Requests, place_of
+from ottla.client.dead_letters.requests import OperatorRequests, Replay, place_of
 from ottla.protocol.ids import TopicPartition
 
 
@@ -37,7 +37,7 @@ class GroupReplays(ReplayTarget):
         self._consumer = consumer
         self._letters = letters
         self._are_refused = are_refused
-        self.requests = Requests()
+        self.requests = OperatorRequests()
 
     async def follow(self, processor: Processor) -> None:
         """Pass the operator's requests on, until cancelled. They need a group and a dead-letter topic."""

@@ -16,7 +16,7 @@ from ottla.client.consuming.record_queue import partition_of
 from ottla.client.consuming.record_reader import TypedTopics, decode
 from ottla.client.consuming.user_code import AsyncHandler, call_handler, call_in_loop, raising_exits
 from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
-from ottla.client.core.failure_policy import Action, CallOverdue, Decision
+from ottla.client.core.failure_policy import Action, Decision, HandlerTimedOut
 from ottla.client.core.health import Health, WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.progress_watch import ProgressWatch
@@ -133,7 +133,7 @@ class ProcessingState:
         return call
 
     async def result_of(self, call: HandlerCall) -> None:
-        """Wait until the handler returns, or is overdue. Raises its error, or CallOverdue."""
+        """Wait until the handler returns, or is overdue. Raises its error, or HandlerTimedOut."""
         try:
             await call.result()
         finally:
@@ -170,7 +170,7 @@ class ProcessingState:
             return CallTimedOut(
                 f"{text} It spent most of that time waiting for the brokers to accept a record."
             )
-        return CallOverdue(text) if self.has_brokers else CallTimedOut(f"{text} No broker is responding.")
+        return HandlerTimedOut(text) if self.has_brokers else CallTimedOut(f"{text} No broker is responding.")
 
     @contextmanager
     def committing(self) -> Iterator[None]:

@@ -46,7 +46,7 @@ from ottla.client.core.failure_policy import (
 )
 from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
-from ottla.client.dead_letters.requests import Replay, Requests, place_of
+from ottla.client.dead_letters.requests import OperatorRequests, Replay, place_of
 from ottla.client.producing.enqueued_writes import EnqueuedWrites
 from ottla.client.serdes.serde import RegistryError
 from ottla.client.topic import UndecodableRecord
@@ -96,7 +96,7 @@ class RecordSource(Protocol):
 class Replays(Protocol):
     """The requests of operators to a consumer or to a share consumer."""
 
-    requests: Requests
+    requests: OperatorRequests
 
     async def follow(self, processor: Processor) -> None:
         """Pass the requests on, until cancelled."""

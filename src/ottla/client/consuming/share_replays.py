@@ -19,7 +19,7 @@ from ottla.client.core.health import WaitingRecord
 from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.replays import ReplayTarget, follow_requests
-from ottla.client.dead_letters.requests import Place, Replay, Requests, place_of
+from ottla.client.dead_letters.requests import OperatorRequests, Place, Replay, place_of
 from ottla.client.dead_letters.states import StateRecord, write_states
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.closing import closing
@@ -51,7 +51,7 @@ class ShareReplays(ReplayTarget):
         self._deliveries = deliveries
         self.reader = reader_name("share-group", group_id)
         self._background = Background(deliveries.fail)
-        self.requests = Requests()
+        self.requests = OperatorRequests()
         self._processor: Processor | None = None
         """Set during `process`."""
         self._delivery_count_limit = _DEFAULT_LIMIT

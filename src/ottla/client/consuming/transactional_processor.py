@@ -53,9 +53,9 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
     Action,
-    CallOverdue,
     Decision,
     FailurePolicy,
+    HandlerTimedOut,
     SkippedByOperator,
     wait_for_outage,
 )
@@ -473,7 +473,7 @@ class TransactionalProcessor(Generic[Key, Value]):
                     await self._producer.send_offsets(member, next_offsets)
         except ApiError as error:
             if error.code in _INTERRUPTED and self._was_too_slow():
-                raise _RecordFailed(max(count, 1), CallOverdue(_TOO_SLOW)) from None
+                raise _RecordFailed(max(count, 1), HandlerTimedOut(_TOO_SLOW)) from None
             if error.code not in _REFUSED_RESULT:
                 raise
             raise _RecordFailed(count, error) from error  # any record may have caused the refused result

@@ -27,7 +27,7 @@ class Coordinator(NamedTuple):
     """`key_type` of FindCoordinator: 0 groups, 1 transactions, 2 shares."""
 
 
-class Anyone:
+class AnyNode:
     """Target: any node."""
 
 
@@ -38,8 +38,8 @@ class Controller:
     """
 
 
-CallTarget = Node | Coordinator | Anyone | Controller
-ANYONE: Final = Anyone()
+CallTarget = Node | Coordinator | AnyNode | Controller
+ANYONE: Final = AnyNode()
 CONTROLLER: Final = Controller()
 
 

@@ -15,7 +15,7 @@ RETRY_DELAYS_MS: Final = (100, 1_000, 10_000)
 OUTAGE_BACKOFF: Final = Backoff(initial_ms=100, max_ms=5_000)
 
 
-class CallOverdue(KafkaError):
+class HandlerTimedOut(KafkaError):
     """A call to application code exceeded its timeout. This counts as a failed attempt."""
 
 

@@ -15,10 +15,10 @@ from ottla.client.core.outages import is_kafka_outage
 from ottla.client.core.settings import ClientSettings
 from ottla.client.dead_letters.fetching import fetch, fetch_letters, find_topic, size_of
 from ottla.client.dead_letters.reader_entries import Registration, Resend, ResendEnd, ResendReceipt
-from ottla.client.dead_letters.requests import Place, Replay, Requests, place_of
+from ottla.client.dead_letters.requests import OperatorRequests, Place, Replay, place_of
 from ottla.client.dead_letters.resends import next_records, reference_to
 from ottla.client.dead_letters.skips import Skips
-from ottla.client.dead_letters.states import DeadLetterStatus, State, States
+from ottla.client.dead_letters.states import DeadLetterStatus, State, StateTopic
 from ottla.client.dead_letters.waits import WaitReporter
 from ottla.client.runtime.background import Background
 from ottla.client.runtime.closing import closing
@@ -48,7 +48,7 @@ _log = logging.getLogger("ottla.client")
 class ReplayTarget(Protocol):
     """One process of a reader."""
 
-    requests: Requests
+    requests: OperatorRequests
 
     async def owned(self, origins: set[TopicPartition]) -> Container[TopicPartition]:
         """Return the partitions whose replays this process handles. Each has one owner at a time."""
@@ -105,8 +105,8 @@ class _Loops:
         self._for_changes = for_changes
         self._reader = reader
         self._target = target
-        self._states = states = States(cluster, topic)
-        self._follower = _Follower(cluster, states, reader, target)
+        self._states = states = StateTopic(cluster, topic)
+        self._follower = _ReplayFinder(cluster, states, reader, target)
         self._reporter = WaitReporter(states, reader, target.skip)
         self._skips = Skips(cluster, states, reader, target.requests)
         self._first_read = target.requests.first_reads[topic]
@@ -172,10 +172,10 @@ class _Loops:
             await self._cluster.back_off(1)  # the target may have postponed them all
 
 
-class _Follower:
+class _ReplayFinder:
     """Finds the replays for one process."""
 
-    def __init__(self, cluster: Cluster, states: States, reader: str, target: ReplayTarget) -> None:
+    def __init__(self, cluster: Cluster, states: StateTopic, reader: str, target: ReplayTarget) -> None:
         self._cluster = cluster
         self._topic = states.dead_letter_topic
         self._reader = reader

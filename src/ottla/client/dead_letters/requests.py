@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from ottla.client.core.consumer.record import RawRecord
 from ottla.client.core.dead_letter import DeadLetter
 from ottla.client.dead_letters.reader_entries import SkipRequest
-from ottla.client.dead_letters.states import StateRecord, States
+from ottla.client.dead_letters.states import StateRecord, StateTopic
 from ottla.protocol.errors import KafkaError
 
 Place = tuple[str, int, int]
@@ -32,7 +32,7 @@ class Replay(NamedTuple):
     """Closes the dead letter. The reader writes it when the record is handled or is a new dead letter."""
     rejection: StateRecord
     """Opens the dead letter again. For a reader that has failed, and writes no dead letters itself."""
-    states: States
+    states: StateTopic
 
     @property
     def is_open(self) -> bool:
@@ -48,7 +48,7 @@ class Replay(NamedTuple):
         return False
 
 
-class Requests:
+class OperatorRequests:
     """What one process knows of the requests to its reader. `follow_requests` keeps it up to date."""
 
     def __init__(self) -> None:

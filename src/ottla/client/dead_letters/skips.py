@@ -9,8 +9,8 @@ from ottla.client.core.admin.share_groups import fetch_share_offsets
 from ottla.client.core.dead_letter import group_of, reader_name
 from ottla.client.core.health import NO_OFFSET
 from ottla.client.dead_letters.reader_entries import Entry, SkipRequest, WaitReport
-from ottla.client.dead_letters.requests import Place, Requests
-from ottla.client.dead_letters.states import States
+from ottla.client.dead_letters.requests import OperatorRequests, Place
+from ottla.client.dead_letters.states import StateTopic
 from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.errors import ApiError
 from ottla.protocol.ids import TopicPartition
@@ -22,7 +22,7 @@ class Skips:
     A skip lasts until the group has committed its record. Before that, a restart reads the record again.
     """
 
-    def __init__(self, cluster: Cluster, states: States, reader: str, requests: Requests) -> None:
+    def __init__(self, cluster: Cluster, states: StateTopic, reader: str, requests: OperatorRequests) -> None:
         self._cluster = cluster
         self._states = states
         self._reader = reader
@@ -30,7 +30,7 @@ class Skips:
         self.known: dict[Place, SkipRequest] = {}
 
     def update(self) -> None:
-        """Pass the skips to the reader's `Requests`, after the state topic was read."""
+        """Pass the skips to the reader's `OperatorRequests`, after the state topic was read."""
         for place in self.known:
             self._requests.skips.pop(place, None)
         stored = self._states.entries.skips(self._reader)

@@ -86,7 +86,7 @@ class StateRecord(NamedTuple):
         await producer.send(self.topic, self.value, key=self.key, partition=0)
 
 
-class States:
+class StateTopic:
     """The states of the dead letters in one topic, as far as they are read. Methods raise KafkaError."""
 
     def __init__(self, cluster: Cluster, dead_letter_topic: str) -> None:

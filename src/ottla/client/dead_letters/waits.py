@@ -5,7 +5,7 @@ from typing import Final
 
 from ottla.client.core.health import NO_OFFSET, WaitingRecord
 from ottla.client.dead_letters.reader_entries import REPORT_LIFETIME_MS, Entry, SkipRequest, WaitReport
-from ottla.client.dead_letters.states import StateRecord, States
+from ottla.client.dead_letters.states import StateRecord, StateTopic
 from ottla.client.runtime.ports import wall_ms
 from ottla.protocol.ids import TopicPartition
 
@@ -15,7 +15,7 @@ _RENEWAL_MS: Final = REPORT_LIFETIME_MS // 4
 class WaitReporter:
     """The reports of one process. While no record waits, it sends no requests."""
 
-    def __init__(self, states: States, reader: str, skip: Callable[[TopicPartition, int], None]) -> None:
+    def __init__(self, states: StateTopic, reader: str, skip: Callable[[TopicPartition, int], None]) -> None:
         self._states = states
         self._reader = reader
         self._skip = skip

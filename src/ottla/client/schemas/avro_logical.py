@@ -122,7 +122,7 @@ def _time_of(number: int, name: str) -> date | time | int:
     return moment if kind == "timestamp" else moment.replace(tzinfo=None)
 
 
-def time_number(text: str, type_: Type, path: str) -> int:
+def encode_temporal(text: str, type_: Type, path: str) -> int:
     """Encode a date or a time in the format of ISO 8601, without rounding. Raises InvalidData."""
     kind, _, unit = _logical_name(type_).rpartition("-")
     try:

@@ -4,12 +4,12 @@ from collections.abc import Callable
 from threading import Lock
 from typing import ClassVar
 
-from ottla.client.schemas.rest_client import Found
+from ottla.client.schemas.rest_client import SchemaResponse
 from ottla.client.serdes.serde import RegistryError
 from ottla.extras import needs_extra
 from ottla.schemas.errors import Refusal
 from ottla.schemas.schema import SchemaDefinition, Version
-from ottla.schemas.subjects.finding import find_id, find_version, subject_name
+from ottla.schemas.subjects.lookup import find_id, find_version, subject_name
 from ottla.schemas.subjects.registering import Registrar
 from ottla.schemas.subjects.state import State
 
@@ -27,13 +27,13 @@ class MockClient:
         state = State()
         self._state, self._registrar = self._by_url.setdefault(url, (state, Registrar(state)))
 
-    def find(self, id_: int | str) -> Found:
+    def find(self, id_: int | str) -> SchemaResponse:
         return self._call(lambda: find_id(self._state, id_)[0])
 
-    def version(self, subject: str, number: int) -> Found:
+    def version(self, subject: str, number: int) -> SchemaResponse:
         return self._call(lambda: find_version(self._state, subject, number))
 
-    def register(self, subject: str, schema: SchemaDefinition, normalize: bool) -> Found:
+    def register(self, subject: str, schema: SchemaDefinition, normalize: bool) -> SchemaResponse:
         def execute() -> Version:
             change = self._registrar.register(subject_name(subject), schema, normalize=normalize)
             for record in change.records:
@@ -42,10 +42,10 @@ class MockClient:
 
         return self._call(execute)
 
-    def look_up(self, subject: str, schema: SchemaDefinition, normalize: bool) -> Found:
+    def look_up(self, subject: str, schema: SchemaDefinition, normalize: bool) -> SchemaResponse:
         return self._call(lambda: self._registrar.look_up(subject, schema, normalize=normalize))
 
-    def _call(self, work: Callable[[], Version]) -> Found:
+    def _call(self, work: Callable[[], Version]) -> SchemaResponse:
         try:
             with self._lock, needs_extra("server"):  # for the patterns in JSON Schemas
                 found = work()
@@ -53,6 +53,6 @@ class MockClient:
             raise RegistryError(
                 f"The schema registry rejected the request: {refusal}", error_code=refusal.code
             ) from None
-        return Found(
+        return SchemaResponse(
             found.text, found.kind, found.references, found.id, found.guid, found.version, found.rule_set
         )

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Final
 
-from ottla.client.schemas.rest_client import Found
+from ottla.client.schemas.rest_client import SchemaResponse
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.serde import RegistryError
 from ottla.schemas.schema import Reference
@@ -11,11 +11,13 @@ from ottla.schemas.schema import Reference
 _REFERENCES_MAX: Final = 500
 
 
-def with_references(root: Found, find_version: Callable[[str, int], Found]) -> ResolvedSchema:
+def with_references(
+    root: SchemaResponse, find_version: Callable[[str, int], SchemaResponse]
+) -> ResolvedSchema:
     """Return a schema with all its references. Raises RegistryError."""
     loaded: dict[Reference, ResolvedSchema | None] = {}  # None while a reference is being loaded
 
-    def complete(found: Found) -> ResolvedSchema:
+    def complete(found: SchemaResponse) -> ResolvedSchema:
         references = []
         for reference in found.references or ():
             if reference not in loaded and len(loaded) < _REFERENCES_MAX:

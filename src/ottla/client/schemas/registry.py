@@ -7,7 +7,7 @@ from typing import Any, Self
 from ottla.client.schemas.access import configured_client, registry_settings
 from ottla.client.schemas.mock_client import MockClient
 from ottla.client.schemas.references import with_references
-from ottla.client.schemas.rest_client import Found, Login, RegistryClient
+from ottla.client.schemas.rest_client import Login, RegistryClient, SchemaResponse
 from ottla.client.schemas.rules import without_rules
 from ottla.client.schemas.schema import ResolvedSchema, SchemaId
 from ottla.client.serdes.invalid_data import InvalidData
@@ -175,7 +175,7 @@ class SchemaRegistry:
             self._schemas.setdefault(found.guid or found.id, schema)
         return self._ids[key]
 
-    def _register(self, subject: str, request: SchemaDefinition) -> Found:
+    def _register(self, subject: str, request: SchemaDefinition) -> SchemaResponse:
         if self._auto_register:
             return self._backend.register(subject, request, self._normalize)
         try:

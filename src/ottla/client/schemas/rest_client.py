@@ -44,7 +44,7 @@ _KEY_ADVICE: Final = (
 _STORES_ADVICE: Final = "Check the registry's TLS settings, which begin with schema.registry.ssl."
 
 
-class Found(Struct, rename={"kind": "schemaType", "text": "schema", "rule_set": "ruleSet"}):
+class SchemaResponse(Struct, rename={"kind": "schemaType", "text": "schema", "rule_set": "ruleSet"}):
     """The fields of a response about a schema. Each path and each registry leaves some of them out."""
 
     text: str = ""
@@ -115,22 +115,26 @@ class RegistryClient:
                 self._login = Login(unquote(url.username), unquote(url.password or ""), login.token)
                 self._logins_by_url[address] = self._login
 
-    def find(self, id_: int | str) -> Found:
-        found: Found = self.call("GET", f"/schemas/{'ids' if isinstance(id_, int) else 'guids'}/{id_}", Found)
+    def find(self, id_: int | str) -> SchemaResponse:
+        found: SchemaResponse = self.call(
+            "GET", f"/schemas/{'ids' if isinstance(id_, int) else 'guids'}/{id_}", SchemaResponse
+        )
         return found
 
-    def version(self, subject: str, number: int) -> Found:
+    def version(self, subject: str, number: int) -> SchemaResponse:
         query = "latest" if number < 0 else f"{number}?deleted=true"
-        found: Found = self.call("GET", f"{subject_path(subject)}/versions/{query}", Found)
+        found: SchemaResponse = self.call("GET", f"{subject_path(subject)}/versions/{query}", SchemaResponse)
         return found
 
-    def register(self, subject: str, schema: SchemaDefinition, normalize: bool) -> Found:
+    def register(self, subject: str, schema: SchemaDefinition, normalize: bool) -> SchemaResponse:
         path = f"{subject_path(subject)}/versions{'?normalize=true' * normalize}"
-        found: Found = self.call("POST", path, Found, schema)
+        found: SchemaResponse = self.call("POST", path, SchemaResponse, schema)
         return found
 
-    def look_up(self, subject: str, schema: SchemaDefinition, normalize: bool) -> Found:
-        found: Found = self.call("POST", subject_path(subject) + "?normalize=true" * normalize, Found, schema)
+    def look_up(self, subject: str, schema: SchemaDefinition, normalize: bool) -> SchemaResponse:
+        found: SchemaResponse = self.call(
+            "POST", subject_path(subject) + "?normalize=true" * normalize, SchemaResponse, schema
+        )
         return found
 
     def call(self, method: str, path: str, type_: Any = Any, body: object = None) -> Any:

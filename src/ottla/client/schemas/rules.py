@@ -1,10 +1,10 @@
 """Refuses to write under a schema with rules (Confluent's data contracts), because no serde applies them."""
 
-from ottla.client.schemas.rest_client import Found
+from ottla.client.schemas.rest_client import SchemaResponse
 from ottla.client.serdes.serde import RegistryError
 
 
-def without_rules(found: Found) -> Found:
+def without_rules(found: SchemaResponse) -> SchemaResponse:
     """Return `found`. Raises RegistryError if it has a rule for writers, such as ENCRYPT."""
     groups = [(found.rule_set or {}).get(name) for name in ("domainRules", "encodingRules")]
     for rule in (rule for group in groups if isinstance(group, list) for rule in group):

@@ -11,8 +11,8 @@ from typing import ClassVar, TypeAlias, TypeVar, cast
 
 from ottla.config.config_exception import ConfigException
 from ottla.connect.api.blocking import BlockingTask, running_loop
-from ottla.connect.api.passing import GuardedTask
 from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.record_guard import GuardedTask
 from ottla.connect.api.records import Header, Position, SinkRecord, SourceRecord
 from ottla.connect.api.task import SinkTask, SourceTask
 from ottla.protocol.ids import TopicPartition

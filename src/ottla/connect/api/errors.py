@@ -50,13 +50,13 @@ class RetriableDataError(DataError):
     """
 
 
-class RefusedByReceiver(DataError):
+class RejectedByReceiver(DataError):
     """The receiver rejected a record. Its response is kept in the dead letter, but never shown in a status.
 
     Example:
         ```python
         if response.status == 422:
-            raise RefusedByReceiver("The lab system returned 422.", code="422", response=response.body)
+            raise RejectedByReceiver("The lab system returned 422.", code="422", response=response.body)
         ```
     """
 
@@ -95,7 +95,7 @@ class Retry(ConnectError):
 class RetryAfterRefusal(Retry):
     """The receiver has refused a record for now. If it is skipped, its dead letter has the response."""
 
-    def __init__(self, message: str, refusal: RefusedByReceiver) -> None:
+    def __init__(self, message: str, refusal: RejectedByReceiver) -> None:
         super().__init__(message)
         self.refusal = refusal
 

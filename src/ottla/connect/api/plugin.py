@@ -33,7 +33,7 @@ class Plugin(Configurable):
     refused_keys: ClassVar[Mapping[str, str]] = {}
     """Settings or patterns that would change data or security if ignored, each with advice for the user."""
     key_prefixes: ClassVar[tuple[str, ...]] = ()
-    """Prefixes of extra settings that an override of `configured` reads. The REST API does not mask them."""
+    """Prefixes of extra settings read by a `from_properties` override. The REST API does not mask them."""
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()

@@ -17,7 +17,7 @@ class ReportTopic(NamedTuple):
 
 
 class ReportingSink(Sink, SelfReconnecting):
-    """A sink with one request per `write`, which sets `last_response` or raises `RefusedByReceiver`."""
+    """A sink with one request per `write`, which sets `last_response` or raises `RejectedByReceiver`."""
 
     commits_each_write = True
     key_prefixes = ("reporter.producer.", "reporter.admin.")

@@ -6,7 +6,7 @@ from collections.abc import AsyncIterable, Callable, Iterable
 from ottla.connect.api.calling import Caller
 from ottla.connect.api.connector import MaybeAsync, SelfReconnecting, Source
 from ottla.connect.api.errors import ConnectError, Retry
-from ottla.connect.api.passing import snapshot
+from ottla.connect.api.record_guard import snapshot
 from ottla.connect.api.records import SourceRecord
 
 

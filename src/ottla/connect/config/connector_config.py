@@ -111,11 +111,13 @@ def configure_connector(properties: Mapping[str, str], worker: WorkerConfig) -> 
     Raises ConfigException, and any error that the connector's code raises.
     """
     resolved = worker.resolve(properties)
-    connector_class = worker.plugins.find(Connector, ConnectorConfig.configured(resolved).connector_class)
+    connector_class = worker.plugins.find(
+        Connector, ConnectorConfig.from_properties(resolved).connector_class
+    )
     resolved = connector_class.with_defaults(resolved)
-    config = (SourceConfig if issubclass(connector_class, Source) else SinkConfig).configured(resolved)
+    config = (SourceConfig if issubclass(connector_class, Source) else SinkConfig).from_properties(resolved)
     _check_topics(config, resolved, worker)
-    connector = connector_class.configured(resolved)
+    connector = connector_class.from_properties(resolved)
     assert isinstance(connector, Source | Sink), "other connectors are abstract"
     worker.check_paths(connector)
     return Configured(connector, config, resolved)

@@ -17,7 +17,7 @@ KINDS: Final[tuple[Callable[..., Plugin], ...]] = (Connector, Converter, Transfo
 _BASES: Final = (Source, Sink, Converter, Transformation, Predicate)
 
 
-class Outline(NamedTuple):
+class PluginDescriptor(NamedTuple):
     """The names and settings of a plugin, without any reference to its module."""
 
     base: type
@@ -44,7 +44,7 @@ def plugin_names(properties: Mapping[str, str]) -> set[str]:
     }
 
 
-async def outline_named(worker: WorkerConfig, name: str) -> list[Outline]:
+async def outline_named(worker: WorkerConfig, name: str) -> list[PluginDescriptor]:
     """A job that returns the plugins with this name. Raises UnknownPlugin."""
     found = []
     errors = []
@@ -58,14 +58,14 @@ async def outline_named(worker: WorkerConfig, name: str) -> list[Outline]:
     return found
 
 
-async def outline_installed(worker: WorkerConfig) -> list[Outline]:
+async def outline_installed(worker: WorkerConfig) -> list[PluginDescriptor]:
     """A job that returns the plugins of extras and of installed packages."""
     worker.plugins.import_extras()
     found = [plugin for kind in KINDS for plugin in worker.plugins.all(kind)]
     return [_outline(plugin) for plugin in found if plugin not in built_in()]
 
 
-def _outline(plugin: type[Plugin]) -> Outline:
+def _outline(plugin: type[Plugin]) -> PluginDescriptor:
     keys = definitions(plugin)
     attributes: dict[str, Any] = {
         "__module__": plugin.__module__,
@@ -81,7 +81,7 @@ def _outline(plugin: type[Plugin]) -> Outline:
     if issubclass(plugin, Converter):
         attributes["is_only_for_headers"] = bool(plugin.is_only_for_headers)
     base = next(candidate for candidate in _BASES if issubclass(plugin, candidate))
-    return Outline(
+    return PluginDescriptor(
         base,
         plugin.__name__,
         attributes,

@@ -32,7 +32,7 @@ from ottla.connect.herder.errors import AlreadyExists, BadRequest, NotFound, Oth
 from ottla.connect.herder.group_member import GroupMember
 from ottla.connect.herder.leader import Leader
 from ottla.connect.herder.loggers import LEVELS, Loggers
-from ottla.connect.herder.rebalancing import Alone, Rebalancing
+from ottla.connect.herder.rebalancing import Rebalancing, StandaloneGroup
 from ottla.connect.herder.source_offsets import SourceOffsets, TaskOffsets
 from ottla.connect.herder.status_writer import StatusWriter
 from ottla.connect.herder.supervisor import Supervisor
@@ -114,7 +114,7 @@ class Herder:
         config = self.state.config
         delay_ms = config.scheduled_rebalance_max_delay_ms if isinstance(config, DistributedConfig) else 0
         rebalancing = Rebalancing(state, self.supervisor, delay_ms)
-        group: GroupMember | Alone = Alone(state, rebalancing)
+        group: GroupMember | StandaloneGroup = StandaloneGroup(state, rebalancing)
         if isinstance(config, DistributedConfig):
             group = GroupMember(config, cluster_of(admin), state, rebalancing)
         writer = StatusWriter(state, self.supervisor, self._leader)

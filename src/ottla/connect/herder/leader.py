@@ -25,7 +25,7 @@ _RELOAD_TIMEOUT_S = 10.0
 _log = logging.getLogger("ottla.connect")
 
 
-class LedConnector:
+class ConnectorReconciler:
     """Keeps the tasks of one connector in step with its configuration."""
 
     def __init__(self, name: str, worker: WorkerState) -> None:
@@ -166,13 +166,13 @@ class Leader:
     def __init__(self, worker: WorkerState, background: Background) -> None:
         self._worker = worker
         self._background = background
-        self.connectors: dict[str, LedConnector] = {}
+        self.connectors: dict[str, ConnectorReconciler] = {}
 
     async def run(self) -> None:
         while True:
             await self._worker.changes.until(self._new_connectors)
             for name in self._new_connectors():
-                self.connectors[name] = LedConnector(name, self._worker)
+                self.connectors[name] = ConnectorReconciler(name, self._worker)
                 self._background.start(self._lead(name))
 
     def _new_connectors(self) -> list[str]:

@@ -84,7 +84,7 @@ class Rebalancing:
         return status is None or status.state is State.UNASSIGNED
 
 
-class Alone:
+class StandaloneGroup:
     """The group of a standalone worker."""
 
     def __init__(self, worker: WorkerState, rebalancing: Rebalancing) -> None:

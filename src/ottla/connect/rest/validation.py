@@ -236,7 +236,7 @@ class _Validation:
         names = ("topics", "topics.regex", "errors.deadletterqueue.topic.name")
         known = {name: self._properties.get(name, "") for name in (*names, "name", _CLASS)}
         try:
-            subscription(SinkConfig.configured(known))
+            subscription(SinkConfig.from_properties(known))
         except ConfigException as error:
             for name in [name for name in names[:2] if known[name].strip()] or names[:2]:
                 self._refuse(name, str(error))

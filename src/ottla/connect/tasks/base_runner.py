@@ -19,7 +19,7 @@ from ottla.connect.tasks.connector_calls import ConnectorCalls
 from ottla.connect.tasks.dead_letters import DeadLetters
 from ottla.connect.tasks.failed_records import FailedRecords
 from ottla.connect.tasks.pipeline import Pipeline
-from ottla.connect.tasks.steps import Steps
+from ottla.connect.tasks.steps import PendingOperations
 from ottla.connect.tasks.topic_creation import TopicCreation
 from ottla.protocol.errors import KafkaError
 
@@ -41,7 +41,7 @@ class BaseRunner(ABC):
         self._configured = configured
         self._worker = worker
         self._pipeline = Pipeline(configured, worker)
-        self._steps = Steps(spec.id, configured.config, self.progress)
+        self._steps = PendingOperations(spec.id, configured.config, self.progress)
         self._failed_records = FailedRecords(spec.id, configured, self.progress)
         self._dead_letters = DeadLetters(spec, configured.config, worker, self._pipeline)
         self._topics = TopicCreation(configured, worker, self._steps)

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 from ottla.connect.api.calling import Caller
 from ottla.connect.api.connector import Connector, MaybeAsync
 from ottla.connect.api.errors import ConnectError, Retry, TaskStopped, explain
-from ottla.connect.tasks.steps import Steps
+from ottla.connect.tasks.steps import PendingOperations
 
 Result = TypeVar("Result")
 
@@ -27,7 +27,7 @@ class CallFailed(ConnectError):
 class ConnectorCalls:
     """The calls of one task. `kind` is "source" or "sink"."""
 
-    def __init__(self, kind: str, steps: Steps) -> None:
+    def __init__(self, kind: str, steps: PendingOperations) -> None:
         self.kind = kind
         self.steps = steps
         self.caller = Caller()

@@ -216,7 +216,7 @@ class Formats:
     def _json_converters(self) -> list[Converter]:
         """Return two converters: one keeps nulls, and one replaces them with the default of their field."""
         found = self._worker.plugins.find(Converter, "JsonConverter")
-        return [found.configured({"replace.null.with.default": flag}) for flag in ("false", "true")]
+        return [found.from_properties({"replace.null.with.default": flag}) for flag in ("false", "true")]
 
 
 def restored_headers(converter: Converter, topic: str, headers: RawHeaders) -> tuple[Header, ...]:

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from typing import Any, Final
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.connect.api.errors import ConnectError, RefusedByReceiver, SchemaRefused
+from ottla.connect.api.errors import ConnectError, RejectedByReceiver, SchemaRefused
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.reporting_sink import ReportingSink
 from ottla.connect.api.snapshot_source import SnapshotSource, stop_text
@@ -49,7 +49,7 @@ class FailedRecords:
         is_of_table = self._capture is not None and isinstance(error.cause, SchemaRefused)
         return (error.is_invalid_record or is_of_table) and self._config.errors_tolerance == "all"
 
-    def log_response(self, location: str, refusal: RefusedByReceiver) -> None:
+    def log_response(self, location: str, refusal: RejectedByReceiver) -> None:
         """Log the response to a record that waits, if the user has asked for content in the log."""
         if self._config.errors_log_enable and self._config.errors_log_include_messages:
             response = refusal.response[:_LOGGED_BYTES_MAX]
@@ -101,7 +101,7 @@ class FailedRecords:
 
     def _behavior(self, error: StageError) -> str | None:
         """Return the sink's `behavior.on.error`, if it is set and concerns this error."""
-        return self._on_refusal if isinstance(error.cause, RefusedByReceiver) else None
+        return self._on_refusal if isinstance(error.cause, RejectedByReceiver) else None
 
 
 def location_in_kafka(record: RawRecord) -> str:

@@ -11,7 +11,7 @@ from ottla.config.config_exception import ConfigException, invalid
 from ottla.config.settings import Configurable, setting, with_prefix
 from ottla.connect.api.connector import Sink, Source
 from ottla.connect.api.converter import Converter
-from ottla.connect.api.errors import ConnectError, DataError, RefusedByReceiver, Retry, explain
+from ottla.connect.api.errors import ConnectError, DataError, RejectedByReceiver, Retry, explain
 from ottla.connect.api.plugin import Plugin
 from ottla.connect.api.records import Header, Record, SinkRecord, SourceRecord
 from ottla.connect.api.transformation import Predicate, Transformation
@@ -20,7 +20,7 @@ from ottla.connect.config.plugins import UnknownPlugin
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.converters.json.converter import JsonConverter
 from ottla.protocol.errors import KafkaError
-from ottla.protocol.topics import name_refusal
+from ottla.protocol.topics import topic_name_error
 
 _INVALID_TOPIC: Final = (
     "A transformation has given its topic an invalid name. Use 1 to 249 ASCII letters, digits, dots, "
@@ -60,9 +60,9 @@ class StageError(ConnectError):
         self.stage = stage
         self.class_name = class_name
         self.cause = cause
-        self.refusal = cause if isinstance(cause, RefusedByReceiver) else None
+        self.refusal = cause if isinstance(cause, RejectedByReceiver) else None
         """The receiver's last response to the record, for its dead letter."""
-        self.attempts = cause.attempts if isinstance(cause, RefusedByReceiver) else 1
+        self.attempts = cause.attempts if isinstance(cause, RejectedByReceiver) else 1
         """How often the record has failed, not counting outages."""
 
     @property
@@ -207,7 +207,7 @@ class Pipeline:
                 text = f"It has returned a {type(result).__name__}. Return record.replace(...), or None."
                 raise StageError(Stage.TRANSFORMATION, class_name, ConnectError(text), f"transforms.{alias}")
             record = result
-        if record.topic != topic and isinstance(record, SourceRecord) and name_refusal(str(record.topic)):
+        if record.topic != topic and isinstance(record, SourceRecord) and topic_name_error(str(record.topic)):
             raise StageError(Stage.KAFKA_PRODUCE, self._source_class, DataError(_INVALID_TOPIC))
         return record
 
@@ -251,7 +251,7 @@ def _link(
 ) -> _Link:
     prefix = f"transforms.{alias}"
     transformation = _create(Transformation, prefix, properties, worker)
-    condition = Condition.configured(with_prefix(properties, f"{prefix}."))
+    condition = Condition.from_properties(with_prefix(properties, f"{prefix}."))
     if condition.predicate and condition.predicate not in predicates:
         raise invalid(f"{prefix}.predicate", condition.predicate, "Add this name to the setting predicates")
     if not condition.predicate and f"{prefix}.negate" in properties:
@@ -285,7 +285,7 @@ def _find(kind: Callable[..., Kind], key: str, name: str, worker: WorkerConfig) 
 
 def _configure(plugin_class: type[Kind], prefix: str, settings: Mapping[str, str]) -> Kind:
     try:
-        return plugin_class.configured(settings)
+        return plugin_class.from_properties(settings)
     except ConfigException as error:
         raise ConfigException(f"{prefix}: {error}") from None
 

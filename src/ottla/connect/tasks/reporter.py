@@ -11,7 +11,7 @@ from ottla.client.core.consumer.record import RawRecord
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import with_prefix
-from ottla.connect.api.errors import ConnectError, RefusedByReceiver, explain
+from ottla.connect.api.errors import ConnectError, RejectedByReceiver, explain
 from ottla.connect.api.reporting_sink import ReportingSink, ReportTopic
 from ottla.connect.config.connector_config import Configured
 from ottla.connect.config.worker_config import WorkerConfig
@@ -20,16 +20,18 @@ from ottla.connect.tasks.clients import check_settings, is_connection_key, produ
 from ottla.connect.tasks.failed_records import location_in_kafka
 from ottla.connect.tasks.pipeline import RawHeaders
 from ottla.connect.tasks.secrets import scrubber
-from ottla.connect.tasks.steps import Steps
+from ottla.connect.tasks.steps import PendingOperations
 from ottla.connect.tasks.topic_creation import TopicCreation
 from ottla.protocol.errors import ApiError, RecordTooLarge
-from ottla.protocol.topics import name_refusal
+from ottla.protocol.topics import topic_name_error
 
 
 class Reporter:
     """The reports of one task. Each report is durable before the offset of its record is committed."""
 
-    def __init__(self, spec: TaskSpec, configured: Configured, worker: WorkerConfig, steps: Steps) -> None:
+    def __init__(
+        self, spec: TaskSpec, configured: Configured, worker: WorkerConfig, steps: PendingOperations
+    ) -> None:
         """Read the settings `reporter.*`. Raises ConfigException."""
         assert isinstance(configured.connector, ReportingSink), "the caller has checked it"
         self._sink = configured.connector
@@ -47,7 +49,7 @@ class Reporter:
         """Raise ConfigException if the reports can't be written, or would come back to the sink."""
         for name, *_ in self._topics:
             is_consumed = name in consumed if isinstance(consumed, list) else consumed.fullmatch(name)
-            if is_consumed or name in self._reserved or name_refusal(name):
+            if is_consumed or name in self._reserved or topic_name_error(name):
                 key = f"reporter.{'result' if name == self._results.name else 'error'}.topic.name"
                 raise ConfigException(
                     f"{key} must be a valid topic that has no other use, not {name}.", key=key
@@ -69,7 +71,7 @@ class Reporter:
         if self._results.name:
             await self._report(self._results, records, self._text(self._sink.last_response), [])
 
-    async def report_error(self, record: RawRecord, error: RefusedByReceiver) -> None:
+    async def report_error(self, record: RawRecord, error: RejectedByReceiver) -> None:
         """Report a record that the receiver has refused. Raises ConnectError."""
         if self._errors.name:
             response = self._text(error.response)

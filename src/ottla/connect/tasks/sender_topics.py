@@ -6,7 +6,7 @@ from typing import Final
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.connect.api.errors import ConnectError, DataError
-from ottla.connect.tasks.steps import Steps
+from ottla.connect.tasks.steps import PendingOperations
 from ottla.protocol.errors import ErrorCode
 
 _PAUSE_S: Final = 0.1
@@ -26,7 +26,7 @@ class SenderTopics:
     topic again. Time in which no broker responds does not count.
     """
 
-    def __init__(self, cluster: Cluster, steps: Steps) -> None:
+    def __init__(self, cluster: Cluster, steps: PendingOperations) -> None:
         self._cluster = cluster
         self._steps = steps
         self._missing: set[str] = set()

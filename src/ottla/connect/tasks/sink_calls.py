@@ -11,7 +11,7 @@ from typing import Any, Final
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.failure_policy import CallOverdue, SkippedByOperator
+from ottla.client.core.failure_policy import HandlerTimedOut, SkippedByOperator
 from ottla.client.dead_letters.requests import place_of
 from ottla.client.runtime.timed_call import TimedCall
 from ottla.client.runtime.timeouts import Timeouts
@@ -113,7 +113,7 @@ class SinkCalls:
     # --- for the task ----------------------------------------------------------------------------
 
     async def write(self, write: Write) -> None:
-        """Call `write`. Raises CallOverdue, SkippedByOperator, and the errors of `ConnectorCalls.attempt`."""
+        """Call `write`. Raises HandlerTimedOut, SkippedByOperator, and `ConnectorCalls.attempt` errors."""
         records = list(write.records)  # the sink may change the list
         await self._run(partial(self._attempt, "write", self._sink.write, records), write)
 
@@ -162,15 +162,17 @@ class SinkCalls:
         self._call = call = TimedCall(work, self._timeouts, self._overdue)
         try:
             await call.result()
-        except (CallOverdue, SkippedByOperator):
+        except (HandlerTimedOut, SkippedByOperator):
             self.is_hung = not await call.ends_soon()
             raise
         finally:
             self._write = None
             self._call = None
 
-    def _overdue(self) -> CallOverdue:
-        return CallOverdue(f"The call has taken longer than handler.timeout.ms={self._timeouts.timeout_ms}.")
+    def _overdue(self) -> HandlerTimedOut:
+        return HandlerTimedOut(
+            f"The call has taken longer than handler.timeout.ms={self._timeouts.timeout_ms}."
+        )
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
         """Cancel the current call if it has this record."""

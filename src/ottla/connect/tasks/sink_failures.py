@@ -31,7 +31,7 @@ from ottla.connect.core.sink_backlog import FailedAttempt
 from ottla.connect.tasks.dead_letters import DeadLetters
 from ottla.connect.tasks.failed_records import FailedRecords, location_in_kafka
 from ottla.connect.tasks.pipeline import Encoded, Stage, StageError
-from ottla.connect.tasks.steps import FIRST_DELAY_MS, Steps
+from ottla.connect.tasks.steps import FIRST_DELAY_MS, PendingOperations
 from ottla.net.backoff import Backoff
 from ottla.protocol.errors import ApiError, RecordTooLarge
 
@@ -47,7 +47,11 @@ class SinkFailures:
     """
 
     def __init__(
-        self, config: ConnectorConfig, failed_records: FailedRecords, dead_letters: DeadLetters, steps: Steps
+        self,
+        config: ConnectorConfig,
+        failed_records: FailedRecords,
+        dead_letters: DeadLetters,
+        steps: PendingOperations,
     ) -> None:
         self._timeout_ms = config.errors_retry_timeout
         self._backoff = Backoff(FIRST_DELAY_MS, max(config.errors_retry_delay_max_ms, 1))

@@ -12,7 +12,7 @@ from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import RawRecord
 from ottla.connect.api.errors import explain
 from ottla.connect.core.sink_backlog import partition_of
-from ottla.connect.tasks.steps import Steps
+from ottla.connect.tasks.steps import PendingOperations
 from ottla.protocol.errors import ApiError, AuthenticationFailed, AuthorizationFailed, FencedInstanceId
 from ottla.protocol.ids import TopicPartition
 
@@ -38,7 +38,7 @@ class SinkOffsets:
     def __init__(
         self,
         consumer: Consumer[Any, Any],
-        steps: Steps,
+        steps: PendingOperations,
         with_metadata: Callable[[TopicPartition, int], CommittedOffset],
         timeout_ms: int,
     ) -> None:

@@ -11,7 +11,7 @@ from ottla.client.consuming.group_offsets import start_positions
 from ottla.client.consuming.rebalance_listener import RebalanceListener
 from ottla.client.core.admin.committed_offsets import CommittedOffset
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.failure_policy import CallOverdue
+from ottla.client.core.failure_policy import HandlerTimedOut
 from ottla.client.core.handled_ranges import HandledRanges
 from ottla.client.core.stored_offset import StoredOffset, check_cluster, stored_offsets_of
 from ottla.connect.api.connector import Sink, has_state
@@ -105,7 +105,7 @@ class SinkPartitions(RebalanceListener):
             await self._task.flush()
         except Interrupted:
             self.may_have_lost_records = False
-        except (Retry, CallFailed, CallOverdue) as error:
+        except (Retry, CallFailed, HandlerTimedOut) as error:
             if self._task.is_hung:
                 raise ConnectError(
                     "The sink's flush hangs and can't be cancelled. Give its calls a timeout."

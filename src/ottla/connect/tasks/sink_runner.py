@@ -9,7 +9,7 @@ from typing import Any, Final
 from ottla.client.connecting.cluster import cluster_of
 from ottla.client.consumer import Consumer
 from ottla.client.consuming.assigned_partitions import report_progress
-from ottla.client.dead_letters.requests import Requests
+from ottla.client.dead_letters.requests import OperatorRequests
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.connect.api.connector import Sink, has_state
@@ -95,7 +95,7 @@ class SinkRunner(BaseRunner):
             partitions=self._partitions,
             failures=self._failures,
             reporter=self._reporter,
-            requests=Requests(),
+            requests=OperatorRequests(),
         )
         self._writer = SinkWriter(parts, self._backlog)
         self.replays = SinkReplays(parts, self._backlog, limits)

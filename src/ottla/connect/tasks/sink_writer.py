@@ -7,13 +7,13 @@ from itertools import takewhile
 from typing import Final, NamedTuple
 
 from ottla.client.core.consumer.record import RawRecord
-from ottla.client.core.failure_policy import NOT_FAILED, Action, CallOverdue, Decision, SkippedByOperator
-from ottla.client.dead_letters.requests import Requests, place_of
+from ottla.client.core.failure_policy import NOT_FAILED, Action, Decision, HandlerTimedOut, SkippedByOperator
+from ottla.client.dead_letters.requests import OperatorRequests, place_of
 from ottla.connect.api.connector import Sink, has_state
 from ottla.connect.api.errors import (
     ConnectError,
     DataError,
-    RefusedByReceiver,
+    RejectedByReceiver,
     Retry,
     RetryAfterRefusal,
     RetryInOrder,
@@ -49,7 +49,7 @@ class SinkParts(NamedTuple):
     partitions: SinkPartitions
     failures: SinkFailures
     reporter: Reporter | None
-    requests: Requests
+    requests: OperatorRequests
 
 
 class SinkWriter:
@@ -164,7 +164,7 @@ class SinkWriter:
                 await self._task.write(write)
                 if is_buffered := has_own_flush:
                     await self._task.flush(write)
-        except (Retry, CallFailed, CallOverdue, SkippedByOperator) as error:
+        except (Retry, CallFailed, HandlerTimedOut, SkippedByOperator) as error:
             await self._recover(write, error, is_buffered=is_buffered)
             return False
         except BaseException:
@@ -240,7 +240,7 @@ class SinkWriter:
         given_up = []
         for record, error in failed:
             decision = self._decide(record, error)
-            if self._reporter and isinstance(error.cause, RefusedByReceiver) and decision.attempts == 1:
+            if self._reporter and isinstance(error.cause, RejectedByReceiver) and decision.attempts == 1:
                 await self._reporter.report_error(record, error.cause)
             if decision.action is Action.GIVE_UP:
                 error.attempts += decision.attempts - 1

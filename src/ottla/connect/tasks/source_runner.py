@@ -8,7 +8,7 @@ from typing import Any, Final, Protocol, runtime_checkable
 
 from ottla.client.core.dead_letter import DeadLetter, ReplayObstacle
 from ottla.client.dead_letters.replays import ReplayTarget
-from ottla.client.dead_letters.requests import Replay, Requests
+from ottla.client.dead_letters.requests import OperatorRequests, Replay
 from ottla.client.producer import Producer
 from ottla.config.config_exception import ConfigException
 from ottla.connect.api.connector import MaybeAsync, Source
@@ -93,7 +93,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             )
         self._writer: SourceWriter
         self._writing: asyncio.Task[None] | None = None
-        self.requests = Requests()
+        self.requests = OperatorRequests()
         self._replay_topic: str | None = None
         """The only topic that replays may write to, if it is known. A forged letter can name any topic."""
         if isinstance(self._source, _SingleTopicSource) and not configured.config.transforms:

@@ -16,7 +16,7 @@ from ottla.client.dead_letters.states import StateRecord
 from ottla.client.producer import Producer
 from ottla.client.producing.buffer import check_record
 from ottla.connect.api.errors import ConnectError, DataError, Retry, TaskStopped, explain
-from ottla.connect.api.passing import POSITIONS, check_positions
+from ottla.connect.api.record_guard import POSITIONS, check_positions
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.core.submitted_records import OnDurable, Submitted, SubmittedRecords
@@ -24,13 +24,13 @@ from ottla.connect.tasks.dead_letters import DeadLetters, position_in
 from ottla.connect.tasks.failed_records import FailedRecords, location_in_source
 from ottla.connect.tasks.pipeline import Encoded, Pipeline, Stage, StageError
 from ottla.connect.tasks.sender_topics import SenderTopics
-from ottla.connect.tasks.steps import Steps
+from ottla.connect.tasks.steps import PendingOperations
 from ottla.connect.tasks.topic_creation import TopicCreation
 from ottla.protocol.errors import (
     ApiError,
     ErrorCode,
     InvalidTopic,
-    RecordRefused,
+    RecordRejected,
     RecordTooLarge,
     UnknownTopicOrPartition,
 )
@@ -43,7 +43,7 @@ _SUBMITTED_MAX: Final = 20_000
 """The maximum number of pending records. The producer's `buffer.memory` limits only their bytes."""
 _WATCH_INTERVAL_S: Final = 1.0
 _PRODUCER: Final = "ottla.client.Producer"
-_OF_ONE_RECORD: Final = (RecordTooLarge, RecordRefused, InvalidTopic, UnknownTopicOrPartition, DataError)
+_OF_ONE_RECORD: Final = (RecordTooLarge, RecordRejected, InvalidTopic, UnknownTopicOrPartition, DataError)
 
 
 class Parts(NamedTuple):
@@ -51,7 +51,7 @@ class Parts(NamedTuple):
 
     producer: Producer
     pipeline: Pipeline
-    steps: Steps
+    steps: PendingOperations
     failed_records: FailedRecords
     dead_letters: DeadLetters
     topics: TopicCreation
@@ -484,7 +484,7 @@ class SourceWriter:
         is_final = self._parts.halts_at_refusal and not any(outgoing.is_offered for outgoing in records)
         if is_final:
             self._producer.buffer.halt(failure)
-            if isinstance(error, RecordRefused) and len(records) > 1:
+            if isinstance(error, RecordRejected) and len(records) > 1:
                 error = ApiError(error.code, f"This record or a later one of its batch is refused: {error}")
         for outgoing in records:
             outgoing.is_isolated |= is_final

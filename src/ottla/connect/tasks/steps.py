@@ -28,7 +28,7 @@ class Interrupted(Exception):
     """A retry was given up, because the task stops or its partitions move."""
 
 
-class Steps:
+class PendingOperations:
     """The operations (steps) that one task is waiting for. The task's progress shows the oldest step."""
 
     def __init__(self, task: TaskId, config: ConnectorConfig, progress: TaskProgress) -> None:

@@ -17,7 +17,7 @@ from ottla.connect.api.errors import ConnectError
 from ottla.connect.config.connector_config import Configured, SourceConfig
 from ottla.connect.config.worker_config import WorkerConfig
 from ottla.connect.tasks.clients import admin_settings
-from ottla.connect.tasks.steps import Interrupted, Steps
+from ottla.connect.tasks.steps import Interrupted, PendingOperations
 from ottla.java.regex import compile_java
 from ottla.protocol.errors import (
     AuthorizationFailed,
@@ -88,7 +88,7 @@ def creation_groups(configured: Configured) -> list[TopicCreationGroup]:
 
 def _group(name: str, settings: Mapping[str, str]) -> TopicCreationGroup:
     try:
-        group = GroupConfig.configured(settings)
+        group = GroupConfig.from_properties(settings)
     except ConfigException as error:
         raise ConfigException(f"{_PREFIX}{name}: {error}") from None
     return TopicCreationGroup(
@@ -103,7 +103,7 @@ def _group(name: str, settings: Mapping[str, str]) -> TopicCreationGroup:
 class TopicCreation:
     """Creates the missing topics of a task. `topic in self` means that brokers must not auto-create it."""
 
-    def __init__(self, configured: Configured, worker: WorkerConfig, steps: Steps) -> None:
+    def __init__(self, configured: Configured, worker: WorkerConfig, steps: PendingOperations) -> None:
         """Read the connector's creation groups. Raises ConfigException."""
         self._settings = admin_settings(configured, worker)
         self._steps = steps

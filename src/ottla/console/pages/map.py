@@ -24,7 +24,7 @@ _CONNECT_S: Final = 1
 """Timeout for Connect. After it, the map appears without connectors."""
 
 
-class Party(NamedTuple):
+class ClientNode(NamedTuple):
     """One client or a set of clients on the map, with the topics that they read and write."""
 
     box: Box
@@ -63,7 +63,7 @@ async def show_map(request: ConsoleRequest) -> Response:
     return request.render("map.html", drawing=_draw(topics, parties[:_PARTIES_MAX], active), is_cut=is_cut)
 
 
-async def _named_parties(request: ConsoleRequest, snapshot: Snapshot) -> tuple[list[Party], set[str]]:
+async def _named_parties(request: ConsoleRequest, snapshot: Snapshot) -> tuple[list[ClientNode], set[str]]:
     """Return connectors and groups, and the internal topics of Streams applications."""
     streams = [name for name, group in snapshot.groups.items() if group.listing.type is GroupType.STREAMS]
     described = await asyncio.gather(
@@ -80,7 +80,7 @@ async def _named_parties(request: ConsoleRequest, snapshot: Snapshot) -> tuple[l
     return [*connectors, *groups], {name for application in described for name in application.internal}
 
 
-def _draw(topics: Mapping[str, Box], parties: Sequence[Party], active: Collection[str]) -> Drawing:
+def _draw(topics: Mapping[str, Box], parties: Sequence[ClientNode], active: Collection[str]) -> Drawing:
     boxes: dict[Hashable, Box] = dict(topics.items())
     arrows = []
     for at, party in enumerate(parties):
@@ -99,17 +99,17 @@ def _topic(request: ConsoleRequest, snapshot: Snapshot, name: str) -> Box:
     return Box("topic", name, Text("{rate} per second", rate=request.templates.language.number(rate)), link)
 
 
-def _group(request: ConsoleRequest, group: GroupProgress, application: Application | None) -> Party:
+def _group(request: ConsoleRequest, group: GroupProgress, application: Application | None) -> ClientNode:
     name = group.listing.id
     lag = request.templates.language.number(group.lag)
     detail = Text("{n} member, lag {lag}|{n} members, lag {lag}", n=len(group.members or ()), lag=lag)
     box = Box("application" if application else "group", name, detail, request.url("groups", name))
-    return Party(
+    return ClientNode(
         box, group.topics, application.outputs if application else (), is_running=bool(group.members)
     )
 
 
-async def _connectors(request: ConsoleRequest) -> list[Party]:
+async def _connectors(request: ConsoleRequest) -> list[ClientNode]:
     with suppress(HttpError, TimeoutError):  # the page of connectors shows the reason
         async with asyncio.timeout(_CONNECT_S):
             found = (await all_connectors(request))[:_PARTIES_MAX]
@@ -117,7 +117,7 @@ async def _connectors(request: ConsoleRequest) -> list[Party]:
                 *(fetch_topics(request.watcher.services.connect, connector.name) for connector in found)
             )
         return [
-            Party(
+            ClientNode(
                 Box(
                     "connector failed" if connector.badge.tone == "bad" else "connector",
                     connector.name,
@@ -133,7 +133,9 @@ async def _connectors(request: ConsoleRequest) -> list[Party]:
     return []
 
 
-def _with_own_writers(parties: Iterable[Party], writers: list[Writer]) -> tuple[list[Party], list[Writer]]:
+def _with_own_writers(
+    parties: Iterable[ClientNode], writers: list[Writer]
+) -> tuple[list[ClientNode], list[Writer]]:
     """Merge the producer `billing` or `billing-1` into the group `billing`.
 
     Also return the producers that match no group.
@@ -150,7 +152,7 @@ def _with_own_writers(parties: Iterable[Party], writers: list[Writer]) -> tuple[
     return merged, writers
 
 
-def _producers(writers: Iterable[Writer], unexplained: set[str]) -> list[Party]:
+def _producers(writers: Iterable[Writer], unexplained: set[str]) -> list[ClientNode]:
     """Return the producers. Those without a name share a box if they write the same topics."""
     parties = []
     unnamed = dict[frozenset[str], list[int]]()
@@ -159,13 +161,17 @@ def _producers(writers: Iterable[Writer], unexplained: set[str]) -> list[Party]:
             unnamed.setdefault(writer.topics, []).append(writer.producer_id)
         else:
             parties.append(
-                Party(Box("producer", writer.transactional_id, Text("transactional")), writes=writer.topics)
+                ClientNode(
+                    Box("producer", writer.transactional_id, Text("transactional")), writes=writer.topics
+                )
             )
     for topics, ids in unnamed.items():
         label = Text("{n} producer|{n} producers", n=len(ids))
-        parties.append(Party(Box("producer", label, f"id {', '.join(map(str, ids[:9]))}"), writes=topics))
+        parties.append(
+            ClientNode(Box("producer", label, f"id {', '.join(map(str, ids[:9]))}"), writes=topics)
+        )
     return parties + [
-        Party(Box("producer", Text("Unknown producers")), writes=[name]) for name in sorted(unexplained)
+        ClientNode(Box("producer", Text("Unknown producers")), writes=[name]) for name in sorted(unexplained)
     ]
 
 

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple, TypeVar
 from ottla.console.rendering import contents, message_rows
 from ottla.console.request import ConsoleRequest, InvalidFields
 from ottla.overview.records.cursor import Cursor, ReadRefused, TimelineCursor
-from ottla.overview.records.decoding import Shown
+from ottla.overview.records.decoding import DisplayRecord
 from ottla.overview.records.fields import parse_paths
 from ottla.overview.records.opening import LEFT_OUT, Selection
 from ottla.overview.records.search import Search, parse_condition
@@ -42,7 +42,7 @@ class Filters(NamedTuple):
 class Reading(NamedTuple):
     """The result of one step, and the cursor for the next step."""
 
-    records: list[Shown]
+    records: list[DisplayRecord]
     notices: list[Text]
     cursor: Cursor | TimelineCursor | None
     """None if reading has not begun."""
@@ -209,7 +209,7 @@ def render_errors(request: ConsoleRequest, page: str, error: InvalidFields, **va
     return request.console.render(request.http.headers, request.here(), page, error.status, values)
 
 
-def offset_ranges(records: Iterable[Shown]) -> dict[int, list[int]]:
+def offset_ranges(records: Iterable[DisplayRecord]) -> dict[int, list[int]]:
     """Return the lowest and the highest offset of each partition, for the audit trail."""
     found: dict[int, list[int]] = {}
     for record in records:

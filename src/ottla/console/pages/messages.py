@@ -26,13 +26,13 @@ from ottla.console.pages.message_filters import (
 from ottla.console.rendering import contents, message_rows
 from ottla.console.request import ConsoleRequest, InvalidFields, Page
 from ottla.overview.records.cursor import Cursor
-from ottla.overview.records.decoding import Decoder, Shown
+from ottla.overview.records.decoding import Decoder, DisplayRecord
 from ottla.overview.records.export import json_line
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import at_end, extend, open_cursor
 from ottla.overview.records.reading import read_step
 from ottla.overview.records.shown_fields import DisplayMask
-from ottla.overview.records.single import Found, read_record
+from ottla.overview.records.single_record import Found, read_record
 from ottla.overview.records.threads import in_thread
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError
@@ -121,7 +121,7 @@ async def audited_record(request: ConsoleRequest, action: str, **details: object
         return await read_record(await Leaders.of(request.cluster, topic), partition, offset)
 
 
-async def shown(request: ConsoleRequest, record: RawRecord) -> Shown:
+async def shown(request: ConsoleRequest, record: RawRecord) -> DisplayRecord:
     return await in_thread(_decoder(request).show, record)
 
 

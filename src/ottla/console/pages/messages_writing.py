@@ -19,7 +19,7 @@ from ottla.overview.records.drafts import (
 )
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.mask_rules import MASK
-from ottla.overview.records.single import has_usual_partition, write_record
+from ottla.overview.records.single_record import has_usual_partition, write_record
 from ottla.overview.records.threads import in_thread
 from ottla.overview.text import Text
 from ottla.web.errors import HttpError

@@ -21,7 +21,7 @@ from ottla.console.pages.message_filters import (
 from ottla.console.request import ConsoleRequest, InvalidFields, Page
 from ottla.overview.records.counts import estimate_counts
 from ottla.overview.records.cursor import TOPICS_MAX, TimelineCursor
-from ottla.overview.records.decoding import Shown
+from ottla.overview.records.decoding import DisplayRecord
 from ottla.overview.records.threads import in_thread
 from ottla.overview.records.timeline import Timeline
 from ottla.overview.records.times import parse_duration
@@ -113,7 +113,7 @@ async def _read(
     return Reading(records, timeline.take_notices(), cursor, filters.search)
 
 
-async def _audit(request: ConsoleRequest, timeline: Timeline, records: list[Shown]) -> None:
+async def _audit(request: ConsoleRequest, timeline: Timeline, records: list[DisplayRecord]) -> None:
     """Record each scanned topic, even one without a match: finding nothing is information too."""
     filters = used_filters(request)
     shown_topics = {record.topic for record in records}  # a topic can be denied after it has returned records

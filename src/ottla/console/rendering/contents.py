@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from ottla.overview.records.decoding import Content, Shown
+from ottla.overview.records.decoding import Content, DisplayRecord
 from ottla.overview.records.display import in_full, one_line, tokens, visible
 from ottla.overview.records.words import Word
 
@@ -44,7 +44,7 @@ def word_line(content: Content | None, word: Word | None) -> Pieces:
     return [("", excerpt.before), ("match", excerpt.match), ("", excerpt.after)]
 
 
-def header_line(record: Shown, word: Word | None) -> Pieces:
+def header_line(record: DisplayRecord, word: Word | None) -> Pieces:
     """Return the header that contains a word, if neither the key nor the value does."""
     if word is None or word.is_in(record.key) or word.is_in(record.value):
         return []
@@ -75,7 +75,7 @@ def _between(pieces: Pieces, start: int, end: int) -> Pieces:
     return kept
 
 
-def headers(record: Shown) -> list[tuple[str, str | None]]:
+def headers(record: DisplayRecord) -> list[tuple[str, str | None]]:
     """Return the names and values of the first headers."""
     first = record.headers[:_HEADERS_MAX]
     return [(visible(name[:_LINE_MAX]), value and one_line(value, 2_000)) for name, value in first]

@@ -6,7 +6,7 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Content, Shown
+from ottla.overview.records.decoding import Content, DisplayRecord
 from ottla.overview.records.display import one_line
 from ottla.overview.records.fields import Fields, parse_path
 from ottla.overview.records.keys import key_text
@@ -42,12 +42,12 @@ class Field(NamedTuple):
 class Row(NamedTuple):
     """A message in a list."""
 
-    record: Shown
+    record: DisplayRecord
     fields: list[Field]
     """The chosen columns. Without any, an HL7 message's summary."""
 
 
-def rows_of(records: Iterable[Shown], columns: Sequence[str]) -> list[Row]:
+def rows_of(records: Iterable[DisplayRecord], columns: Sequence[str]) -> list[Row]:
     rows = []
     for record in records:
         fields = Fields(record)
@@ -56,7 +56,7 @@ def rows_of(records: Iterable[Shown], columns: Sequence[str]) -> list[Row]:
     return rows
 
 
-def all_fields(record: Shown) -> list[Field]:
+def all_fields(record: DisplayRecord) -> list[Field]:
     """Return the first fields of a message that have a value and a valid path."""
     fields = Fields(record)
     if fields.hl7:
@@ -70,13 +70,13 @@ def all_fields(record: Shown) -> list[Field]:
     return [field for field in found if field.values]
 
 
-def key_term(record: Shown) -> str:
+def key_term(record: DisplayRecord) -> str:
     """Return the text that finds a message's key, or "" if it can't be searched for."""
     text = key_text(record.key)
     return text if _fits_link(text) else ""
 
 
-def search_start(record: Shown) -> str:
+def search_start(record: DisplayRecord) -> str:
     """Return where a linked search starts. The last hour would miss an older message and its causes."""
     return f"{max(0, record.timestamp_ms - _HOUR_MS):013d}"
 

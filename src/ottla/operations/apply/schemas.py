@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 from ottla.client.schemas.local_check import local_problems
 from ottla.client.schemas.references import with_references
-from ottla.client.schemas.rest_client import Found, RegistryClient, subject_path
+from ottla.client.schemas.rest_client import RegistryClient, SchemaResponse, subject_path
 from ottla.client.schemas.schema import KINDS_BY_SUFFIX, ResolvedSchema, parsed, readable_lines
 from ottla.client.serdes.serde import RegistryError
 from ottla.operations.apply.change import ApplyRefused, PlannedChange, difference, naming
@@ -36,7 +36,7 @@ def export_schemas(registry: RegistryClient) -> tuple[dict[str, SchemaDeclaratio
         files[path] = "\n".join(readable_lines(found.kind, found.text)) + "\n"
         references = {
             used.name: used.subject
-            if used.version == latest.get(used.subject, Found()).version
+            if used.version == latest.get(used.subject, SchemaResponse()).version
             else f"{used.subject}:{used.version}"
             for used in found.references or ()
         }

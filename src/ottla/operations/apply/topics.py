@@ -23,7 +23,7 @@ from ottla.operations.apply.declarations import TopicDeclaration
 from ottla.operations.missing_permission import missing_permission
 from ottla.operations.mover.fetching import fetch_layout
 from ottla.operations.mover.permissions import refusal_of_moves
-from ottla.operations.planner.layout import Goal, Impossible, Move
+from ottla.operations.planner.layout import Goal, Move, PlanningError
 from ottla.operations.planner.plan import plan_moves
 from ottla.overview.brokers import validate
 from ottla.overview.cluster.fetching import all_topics
@@ -69,7 +69,7 @@ async def plan_topics(
     configs = await describe_configs(cluster, sorted(wanted.keys() & existing))
     by_metric_name: dict[str, str] = {}
     for name, topic in wanted.items():
-        with naming(f"topic {name}", Impossible):
+        with naming(f"topic {name}", PlanningError):
             if (other := by_metric_name.setdefault(collision_key(name), name)) != name:
                 raise ApplyRefused(
                     f"It collides with {other}, because `.` and `_` are treated as the same character in "
@@ -189,7 +189,7 @@ async def _declared_min_isr(cluster: Cluster, name: str, topic: TopicDeclaration
 
 
 async def _moves_for(cluster: Cluster, goal: Goal, min_isr: int) -> list[Move]:
-    """Return the moves that reach a goal once its topic has this minimum ISR. Raises Impossible."""
+    """Return the moves that reach a goal once its topic has this minimum ISR. Raises PlanningError."""
     layout = await fetch_layout(cluster)
     changed = {
         name: old._replace(min_isr=min_isr) for name, old in layout.partitions.items() if goal.covers(name)

@@ -8,7 +8,7 @@ from ottla.client.core.admin.elections import elect_leaders
 from ottla.client.core.admin.log_dirs import describe_log_dirs
 from ottla.client.core.admin.reassignments import Results, alter_reassignments
 from ottla.operations.mover.fetching import Assignment, fetch_assignments
-from ottla.operations.planner.layout import Impossible, Move
+from ottla.operations.planner.layout import Move, PlanningError
 from ottla.overview.brokers import call_each
 from ottla.protocol.election_type import ElectionType
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -18,7 +18,7 @@ _DEVIATIONS_MAX: Final = 10
 """A move has been cancelled if it is neither running nor complete in this many polls in a row."""
 
 
-class Copies(NamedTuple):
+class CopyProgress(NamedTuple):
     """How far the unfinished moves of a batch are."""
 
     bytes_left: int
@@ -53,7 +53,7 @@ class Batch:
         _raise_first(await self._cluster.call(alter_reassignments({move.name: move.after for move in moves})))
 
     async def poll(self) -> None:
-        """Update `unfinished`. Raises Impossible if another client has cancelled or changed a move."""
+        """Update `unfinished`. Raises PlanningError if another client has cancelled or changed a move."""
         current = await self._fetch()
         self.unfinished = [
             move
@@ -66,9 +66,9 @@ class Batch:
         self._deviations = self._deviations + 1 if deviating else 0
         if self._deviations >= _DEVIATIONS_MAX:
             self.unfinished = [move for move in self.unfinished if move.name not in deviating]
-            raise Impossible(f"Another command has cancelled or changed the move of {deviating[0]}.")
+            raise PlanningError(f"Another command has cancelled or changed the move of {deviating[0]}.")
 
-    async def measure(self) -> Copies:
+    async def measure(self) -> CopyProgress:
         """Compare the sizes of the new replicas with the plan."""
         names = [move.name for move in self.unfinished]
         brokers = sorted({broker for move in self.unfinished for broker in (*move.before, *move.after)})
@@ -85,7 +85,7 @@ class Batch:
             for move in self.unfinished
             for broker in move.added
         )
-        return Copies(bytes_left, [broker for broker in brokers if responses[broker] is None])
+        return CopyProgress(bytes_left, [broker for broker in brokers if responses[broker] is None])
 
     async def elect(self) -> None:
         """Elect the preferred leaders. If one is out of sync, the controller elects it later."""

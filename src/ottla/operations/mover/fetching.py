@@ -9,7 +9,7 @@ from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.reassignments import list_reassignments
 from ottla.client.core.call import ANYONE, Call, raise_error
 from ottla.client.core.cluster_view import metadata_request
-from ottla.operations.planner.layout import Broker, Impossible, Layout, Partition, Replicas
+from ottla.operations.planner.layout import Broker, Layout, Partition, PlanningError, Replicas
 from ottla.overview.cluster.fetching import fetch_min_isr
 from ottla.overview.cluster.fresh_reads import call_fresh
 from ottla.overview.disks import Disk, fetch_disks, require_visible_topics
@@ -51,7 +51,7 @@ async def fetch_assignments(
 
 
 async def fetch_layout(cluster: Cluster) -> Layout:
-    """Return all brokers and partitions. Raises Impossible, ApiError, CallTimedOut."""
+    """Return all brokers and partitions. Raises PlanningError, ApiError, CallTimedOut."""
     described = await describe_with_fenced(partial(call_fresh, cluster))
     assignments = await fetch_assignments(cluster, None)
     disks = await fetch_disks(
@@ -65,7 +65,7 @@ async def fetch_layout(cluster: Cluster) -> Layout:
     await require_visible_topics(cluster, {name.topic for name in sizes} - topics)
     min_isr = await fetch_min_isr(cluster, sorted(topics))
     if unreadable := topics - min_isr.keys():
-        raise Impossible(f"This needs DescribeConfigs on all topics, including {min(unreadable)}.")
+        raise PlanningError(f"This needs DescribeConfigs on all topics, including {min(unreadable)}.")
     used = {
         broker for found in assignments.values() for broker in (*found.replicas, *(found.moving_to or ()))
     }

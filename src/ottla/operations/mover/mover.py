@@ -14,7 +14,7 @@ from ottla.operations.mover.throttle import Throttle
 from ottla.operations.planner.batches import batches
 from ottla.operations.planner.layout import BrokerDown, Goal, Layout, Move
 from ottla.operations.planner.plan import plan_moves
-from ottla.overview.phrases import all_of, listed
+from ottla.overview.phrases import join_truncated, join_with_and
 from ottla.protocol.errors import ApiError, ErrorCode
 
 Result = TypeVar("Result")
@@ -58,8 +58,8 @@ class Mover:
         """The moves that may be running."""
         return self._batch.unfinished
 
-    async def reach(self, goal: Goal, moves: Sequence[Move]) -> None:
-        """Make the planned moves, and unregister the leaving brokers. Raises Impossible, ApiError.
+    async def execute_plan(self, goal: Goal, moves: Sequence[Move]) -> None:
+        """Make the planned moves, and unregister the leaving brokers. Raises PlanningError, ApiError.
 
         A leaving broker gets replicas of new topics until it is unregistered. So the planner runs again,
         until it finds nothing to do after that.
@@ -129,8 +129,10 @@ class Mover:
             elif now_s() - changed_s > _STALLED_S:
                 reason = "If producers write faster than the throttle, run again with a higher --throttle."
                 if silent_brokers:
-                    reason = f"No response from broker {all_of(silent_brokers)}."
-                self._on_notice(f"Waiting for {listed(move.name for move in self.unfinished)}. {reason}")
+                    reason = f"No response from broker {join_with_and(silent_brokers)}."
+                self._on_notice(
+                    f"Waiting for {join_truncated(move.name for move in self.unfinished)}. {reason}"
+                )
 
     async def _retry(self, step: Callable[[], Awaitable[Result]]) -> Result:
         """Repeat a step until no outage prevents it."""

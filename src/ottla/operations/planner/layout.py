@@ -9,11 +9,11 @@ Replicas = tuple[int, ...]
 """Broker ids, the preferred leader first."""
 
 
-class Impossible(Exception):
+class PlanningError(Exception):
     """The goal can't be reached. The message says why, and what to do."""
 
 
-class BrokerDown(Impossible):
+class BrokerDown(PlanningError):
     """The goal can't be reached until a broker returns."""
 
 

@@ -2,16 +2,16 @@
 
 from collections.abc import Iterator
 
-from ottla.operations.planner.layout import Broker, BrokerDown, Goal, Impossible, Layout, Move
+from ottla.operations.planner.constraints import resize, spread_over_racks
+from ottla.operations.planner.layout import Broker, BrokerDown, Goal, Layout, Move, PlanningError
 from ottla.operations.planner.leader_balancer import LeaderBalancer
 from ottla.operations.planner.placement import Placement
 from ottla.operations.planner.replica_balancer import ReplicaBalancer
-from ottla.operations.planner.required import resize, spread_over_racks
 from ottla.protocol.ids import TopicPartition
 
 
 def plan_moves(layout: Layout, goal: Goal) -> list[Move]:
-    """Return the moves that reach the goal, including those in progress. Raises Impossible."""
+    """Return the moves that reach the goal, including those in progress. Raises PlanningError."""
     _check_topics(layout, goal)
     partitions = {
         name: partition for name, partition in sorted(layout.partitions.items()) if goal.covers(name)
@@ -49,11 +49,11 @@ def _concerns(goal: Goal, name: TopicPartition, replicas: tuple[int, ...]) -> bo
 
 def _check_topics(layout: Layout, goal: Goal) -> None:
     if unknown := goal.topics - {name.topic for name in layout.partitions}:
-        raise Impossible(f"There is no topic {min(unknown)}.")
+        raise PlanningError(f"There is no topic {min(unknown)}.")
     factor = goal.replication_factor
     for name, partition in layout.partitions.items():
         if factor and goal.covers(name) and factor < min(partition.min_isr, len(partition.replicas)):
-            raise Impossible(
+            raise PlanningError(
                 f"Topic {name.topic} has min.insync.replicas={partition.min_isr}, which is more than the "
                 f"replication factor {factor}. Lower that setting first."
             )
@@ -77,10 +77,10 @@ def _staying_brokers(layout: Layout, goal: Goal) -> dict[int, Broker]:
             f"return, decommission {','.join(map(str, sorted(down | goal.leaving)))}."
         )
     if not brokers:
-        raise Impossible("No running broker would be left. Add a broker first.")
+        raise PlanningError("No running broker would be left. Add a broker first.")
     without_rack = [id_ for id_, broker in brokers.items() if broker.rack is None]
     if 0 < len(without_rack) < len(brokers):
-        raise Impossible(
+        raise PlanningError(
             f"Broker {without_rack[0]} has no broker.rack, but other brokers do. Set it on all or none."
         )
     return brokers

@@ -14,7 +14,7 @@ from ottla.overview.cluster.stopping import more_replicas
 from ottla.overview.explanations.elections import preferred_election
 from ottla.overview.explanations.explanation import command, explain_command
 from ottla.overview.findings import Finding, Severity, Suggestion
-from ottla.overview.phrases import all_of, duration_text, listed
+from ottla.overview.phrases import duration_text, join_truncated, join_with_and
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
@@ -67,7 +67,7 @@ def unchecked(state: ClusterState) -> list[Text]:
     if state.setup.has_hidden_topics:
         names.append(Text("hidden topics such as __consumer_offsets"))
     if topics := sorted({name.topic for name in state.partitions} - state.min_isr.keys()):
-        names.append(Text("min.insync.replicas of {topics}", topics=listed(topics)))
+        names.append(Text("min.insync.replicas of {topics}", topics=join_truncated(topics)))
     return names
 
 
@@ -87,17 +87,17 @@ def _writes(state: ClusterState, writes: Writes) -> Iterator[Finding]:
             Severity.CRITICAL,
             Text(
                 "Records in {partitions} have waited for replication or fsync for more than {seconds} s.",
-                partitions=listed(names),
+                partitions=join_truncated(names),
                 seconds=WATCH_S,
             ),
             Suggestion(
-                Text("Check the disks, the network and the logs of broker {ids}.", ids=all_of(brokers))
+                Text("Check the disks, the network and the logs of broker {ids}.", ids=join_with_and(brokers))
             ),
         )
     if names := writes.unknown:
         yield Finding(
             Severity.UNKNOWN,
-            Text("No leader has reported the offsets of {partitions}.", partitions=listed(names)),
+            Text("No leader has reported the offsets of {partitions}.", partitions=join_truncated(names)),
             Suggestion(
                 Text(
                     "If this persists, check the network between the brokers, and their advertised.listeners."
@@ -171,7 +171,7 @@ def _unreachable_brokers(state: ClusterState) -> Iterator[Finding]:
     if names:
         yield Finding(
             Severity.UNKNOWN,
-            Text("Unreachable from here, but not fenced: broker {names}.", names=all_of(names)),
+            Text("Unreachable from here, but not fenced: broker {names}.", names=join_with_and(names)),
             Suggestion(
                 Text(
                     "Such a broker may still serve other clients, so do not stop it. Check that it is "
@@ -200,7 +200,7 @@ def _cut_off_brokers(state: ClusterState) -> Iterator[Finding]:
 def _controllers(state: ClusterState) -> Iterator[Finding]:
     controllers = state.controllers
     missing = [node for node in controllers if _is_missing(state, node)]
-    names = all_of(f"{node.id} ({node.address})" for node in missing) if missing else ""
+    names = join_with_and(f"{node.id} ({node.address})" for node in missing) if missing else ""
     if state.lacks_controller:
         advice = Text(
             "Check that more than half of the controllers are running, and that the brokers can reach them."
@@ -264,7 +264,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
             Text(
                 "Producers with acks=all are rejected by {partitions}: fewer replicas in sync than "
                 "min.insync.replicas.",
-                partitions=listed(refusing),
+                partitions=join_truncated(refusing),
             ),
             _more_in_sync(state, refusing[0]),
         )
@@ -274,7 +274,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
             Severity.WARNING,
             Text(
                 "Replicas on unfenced brokers aren't keeping up with {partitions}.",
-                partitions=listed(lagging),
+                partitions=join_truncated(lagging),
             ),
             Suggestion(
                 Text(
@@ -287,13 +287,15 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
     if elsewhere:
         yield Finding(
             Severity.INFO,
-            Text("The preferred leader is not leading {partitions}.", partitions=listed(elsewhere)),
+            Text("The preferred leader is not leading {partitions}.", partitions=join_truncated(elsewhere)),
             preferred_election(elsewhere[0], state.bootstrap),
         )
     if state.moving:
         yield Finding(
             Severity.INFO,
-            Text("Being moved to other brokers: {partitions}.", partitions=listed(sorted(state.moving))),
+            Text(
+                "Being moved to other brokers: {partitions}.", partitions=join_truncated(sorted(state.moving))
+            ),
         )
 
 
@@ -309,7 +311,7 @@ def _topics(state: ClusterState) -> Iterator[Finding]:
             Severity.WARNING,
             Text(
                 "Stopping one broker blocks writes to {topics}: min.insync.replicas requires every replica.",
-                topics=listed(sorted(topics)),
+                topics=join_truncated(sorted(topics)),
             ),
             more_replicas(state, topics),
         )
@@ -325,7 +327,7 @@ def _unreplicated_topics(state: ClusterState) -> Iterator[Finding]:
         return
     problem = Text(
         "A single broker failure would take partitions of {topics} offline: they have only one replica.",
-        topics=listed(topics, most=_NAMED_TOPICS_MAX),
+        topics=join_truncated(topics, most=_NAMED_TOPICS_MAX),
     )
     advice = Text(
         "For new topics, start each node with default.replication.factor={factor}. To add replicas:",

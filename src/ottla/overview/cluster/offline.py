@@ -6,7 +6,7 @@ from ottla.overview.cluster.state import ClusterState
 from ottla.overview.explanations.elections import longest_log, release_longest_log, unclean_election
 from ottla.overview.explanations.explanation import explain_command
 from ottla.overview.findings import Finding, Severity, Suggestion
-from ottla.overview.phrases import listed, one_of
+from ottla.overview.phrases import join_truncated, one_of
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
@@ -24,7 +24,7 @@ def offline_findings(state: ClusterState) -> Iterator[Finding]:
 
 
 def _finding(names: Sequence[TopicPartition], suggestion: Suggestion) -> Finding:
-    problem = Text("Clients can't read or write {partitions}: no leader.", partitions=listed(names))
+    problem = Text("Clients can't read or write {partitions}: no leader.", partitions=join_truncated(names))
     return Finding(Severity.CRITICAL, problem, suggestion)
 
 

@@ -11,7 +11,7 @@ from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, Nod
 from ottla.overview.cluster.stopping import StopBlocker, stop_blockers
 from ottla.overview.disks import require_visible_topics, survey_disks
 from ottla.overview.findings import NotFound
-from ottla.overview.phrases import all_of
+from ottla.overview.phrases import join_with_and
 
 _CONFIRMATION_DELAY_S: Final = SILENT_CONTROLLER_MS / 1000 + 0.6
 """A controller counts as down this long after its stop. The leader holds its last fetch for up to 0.5 s."""
@@ -50,4 +50,4 @@ def _node(state: ClusterState, node_id: int) -> NodeState:
     # Only an active controller can list all nodes.
     if node_id in state.observers or not state.has_active_controller:
         return NodeState(node_id, roles=(), address="?")
-    raise NotFound(f"The cluster has no node {node_id}, only {all_of(nodes)}.")
+    raise NotFound(f"The cluster has no node {node_id}, only {join_with_and(nodes)}.")

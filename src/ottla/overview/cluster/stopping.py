@@ -6,7 +6,7 @@ from typing import Literal, NamedTuple
 from ottla.overview.cluster.state import SILENT_CONTROLLER_MS, ClusterState, NodeState
 from ottla.overview.explanations.explanation import command
 from ottla.overview.findings import Suggestion
-from ottla.overview.phrases import all_of, listed
+from ottla.overview.phrases import join_truncated, join_with_and
 from ottla.overview.text import Text
 
 
@@ -66,12 +66,12 @@ def _replica_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBloc
     if topics := tuple(sorted(out_of_sync)):
         yield StopBlocker(
             "replicas",
-            Text("Too few other replicas of {topics} are in sync.", topics=listed(topics)),
+            Text("Too few other replicas of {topics} are in sync.", topics=join_truncated(topics)),
             Suggestion(Text("To see what is wrong:"), ("status", state.bootstrap)),
             topics,
         )
     if topics := tuple(sorted(without_spare)):
-        what = Text("Writes to {topics} need every replica.", topics=listed(topics))
+        what = Text("Writes to {topics} need every replica.", topics=join_truncated(topics))
         yield StopBlocker("replicas", what, more_replicas(state, topics), topics, is_permanent=True)
 
 
@@ -101,7 +101,10 @@ def _quorum_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBlock
     if behind and len(others) - len(behind) < majority:
         yield StopBlocker(
             "quorum",
-            Text("The quorum would lose its majority. Down or behind: controller {ids}.", ids=all_of(behind)),
+            Text(
+                "The quorum would lose its majority. Down or behind: controller {ids}.",
+                ids=join_with_and(behind),
+            ),
         )
     if len(others) < majority:
         what = Text("A quorum of fewer than three controllers needs all of them.")

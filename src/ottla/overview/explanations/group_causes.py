@@ -14,7 +14,7 @@ from ottla.overview.explanations.group_facts import (
 from ottla.overview.explanations.rebalances import is_rebalancing
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import LATE_MS
-from ottla.overview.phrases import duration_text, listed
+from ottla.overview.phrases import duration_text, join_truncated
 from ottla.overview.text import Text
 
 
@@ -50,7 +50,7 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
     if facts.missing_topics:
         answer = Text(
             "Members subscribe to topics that do not exist: {topics}.",
-            topics=listed(facts.missing_topics),
+            topics=join_truncated(facts.missing_topics),
         )
         create = Suggestion(
             Text("Correct the name, or create the topic:"),
@@ -77,7 +77,7 @@ def _stopped(facts: GroupFacts) -> Explanation:
     answer = Text(
         "Static members have shut down: {names}. They keep their partitions until they restart, or until "
         "their session times out.",
-        names=listed([member.instance_id or member.name for member in stopped]),
+        names=join_truncated([member.instance_id or member.name for member in stopped]),
     )
     duration_ms = max(map(facts.standstill_ms, facts.group.partitions), default=0)
     severity = Severity.CRITICAL if duration_ms >= LATE_MS else facts.pause_severity
@@ -92,7 +92,7 @@ def _rebalancing(facts: GroupFacts) -> Explanation:
             "{client} on {host} has yet to release {partitions}.",
             client=member.name,
             host=member.host.lstrip("/"),
-            partitions=listed(held),
+            partitions=join_truncated(held),
         )
         for member in group.member_details
         if member.target is not None and (held := sorted(set(member.assignment) - set(member.target)))

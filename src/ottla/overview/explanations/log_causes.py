@@ -14,13 +14,13 @@ from ottla.overview.explanations.rebalances import group_tool
 from ottla.overview.explanations.transactions import explain_blocker
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import PartitionProgress
-from ottla.overview.phrases import joined, listed
+from ottla.overview.phrases import join_truncated, joined
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
 
 def explain_offline(facts: GroupFacts, names: Partitions) -> Explanation:
-    answer = Text("It can't read {partitions}: no leader is responding.", partitions=listed(names))
+    answer = Text("It can't read {partitions}: no leader is responding.", partitions=join_truncated(names))
     severity = Severity.CRITICAL if facts.group.members else Severity.INFO
     return answer_about(
         facts,
@@ -50,7 +50,7 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
     answer = Text(
         "Records in {partitions} were deleted before the group read them. Consumers resume according to "
         "auto.offset.reset, and fail if it is none.",
-        partitions=listed(names),
+        partitions=join_truncated(names),
     )
     positions = [facts.group.partitions[name] for name in names]
     start = Text(
@@ -62,14 +62,14 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
         answer = Text(
             "One offset in {partitions} was deleted before the group read it. If producers use "
             "transactions, that was only a marker. Consumers resume according to auto.offset.reset.",
-            partitions=listed(names),
+            partitions=join_truncated(names),
         )
     evidence = [*position_texts(facts, names), start]
     if facts.group.listing.type is GroupType.SHARE:
         answer = Text(
             "Records in {partitions} were deleted before the group read them. It continues with the oldest "
             "record.",
-            partitions=listed(names),
+            partitions=join_truncated(names),
         )
         return answer_about(facts, "records-deleted", severity, answer, evidence, watch_lag(facts))
     return answer_about(facts, "records-deleted", severity, answer, evidence, _to_earliest(facts, names[0]))
@@ -79,7 +79,7 @@ def explain_beyond_end(facts: GroupFacts, names: Partitions) -> Explanation:
     answer = Text(
         "Its offset is beyond the end of {partitions}: the log was truncated, or a wrong offset was "
         "committed. The group can miss new records.",
-        partitions=listed(names),
+        partitions=join_truncated(names),
     )
     return answer_about(
         facts,
@@ -104,7 +104,8 @@ def explain_blocked(facts: GroupFacts, names: Partitions) -> Explanation:
     why = explain_blocker(facts.blockers[names[0]][1], facts.now_ms, facts.bootstrap)
     assert why.severity is not None, "a group waits only for a late transaction"
     answer = joined(
-        Text("It has read {partitions} up to an open transaction.", partitions=listed(names)), why.answer
+        Text("It has read {partitions} up to an open transaction.", partitions=join_truncated(names)),
+        why.answer,
     )
     return answer_about(
         facts,

@@ -15,7 +15,7 @@ from ottla.overview.explanations.movement import LONG_WATCH_MS
 from ottla.overview.explanations.rebalances import is_rebalancing
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import PartitionProgress
-from ottla.overview.phrases import duration_text, listed
+from ottla.overview.phrases import duration_text, join_truncated
 from ottla.overview.readers import NEEDS_DEAD_LETTERS, reader_of, wait_finding, wait_text
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
@@ -64,7 +64,7 @@ def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
     if all(name.topic not in read for name in names):
         answer = Text(
             "No member reads {topics} any more, but the group still has offsets there.",
-            topics=listed(sorted({name.topic for name in names})),
+            topics=join_truncated(sorted({name.topic for name in names})),
         )
         return answer_about(
             facts,
@@ -78,7 +78,7 @@ def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
     answer = Text(
         "No member reads {partitions}. Members notice new partitions only after metadata.max.age.ms, and a "
         "custom assignor can leave partitions unassigned.",
-        partitions=listed(names),
+        partitions=join_truncated(names),
     )
     restart = Suggestion(Text("Restart one member: that starts a rebalance."))
     return answer_about(
@@ -120,7 +120,7 @@ def explain_held(facts: GroupFacts, names: Partitions) -> Explanation:
     answer = Text(
         "The steps that read {partitions} wait for offset {offset} of {holder}. Windows and joins after a "
         "repartition continue only when no older record can arrive.",
-        partitions=listed(names),
+        partitions=join_truncated(names),
         offset=str(offset),
         holder=str(holder),
     )
@@ -173,6 +173,6 @@ def explain_wait(facts: GroupFacts, report: WaitReport) -> Explanation:
 def standstill_text(facts: GroupFacts, names: Partitions) -> Text:
     return Text(
         "The offset of {partitions} has not moved for at least {duration}.",
-        partitions=listed(names),
+        partitions=join_truncated(names),
         duration=duration_text(min(map(facts.standstill_ms, names))),
     )

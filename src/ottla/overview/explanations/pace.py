@@ -13,7 +13,7 @@ from ottla.overview.explanations.member_causes import standstill_text
 from ottla.overview.explanations.movement import SHORT_WATCH_MS
 from ottla.overview.findings import Severity, Suggestion
 from ottla.overview.groups import LATE_MS
-from ottla.overview.phrases import duration_text, joined, listed
+from ottla.overview.phrases import duration_text, join_truncated, joined
 from ottla.overview.text import Text
 
 
@@ -34,7 +34,7 @@ def explain_pace(facts: GroupFacts) -> Explanation:
         answer = Text(
             "That is unknown: it hasn't committed an offset for {partitions}. Its members have just "
             "started, never commit, or began at the end because auto.offset.reset is latest.",
-            partitions=listed(uncommitted),
+            partitions=join_truncated(uncommitted),
         )
         return answer_about(
             facts, "no-commits", None, answer, position_texts(facts, uncommitted), watch_lag(facts)

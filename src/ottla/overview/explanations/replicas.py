@@ -8,7 +8,7 @@ from ottla.overview.explanations.elections import longest_log, release_longest_l
 from ottla.overview.explanations.explanation import Explanation, command
 from ottla.overview.explanations.replica_facts import ReplicaFacts
 from ottla.overview.findings import Severity, Suggestion
-from ottla.overview.phrases import joined, listed, one_of
+from ottla.overview.phrases import join_truncated, joined, one_of
 from ottla.overview.text import Text
 from ottla.protocol.ids import TopicPartition
 
@@ -107,7 +107,7 @@ def _is_throttled(facts: ReplicaFacts, name: TopicPartition) -> bool:
 def _explain(
     facts: ReplicaFacts, diagnosis: _Diagnosis, names: Sequence[TopicPartition], bootstrap: str
 ) -> Explanation:
-    severity, question, effect = _effect(diagnosis.state, listed(names, most=3), len(names))
+    severity, question, effect = _effect(diagnosis.state, join_truncated(names, most=3), len(names))
     if diagnosis.state == "leader-unreachable" and not facts.has_controller:
         severity = Severity.CRITICAL
         effect = Text("If it has failed, clients can't read or write.")

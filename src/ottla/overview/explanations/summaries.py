@@ -5,7 +5,7 @@ from typing import Final
 
 from ottla.overview.explanations.explanation import Explanation, command, explain_command, worst_first
 from ottla.overview.findings import Severity, Suggestion
-from ottla.overview.phrases import listed
+from ottla.overview.phrases import join_truncated
 from ottla.overview.text import Text
 
 _SHOWN_GROUPS: Final = 5
@@ -40,7 +40,7 @@ def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
     return Explanation(
         worst.cause,
         worst.severity,
-        Text("Why are the groups {groups} not advancing?", groups=listed(groups, most=3)),
+        Text("Why are the groups {groups} not advancing?", groups=join_truncated(groups, most=3)),
         _COMMON[worst.cause],
         tuple(
             Text("{group}: {answer}", group=group, answer=alike[group].answer)

@@ -17,7 +17,7 @@ from ottla.client.core.call import Call, Node
 from ottla.overview.brokers import FAILURES, Brokers, call_each, call_once, call_or_none, known_offsets
 from ottla.overview.explanations.explanation import Explanation, command, option
 from ottla.overview.findings import Severity, Suggestion
-from ottla.overview.phrases import duration_text, listed
+from ottla.overview.phrases import duration_text, join_truncated
 from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, AuthorizationFailed
 from ottla.protocol.ids import TopicPartition
@@ -152,7 +152,7 @@ async def _hides_ids(cluster: Cluster, broker: int) -> bool:
 
 def explain_blocker(blocker: Blocker, now_ms: int, bootstrap: str) -> Explanation:
     """Explain why consumers wait for a transaction, and how it can end."""
-    names = listed(held.partition for held in blocker.partitions)
+    names = join_truncated(held.partition for held in blocker.partitions)
     question = Text("Why are read_committed consumers of {partitions} stuck?", partitions=names)
     age_ms = blocker.age_ms(now_ms)
     if blocker.transaction is not None:

@@ -55,7 +55,7 @@ def backwards_offset(unread: Range) -> int:
     return max(unread.low, unread.high - unread.span)
 
 
-def sift_forwards(
+def scan_forward(
     partition: TopicPartition, data: PartitionData, unread: Range, record_filter: RecordFilter
 ) -> Chunk:
     """Search the data that was fetched from the offset `unread.low`. Raises CorruptBatch, InvalidRecord."""

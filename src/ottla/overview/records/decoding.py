@@ -62,7 +62,7 @@ class Content(NamedTuple):
         return int.from_bytes(self.data or b"", signed=True) if is_number else None
 
 
-class Shown(NamedTuple):
+class DisplayRecord(NamedTuple):
     """A decoded and masked record. None is a null key or value."""
 
     topic: str
@@ -112,14 +112,14 @@ class Decoder:
     def _new_with_origins(self, *topics: str) -> "Decoder":
         return Decoder(self._schemas, self._masks.of(*topics) if self._masks else None)
 
-    def show(self, record: RawRecord) -> Shown:
+    def show(self, record: RawRecord) -> DisplayRecord:
         own = self.of(record)
         return own.show_with_value(record, own.value(record))
 
-    def show_with_value(self, record: RawRecord, value: Content | None) -> Shown:
+    def show_with_value(self, record: RawRecord, value: Content | None) -> DisplayRecord:
         """Decode the rest of a record whose value is already decoded. Call it on the result of `of`."""
         size = None if self.mask else len(record.key or b"") + len(record.value or b"")
-        return Shown(
+        return DisplayRecord(
             topic=record.topic,
             partition=record.partition,
             offset=record.offset,

@@ -12,7 +12,7 @@ from msgspec import MsgspecError, Raw, json
 from ottla.client.serdes.schema_ids import id_prefix
 from ottla.client.serdes.serde import RegistryError
 from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Content, Shown
+from ottla.overview.records.decoding import Content, DisplayRecord
 from ottla.overview.records.display import in_full, visible
 from ottla.overview.records.registered import NoSchema, Schemas, avro_tree
 from ottla.overview.text import Text
@@ -111,7 +111,7 @@ def faithful(
     return Draft("base64", b64encode(content.data).decode())
 
 
-def header_lines(record: Shown) -> str:
+def header_lines(record: DisplayRecord) -> str:
     """Return the text for `parse_headers`."""
     lines = []
     for name, content in record.headers:

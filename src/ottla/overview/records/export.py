@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, NamedTuple
 from msgspec import Meta, MsgspecError, Raw, Struct, json
 
 from ottla.client.serdes.schema_ids import KEY_HEADER, VALUE_HEADER
-from ottla.overview.records.decoding import Content, Format, Shown
+from ottla.overview.records.decoding import Content, DisplayRecord, Format
 from ottla.overview.records.display import visible
 from ottla.protocol.records.records import Header
 from ottla.schemas.hl7.errors import Hl7Error
@@ -49,7 +49,7 @@ class _Line(Struct, rename="camel"):
     timestamp: Annotated[int, Meta(le=2**63 - 1)] = -1
 
 
-def json_line(topic: str, record: Shown) -> bytes:
+def json_line(topic: str, record: DisplayRecord) -> bytes:
     """Return a record as JSON with a newline. JSON values are embedded, and binary data is in Base64."""
     line = {
         "topic": topic,

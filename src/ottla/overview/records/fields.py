@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from ottla.overview.records.cursor import ReadRefused
-from ottla.overview.records.decoding import Shown, as_text
+from ottla.overview.records.decoding import DisplayRecord, as_text
 from ottla.overview.records.json_values import NOT_JSON, parse_json, value_text
 from ottla.overview.records.keys import key_text
 from ottla.overview.records.mask_rules import HEADER, HL7_RULE, PARTS_MAX
@@ -52,7 +52,7 @@ def parse_paths(text: str) -> tuple[str, ...]:
 class Fields:
     """The fields of one record. Its value is parsed at most once."""
 
-    def __init__(self, record: Shown) -> None:
+    def __init__(self, record: DisplayRecord) -> None:
         self._record = record
         self.problem: Text | None = None
         """Why the value could not be parsed, after an attempt has failed."""

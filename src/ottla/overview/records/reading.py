@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 from ottla.client.core.consumer.record import RawRecord
 from ottla.overview.records.chunks import RecordFilter
 from ottla.overview.records.cursor import Cursor
-from ottla.overview.records.decoding import Decoder, Shown
+from ottla.overview.records.decoding import Decoder, DisplayRecord
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.merge import merge_step
 from ottla.overview.records.search import Matcher, Search
@@ -19,7 +19,7 @@ _EVERYTHING: Final = Search()
 class Step(NamedTuple):
     """The result of one step."""
 
-    records: list[Shown]
+    records: list[DisplayRecord]
     notices: list[Text]
     """Why records may be missing."""
 

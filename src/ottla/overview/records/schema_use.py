@@ -3,7 +3,7 @@
 from typing import Final
 
 from ottla.client.connecting.cluster import Cluster
-from ottla.overview.records.decoding import Decoder, Shown
+from ottla.overview.records.decoding import Decoder, DisplayRecord
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.opening import Selection, open_cursor
 from ottla.overview.records.reading import read_step
@@ -17,7 +17,7 @@ async def parts_with_schema(cluster: Cluster, topic: str) -> set[str]:
     """Return `key` if the newest key has a schema id, likewise `value`. Raises KafkaError, ReadRefused."""
     leaders = await Leaders.of(cluster, topic)
     cursor, _ = await open_cursor(leaders, Selection(is_backwards=True, is_committed_only=False))
-    records: list[Shown] = []
+    records: list[DisplayRecord] = []
     while cursor.remaining and len(records) < _RECORDS_MAX and not any(record.value for record in records):
         records += (await read_step(leaders, cursor, Decoder(Schemas(None)), limit=_RECORDS_MAX)).records
     newest = {

@@ -10,7 +10,7 @@ from ottla.client.runtime.ports import wall_ms
 from ottla.overview.findings import NotFound
 from ottla.overview.records.chunks import RecordFilter
 from ottla.overview.records.cursor import Cursor, ReadRefused
-from ottla.overview.records.decoding import Decoder, Shown
+from ottla.overview.records.decoding import Decoder, DisplayRecord
 from ottla.overview.records.leaders import Leaders
 from ottla.overview.records.masking import DisplayMasks
 from ottla.overview.records.merge import merge_step
@@ -91,7 +91,7 @@ class Timeline:
             with self._guard(topic):
                 self._add_notices(topic, await extend(leaders, self.cursors[topic], selection))
 
-    async def step(self, limit: int) -> list[Shown]:
+    async def step(self, limit: int) -> list[DisplayRecord]:
         """Scan for a fraction of a second, and return up to `limit` matching records."""
         await self._prepare_scans(limit)
         scans = dict(self._scans)

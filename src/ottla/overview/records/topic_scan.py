@@ -10,8 +10,8 @@ from ottla.overview.records.chunks import (
     Chunk,
     RecordFilter,
     backwards_offset,
+    scan_forward,
     sift_backwards,
-    sift_forwards,
     weight,
 )
 from ottla.overview.records.cursor import Cursor, Range, ReadRefused
@@ -120,7 +120,7 @@ class TopicScan:
                 if self.cursor.is_backwards:
                     chunk = sift_backwards(name, data, unread, self._record_filter, bytes_max)
                 else:
-                    chunk = sift_forwards(name, data, unread, self._record_filter)
+                    chunk = scan_forward(name, data, unread, self._record_filter)
             except (CorruptBatch, InvalidRecord, UnsupportedCompression):
                 text = Text(
                     "Partition {partition} has damaged data. The rest of it was skipped.", partition=partition

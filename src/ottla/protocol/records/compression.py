@@ -11,7 +11,7 @@ from struct import Struct
 from typing import Any
 
 from ottla.protocol.records.invalid_record import InvalidRecord, UnsupportedCompression
-from ottla.protocol.records.work import BYTES_PER_STEP, Allowance, TooMuchWork
+from ottla.protocol.records.work import BYTES_PER_STEP, WorkBudget, WorkBudgetExceeded
 
 DECOMPRESSED_MIN_CAP = 64 * 1024 * 1024
 DECOMPRESSED_RATIO_CAP = 200
@@ -86,9 +86,9 @@ def compress(codec: Codec, data: Any, level: int | None = None) -> Any:
 
 
 def decompress(
-    codec: Codec, data: bytes | memoryview, allowance: Allowance | None = None
+    codec: Codec, data: bytes | memoryview, allowance: WorkBudget | None = None
 ) -> bytes | bytearray | memoryview:
-    """Decompress `data`. Raises InvalidRecord if it is damaged or becomes too large, and TooMuchWork."""
+    """Decompress `data`. Raises InvalidRecord if it is corrupt or too large, and WorkBudgetExceeded."""
     if codec is Codec.NONE:
         return data
     cap = max(DECOMPRESSED_MIN_CAP, DECOMPRESSED_RATIO_CAP * len(data))
@@ -100,7 +100,7 @@ def decompress(
     if content is None and allowed == cap:
         raise InvalidRecord(f"Records of {len(data)} bytes decompress to more than {cap} bytes")
     if content is None:
-        raise TooMuchWork
+        raise WorkBudgetExceeded
     if allowance is not None:
         allowance.spend(len(content) // BYTES_PER_STEP)
     return content

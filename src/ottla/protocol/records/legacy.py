@@ -15,7 +15,7 @@ from zlib import crc32
 from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.records.compression import Codec, codec_of, decompress
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
-from ottla.protocol.records.work import Allowance
+from ottla.protocol.records.work import WorkBudget
 from ottla.protocol.wire.primitives import put_varlong
 
 LEGACY_MAGICS = (0, 1)
@@ -83,11 +83,11 @@ def inner_checksums(buffer: Buffer, position: int) -> list[tuple[int, bool]]:
     return [(record.crc, record.crc == crc32(record.checked)) for record in inner]
 
 
-def converted_records(buffer: Buffer, position: int, allowance: Allowance | None) -> bytes:
+def converted_records(buffer: Buffer, position: int, allowance: WorkBudget | None) -> bytes:
     """Return the records of the message at `position` in format 2, uncompressed.
 
     Offsets are relative to the first offset, and timestamps are relative to the message's timestamp. Raises
-    InvalidRecord, UnsupportedCompression and TooMuchWork.
+    InvalidRecord, UnsupportedCompression and WorkBudgetExceeded.
     """
     message = _message_at(memoryview(buffer), position)
     inner = _unwrap(message, allowance)
@@ -134,7 +134,7 @@ def _key_and_value(message: Message) -> Iterator[memoryview | None]:
         yield None if size < 0 else body[start:at]
 
 
-def _unwrap(message: Message, allowance: Allowance | None) -> list[Message]:
+def _unwrap(message: Message, allowance: WorkBudget | None) -> list[Message]:
     """Return the messages in a wrapper, or the message itself if it is not compressed."""
     codec = codec_of(message.attributes)
     if codec is Codec.NONE:

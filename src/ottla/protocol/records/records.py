@@ -15,7 +15,7 @@ from ottla.protocol.records.compression import codec_of, decompress
 from ottla.protocol.records.invalid_record import InvalidRecord
 from ottla.protocol.records.legacy import converted_records
 from ottla.protocol.records.record_spans import RecordSpan, read_headers, read_spans
-from ottla.protocol.records.work import Allowance
+from ottla.protocol.records.work import WorkBudget
 
 T = TypeVar("T")
 Header = tuple[str, bytes | None]
@@ -34,13 +34,13 @@ class Record(NamedTuple):
 
 
 def record_bytes(
-    buffer: Buffer, position: int, header: BatchHeader, allowance: Allowance | None = None
+    buffer: Buffer, position: int, header: BatchHeader, allowance: WorkBudget | None = None
 ) -> bytes:
     """Return the uncompressed records of the batch at `position`.
 
     The cost of a later call of `spans` is charged to `allowance` too.
 
-    Raises InvalidRecord, UnsupportedCompression and TooMuchWork.
+    Raises InvalidRecord, UnsupportedCompression and WorkBudgetExceeded.
     """
     if allowance is not None:
         allowance.spend(max(header.record_count, 0))

@@ -1,7 +1,7 @@
 """Bounds the work on records that is done on the event loop.
 
 A batch of 1 kB can decompress to millions of records or headers, so its cost is known only while it is read.
-Code that reads records therefore spends from an `Allowance`. If that is used up, the work starts again as a
+Code that reads records therefore spends from an `WorkBudget`. If that is used up, the work starts again as a
 `Job`, which the runtime gives to a worker thread.
 """
 
@@ -19,19 +19,19 @@ BYTES_PER_STEP = 128
 _UNLIMITED_STEPS = 1 << 50
 
 
-class TooMuchWork(Exception):
+class WorkBudgetExceeded(Exception):
     """The allowance is used up. The work has changed nothing."""
 
 
-class Allowance:
+class WorkBudget:
     """A budget of work: the steps that are left until other clients must be served."""
 
     steps = INLINE_STEPS
 
     def require(self, steps: int) -> None:
-        """Raise TooMuchWork if fewer steps are left."""
+        """Raise WorkBudgetExceeded if fewer steps are left."""
         if steps > self.steps:
-            raise TooMuchWork
+            raise WorkBudgetExceeded
 
     def spend(self, steps: int) -> None:
         self.require(steps)
@@ -41,8 +41,8 @@ class Allowance:
         self.steps = INLINE_STEPS
 
 
-def unlimited() -> Allowance:
-    allowance = Allowance()
+def unlimited() -> WorkBudget:
+    allowance = WorkBudget()
     allowance.steps = _UNLIMITED_STEPS
     return allowance
 
@@ -50,7 +50,7 @@ def unlimited() -> Allowance:
 class Job(Generic[T]):
     """Work that is too long for the event loop. It uses nothing that the event loop may change."""
 
-    def __init__(self, work: Callable[[Allowance], T]) -> None:
+    def __init__(self, work: Callable[[WorkBudget], T]) -> None:
         self._work = work
         self._outcome: tuple[T] | Exception | None = None
 
@@ -74,11 +74,11 @@ WithJobs = Generator[Job[Any], None, T]
 """A computation that pauses at each job, so that its caller can run the job in a worker thread."""
 
 
-def within(allowance: Allowance, work: Callable[[Allowance], T]) -> WithJobs[T]:
+def run_or_offload(allowance: WorkBudget, work: Callable[[WorkBudget], T]) -> WithJobs[T]:
     """Return the result of `work`. Yield it as a job if it needs more than `allowance`."""
     try:
         return work(allowance)
-    except TooMuchWork:
+    except WorkBudgetExceeded:
         job = Job(work)
     yield job
     allowance.renew()

@@ -16,7 +16,7 @@ from ottla.schemas.errors import Code, InvalidSchema, Refusal
 from ottla.schemas.json_text import read_json
 from ottla.schemas.parsed import Kind
 from ottla.schemas.schema import Reference, SchemaDefinition, Version
-from ottla.schemas.subjects.finding import subject_name, version_number
+from ottla.schemas.subjects.lookup import subject_name, version_number
 from ottla.schemas.subjects.registering import Registrar
 from ottla.web.errors import HttpError
 from ottla.web.messages import Request

@@ -8,7 +8,7 @@ from ottla.registry.rest.call import Call
 from ottla.registry.rest.subjects import subjects_with_prefix
 from ottla.schemas.formats import FOLDERS
 from ottla.schemas.schema import Version
-from ottla.schemas.subjects.finding import find_id
+from ottla.schemas.subjects.lookup import find_id
 from ottla.web.errors import HttpError
 
 

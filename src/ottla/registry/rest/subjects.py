@@ -9,7 +9,7 @@ from ottla.registry.rest.call import Call
 from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.schema import Version
 from ottla.schemas.subjects import deleting
-from ottla.schemas.subjects.finding import find_version, find_versions
+from ottla.schemas.subjects.lookup import find_version, find_versions
 from ottla.web.errors import HttpError
 
 

@@ -7,7 +7,7 @@ microseconds.
 from collections.abc import Iterator
 from typing import Any, Final
 
-from ottla.schemas.assumptions import Assumptions
+from ottla.schemas.assumptions import ComparisonCache
 from ottla.schemas.avro.types import Field, Type
 from ottla.schemas.avro.values import is_scalar_of
 from ottla.schemas.conflicts import PATH_LENGTH_MAX, Budget, Conflict, Rule
@@ -71,7 +71,7 @@ def compare(reader: Type, writer: Type, budget: Budget) -> list[Conflict]:
 class _Comparison:
     def __init__(self, budget: Budget) -> None:
         self._budget = budget
-        self._assumptions = Assumptions(budget)
+        self._assumptions = ComparisonCache(budget)
 
     def conflicts(self, reader: Type, writer: Type, path: str) -> list[Conflict]:
         path = path[:PATH_LENGTH_MAX]

@@ -9,7 +9,7 @@ from itertools import product
 from math import inf
 from typing import Any, Final
 
-from ottla.schemas.assumptions import Assumptions
+from ottla.schemas.assumptions import ComparisonCache
 from ottla.schemas.conflicts import PATH_LENGTH_MAX, Budget, Conflict
 from ottla.schemas.json_schema import rules
 from ottla.schemas.json_schema.cases import Case, cases_of, of_item, of_property
@@ -36,8 +36,8 @@ class _Comparison:
     def __init__(self, budget: Budget, is_lenient: bool) -> None:
         self._budget = budget
         self._is_lenient = is_lenient
-        self._assumptions = Assumptions(budget)
-        self._equalities = Assumptions(budget)
+        self._assumptions = ComparisonCache(budget)
+        self._equalities = ComparisonCache(budget)
         self._is_checking_ambiguity = False
 
     def conflicts(self, reader: Node, writers: Iterable[Node], path: str) -> list[Conflict]:

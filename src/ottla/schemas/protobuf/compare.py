@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto
 
-from ottla.schemas.assumptions import Assumptions
+from ottla.schemas.assumptions import ComparisonCache
 from ottla.schemas.conflicts import Budget, Conflict, Rule
 from ottla.schemas.protobuf.parse import File
 
@@ -93,7 +93,7 @@ class _Comparison:
         """`pool` has the reader's file and its imports."""
         self._pool = pool
         self._budget = budget
-        self.assumptions = Assumptions(budget)
+        self.assumptions = ComparisonCache(budget)
 
     def of_scope(self, written: Any) -> Iterator[Conflict]:
         """Compare all written messages, including nested messages, because a record can hold any of them."""

@@ -19,7 +19,7 @@ from google.protobuf.message import DecodeError
 
 from ottla.schemas.errors import Code, InvalidSchema, Refusal, shown
 from ottla.schemas.parsed import Dependencies
-from ottla.schemas.protobuf.spellings import mark_map_entries, restore_map_entries
+from ottla.schemas.protobuf.canonical_form import mark_map_entries, restore_map_entries
 
 FILE_NAME: Final = "default"
 """The name under which a schema is compiled. A registered schema has no file name."""

@@ -7,8 +7,8 @@ from google.protobuf.descriptor_pool import DescriptorPool
 
 from ottla.schemas.errors import InvalidSchema, shown
 from ottla.schemas.parsed import Dependencies, Parsed
+from ottla.schemas.protobuf.canonical_form import canonical
 from ottla.schemas.protobuf.compiler import FILE_NAME, compile_file, serialized_file
-from ottla.schemas.protobuf.spellings import canonical
 from ottla.schemas.protobuf.write import write
 
 

@@ -8,7 +8,7 @@ from ottla.schemas.errors import Code, Refusal
 from ottla.schemas.schema import LATEST, Version
 from ottla.schemas.subjects import records
 from ottla.schemas.subjects.change import SubjectChange, check_writable
-from ottla.schemas.subjects.finding import find_version, find_versions
+from ottla.schemas.subjects.lookup import find_version, find_versions
 from ottla.schemas.subjects.state import State
 
 _SOFT_DELETED = "was soft deleted. Set permanent=true to delete permanently"

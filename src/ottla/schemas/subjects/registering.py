@@ -8,7 +8,7 @@ from ottla.schemas.errors import Code, InvalidSchema, Refusal, shown
 from ottla.schemas.schema import LATEST, NUMBER_MAX, Reference, SchemaDefinition, Version
 from ottla.schemas.subjects.change import SubjectChange, check_writable
 from ottla.schemas.subjects.compatibility import incompatibilities
-from ottla.schemas.subjects.finding import find_version, find_versions
+from ottla.schemas.subjects.lookup import find_version, find_versions
 from ottla.schemas.subjects.parser import Parser
 from ottla.schemas.subjects.records import version_record
 from ottla.schemas.subjects.state import State

@@ -364,7 +364,7 @@ class Connection(asyncio.BufferedProtocol):
             self._shared.request_memory.hold_started(self.session, self.transport, size)
         response = WaitingResponse(deferred, is_for_produce)
         self._responses.append(response)
-        deferred.read(partial(self._on_settled, response), self.fail)
+        deferred.on_result(partial(self._on_settled, response), self.fail)
 
     def _on_settled(self, response: WaitingResponse, frame: ResponseFrame) -> None:
         response.deferred = None

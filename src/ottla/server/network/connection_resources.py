@@ -8,7 +8,7 @@ from ottla.protocol.authorization import Session
 from ottla.server.network.loop_batch import LoopBatch
 from ottla.server.network.receive_buffers import ReceiveBuffers
 from ottla.server.network.request_memory import RequestMemory
-from ottla.server.network.turns import Turns
+from ottla.server.network.turns import FairScheduler
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadlines
 from ottla.server.runtime.response_memory import ResponseMemory
@@ -26,7 +26,7 @@ class ConnectionResources:
     ) -> None:
         """`start_together` handles the gathered requests of several connections."""
         self.batch = LoopBatch(clock, start_together)
-        self.turns = Turns(clock)
+        self.turns = FairScheduler(clock)
         self.buffers = ReceiveBuffers()
         self.request_memory = RequestMemory(deadlines)
         self.response_memory = response_memory

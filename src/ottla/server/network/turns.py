@@ -24,7 +24,7 @@ _S_PER_BYTE: Final = 1e-6
 
 
 class WaitingConnection(Protocol):
-    """The interface of a connection that `Turns` schedules."""
+    """The interface of a connection that `FairScheduler` schedules."""
 
     session: Session
     last_turn_s: float
@@ -34,7 +34,7 @@ class WaitingConnection(Protocol):
         """Start waiting requests for one slice of time. Does nothing if none can start."""
 
 
-class Turns:
+class FairScheduler:
     """Fair scheduler for the connections of one node that have requests ready to start."""
 
     def __init__(self, clock: Clock) -> None:

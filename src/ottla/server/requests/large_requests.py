@@ -163,7 +163,7 @@ class LargeRequests:
 
         def deliver(task: "asyncio.Task[Deferred[Result]]") -> None:
             if not task.cancelled() and task.exception() is None:
-                task.result().read(result.settle, result.fail)
+                task.result().on_result(result.settle, result.fail)
 
         self._tasks.start_for_client(work, result.fail).add_done_callback(deliver)
         return result

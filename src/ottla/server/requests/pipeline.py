@@ -42,7 +42,7 @@ from ottla.server.requests.large_requests import LargeRequests
 from ottla.server.requests.request_limits import SMALL_ELEMENTS_MAX
 from ottla.server.requests.request_metrics import RequestCounts, count_errors, fetch_name
 from ottla.server.requests.steps import Item, Result, Steps
-from ottla.server.requests.throttler import Used, is_charged
+from ottla.server.requests.throttler import QuotaUsage, is_charged
 from ottla.server.runtime.limited_log import LimitedLog
 
 _log = logging.getLogger("ottla.server")
@@ -217,7 +217,7 @@ class RequestPipeline:
             and is_charged(name, context.connection)
             and (quotas := context.quotas) is not None
         ):
-            used = Used(size if key == _PRODUCE else 0, self._clock.mono_s() - context.started_s)
+            used = QuotaUsage(size if key == _PRODUCE else 0, self._clock.mono_s() - context.started_s)
             connection = None if context.is_forwarded else context.connection
             charge = partial(self.services.throttler.charge, quotas, used, connection)
             response = response.then(charge) if isinstance(response, Deferred) else charge(response)

@@ -25,7 +25,7 @@ _WITHOUT_QUOTA: Final = frozenset({*_OF_BROKERS, *_OF_QUORUM, "SaslHandshake", "
 Response = Message | FileBackedResponse | None
 
 
-class Used(NamedTuple):
+class QuotaUsage(NamedTuple):
     """The resources that one request has used, which count against quotas."""
 
     produced_bytes: int
@@ -95,7 +95,7 @@ class Throttler:
         return Mutations(quota, self._clock, is_strict=is_strict)
 
     def charge(
-        self, quotas: ClientQuotas, used: Used, connection: Connection | None, response: Response
+        self, quotas: ClientQuotas, used: QuotaUsage, connection: Connection | None, response: Response
     ) -> Response:
         """Count a request whose response is ready. Return the response with the time to wait.
 

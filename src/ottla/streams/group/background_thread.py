@@ -9,7 +9,7 @@ from collections.abc import Coroutine
 from contextlib import suppress
 from typing import Any
 
-from ottla.client.blocking.calling import background_loop
+from ottla.client.blocking.loop_bridge import background_loop
 
 
 async def run_in_background_thread(work: Coroutine[Any, Any, None]) -> None:

@@ -10,7 +10,7 @@ from ottla.client.core.settings import check_choice
 from ottla.protocol.records.records import Header
 from ottla.streams.processor_api.stores import Opened, ProcessorStore
 from ottla.streams.processor_api.write_back_cache import WriteBackCache
-from ottla.streams.processors.copying import copy_of
+from ottla.streams.processors.deep_copy import copy_of
 from ottla.streams.state.window_definitions import check_positive, milliseconds
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.topology.table_values import ValueGetter

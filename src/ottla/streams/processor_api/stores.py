@@ -9,7 +9,7 @@ from typing import Any, Generic, Protocol, TypeVar, cast
 
 from ottla.client.serdes.serde import Serde, serde_for
 from ottla.streams.processor_api.write_back_cache import WriteBackCache
-from ottla.streams.processors.copying import IMMUTABLE
+from ottla.streams.processors.deep_copy import IMMUTABLE
 from ottla.streams.state.expiring import key_value_store
 from ottla.streams.state.segments import TIME_MAX
 from ottla.streams.state.sessions import SessionStore

@@ -5,7 +5,7 @@ from functools import partial
 from types import CoroutineType
 from typing import Any
 
-from ottla.streams.processors.copying import copy_of, with_copies
+from ottla.streams.processors.deep_copy import copy_of, with_copies
 from ottla.streams.topology.graph import ProcessorContext, ProcessorFactory, RecordHandler
 from ottla.streams.topology.user_function import UserFunction, check_has_run, holds
 

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from inspect import isawaitable
 from typing import Any, Final, NamedTuple
 
-from ottla.client.core.failure_policy import CallOverdue, SkippedByOperator
+from ottla.client.core.failure_policy import HandlerTimedOut, SkippedByOperator
 from ottla.client.runtime.timed_call import TimedCall
 from ottla.client.runtime.timeouts import Timeouts
 from ottla.streams.runtime.progress import Progress
@@ -120,8 +120,10 @@ class _StageCalls:
                     self._cancelled.append(timed)
                 self._longest_s = max(self._longest_s, self._now_s() - began_s)
 
-    def _overdue(self) -> CallOverdue:
-        return CallOverdue(f"A call did not finish within handler_timeout_ms={self._timeouts.timeout_ms}.")
+    def _overdue(self) -> HandlerTimedOut:
+        return HandlerTimedOut(
+            f"A call did not finish within handler_timeout_ms={self._timeouts.timeout_ms}."
+        )
 
     def _fail(self, at: int, error: Exception) -> None:
         call = self._calls[at]

@@ -11,7 +11,7 @@ from ottla.client.consuming.assigned_partitions import seek_in_topic
 from ottla.client.core.cluster_view import ClusterView
 from ottla.protocol.ids import TopicPartition
 from ottla.streams.group.tasks import TaskId
-from ottla.streams.runtime.retries import RegistryWait, outlast_outages
+from ottla.streams.runtime.retries import RegistryWait, retry_during_outages
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.runtime.task_manager import StateFactory
 from ottla.streams.tasks.task import StreamTask
@@ -68,7 +68,7 @@ class GlobalTables:
         for topic, subtopology in by_topic.items():
             self._by_topic[topic] = await self._open(subtopology, changelog_ids(view, [view.topic_id(topic)]))
             self._topic_ids[topic] = view.topic_id(topic)
-        await outlast_outages(partial(self._seek, consumer))
+        await retry_during_outages(partial(self._seek, consumer))
         while any(
             (consumer.position(partition) or 0) < offset_range.end
             for partition, offset_range in self._offset_ranges.items()
@@ -85,7 +85,7 @@ class GlobalTables:
         while self.tasks:
             await self._update(consumer, timeout_ms=_POLL_MS)
             if sum(len(view.partitions_of(topic)) for topic in self._by_topic) > len(self._offset_ranges):
-                await outlast_outages(partial(self._seek, consumer))
+                await retry_during_outages(partial(self._seek, consumer))
 
     def close(self) -> None:
         self.stores.clear()
@@ -155,7 +155,7 @@ class GlobalTables:
         try:
             records = await consumer.poll(timeout_ms=timeout_ms)
         except POSITION_LOST:
-            await outlast_outages(partial(self._seek, consumer))
+            await retry_during_outages(partial(self._seek, consumer))
             return
         for record in records:
             task = self._by_topic[record.topic]

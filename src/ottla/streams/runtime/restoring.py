@@ -23,7 +23,7 @@ from ottla.streams.group.restore_progress import RestoreProgress
 from ottla.streams.group.tasks import ChangelogProgress, TaskId
 from ottla.streams.queries.replicas import Replica
 from ottla.streams.runtime.metrics import StreamsMetrics
-from ottla.streams.runtime.retries import outlast_outages
+from ottla.streams.runtime.retries import retry_during_outages
 from ottla.streams.state.key_value import log_nothing
 from ottla.streams.state.task_state import TaskState
 from ottla.streams.tasks.sources import restore_if_decodable
@@ -208,7 +208,7 @@ class Restorer:
 
     async def run(self) -> None:
         """Read changelogs until cancelled. Raises TopologyError, ApiError."""
-        self._background.start(outlast_outages(self._follow_committed_offsets))
+        self._background.start(retry_during_outages(self._follow_committed_offsets))
         try:
             while True:
                 if self._failure is not None:
@@ -227,7 +227,7 @@ class Restorer:
         if copy.lookup is not None:
             copy.lookup.cancel()
         copy.start = None
-        copy.lookup = self._background.start(outlast_outages(partial(self._start_reading, copy)))
+        copy.lookup = self._background.start(retry_during_outages(partial(self._start_reading, copy)))
 
     async def _start_reading(self, copy: StateCopy) -> None:
         """Find the offsets from which to read.

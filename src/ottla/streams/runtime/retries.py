@@ -27,16 +27,16 @@ from ottla.client.core.batch_sizes import BatchSizes
 from ottla.client.core.failure_policy import (
     NOT_FAILED,
     Action,
-    CallOverdue,
     Decision,
     FailurePolicy,
+    HandlerTimedOut,
     SkippedByOperator,
     wait_for_outage,
 )
 from ottla.client.core.shared_backoff import SharedBackoff
-from ottla.client.dead_letters.requests import Requests
+from ottla.client.dead_letters.requests import OperatorRequests
 from ottla.client.serdes.serde import RegistryError
-from ottla.streams.tasks.call_memo import Successes
+from ottla.streams.tasks.call_memo import CompletedCalls
 from ottla.streams.topology.failures import Failure, is_fatal
 from ottla.streams.topology.work import (
     HeldResult,
@@ -78,12 +78,12 @@ class Retries:
     def __init__(self, policy: FailurePolicy, *, can_skip: bool) -> None:
         self._policy = policy
         self._can_skip = can_skip
-        self.requests = Requests()
+        self.requests = OperatorRequests()
         self._decisions: dict[Identity, Decision] = {}
         """The history of all unfinished work that has failed. Each position is also in `successes`."""
         self._given_up: dict[Identity, Exception] = {}
         """The work to skip when its task reaches it again, with the error for its dead letter."""
-        self.successes: dict[Position, Successes] = {}
+        self.successes: dict[Position, CompletedCalls] = {}
         """For each position at which a task has failed. The tasks read and fill them."""
         self._recoveries: dict[str, _Recovery] = {}
         """By task id, the oldest failure first."""
@@ -106,7 +106,7 @@ class Retries:
             return _NextStep(decision)
         if isinstance(error, RegistryError):  # the record may be valid
             return _NextStep(wait_for_outage(previous))
-        if isinstance(error, CallOverdue | SkippedByOperator) and not is_given_up:
+        if isinstance(error, HandlerTimedOut | SkippedByOperator) and not is_given_up:
             return _NextStep(previous._replace(action=Action.RETRY, delay_ms=0), is_deferred_skip=True)
         return _NextStep(decision)
 
@@ -126,7 +126,7 @@ class Retries:
         `has_progressed` says that other calls of the same attempt have succeeded for the first time.
         """
         identity = identity_of(failure.work)
-        successes = self.successes.setdefault(position_of(failure.work), Successes())
+        successes = self.successes.setdefault(position_of(failure.work), CompletedCalls())
         previous = self._decisions.get(identity, NOT_FAILED)
         if successes.has_grown() or has_progressed:  # the other system responds, so its back-off starts again
             self._decisions[identity] = previous._replace(outages=0)
@@ -207,7 +207,7 @@ class Retries:
         assert failed <= self.successes.keys(), "the attempts and the successes at a position end together"
 
 
-async def outlast_outages(work: Callable[[], Awaitable[None]]) -> None:
+async def retry_during_outages(work: Callable[[], Awaitable[None]]) -> None:
     """Repeat background work for as long as it fails because the brokers are unavailable."""
     while True:
         with suppress(CallTimedOut):  # the call has backed off, and the client has logged the outage

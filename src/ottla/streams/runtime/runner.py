@@ -64,7 +64,7 @@ from ottla.streams.runtime.progress import Progress
 from ottla.streams.runtime.purging import purge_repartition_topics
 from ottla.streams.runtime.replay_queue import DeadLetterReplays
 from ottla.streams.runtime.restoring import Restorer
-from ottla.streams.runtime.retries import RegistryWait, Retries, outlast_outages
+from ottla.streams.runtime.retries import RegistryWait, Retries, retry_during_outages
 from ottla.streams.runtime.skipping import Skipper
 from ottla.streams.runtime.state_directory import StateDirectory
 from ottla.streams.runtime.task_executor import MustAbort, TaskExecutor
@@ -395,7 +395,7 @@ class Runner:
         check_formats(self._topology, metadata)
         check_table_aggregations(self._topology, committed)  # first: rewinding a table would count twice
         check_tables_are_complete(self._topology, committed, cluster_of(consumers[0]).address)
-        await outlast_outages(
+        await retry_during_outages(
             partial(check_tasks, cluster_of(consumers[0]), self._topology, self._settings, committed)
         )
         await extend_changelogs(cluster_of(consumers[0]), self._topology, metadata)
@@ -414,7 +414,7 @@ class Runner:
         return {*self.global_tables.topics, *(partition.topic for partition in self._manager.absent_inputs)}
 
     async def _check_takeover(self, cluster: Cluster) -> None:
-        await outlast_outages(partial(check_takeover, cluster, self._topology, self._settings))
+        await retry_during_outages(partial(check_takeover, cluster, self._topology, self._settings))
         self._can_take_over = True
 
     async def _check_removed_repartitions(self) -> None:

@@ -17,7 +17,7 @@ from ottla.streams.settings import StreamsSettings
 from ottla.streams.state.disk import DiskState
 from ottla.streams.state.rocksdb import RocksState
 from ottla.streams.state.task_state import MemoryState, TaskState
-from ottla.streams.tasks.call_memo import Successes
+from ottla.streams.tasks.call_memo import CompletedCalls
 from ottla.streams.tasks.lanes import Lanes
 from ottla.streams.tasks.task import StreamTask
 from ottla.streams.topics.start_offsets import TaskStart
@@ -55,7 +55,7 @@ class TaskManager:
         restorer: Restorer,
         global_stores: Mapping[str, Any],
         now_ms: Callable[[], int],
-        successes: Mapping[Position, Successes],
+        successes: Mapping[Position, CompletedCalls],
     ) -> None:
         self._topology = topology
         self._skipper = skipper

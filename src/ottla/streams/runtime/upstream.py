@@ -26,7 +26,7 @@ _log = logging.getLogger("ottla.streams")
 Result = TypeVar("Result")
 
 
-class Standstill(NamedTuple):
+class StalledPosition(NamedTuple):
     """The first unprocessed record of a partition, and since when it is the first, in monotonic seconds."""
 
     since_s: float
@@ -48,7 +48,7 @@ class Upstream:
         """The event time at which the first of the other results that are held back for `topics` is due."""
         self._topology = topology
         self._cluster = cluster
-        self.standstill: Standstill | None = None
+        self.standstill: StalledPosition | None = None
         """Among the partitions that the check waits for, the one that has not moved for the longest time."""
 
     async def wait_for(self, subtopologies: Sequence[Subtopology]) -> None:
@@ -64,7 +64,7 @@ class Upstream:
         """Wait until the application has processed the current records, also those of open transactions."""
         ranges = await find_offset_ranges(self._cluster, partitions)
         ends = {partition: offset_range.end for partition, offset_range in ranges.items()}
-        behind: dict[TopicPartition, Standstill] = {}
+        behind: dict[TopicPartition, StalledPosition] = {}
         delay_s = _FIRST_DELAY_S
         while ends:
             committed = await self._cluster.call(fetch_offsets(self._topology.application_id, list(ends)))
@@ -77,7 +77,7 @@ class Upstream:
                     self.held_ms = min(self.held_ms, held_ms)
                     del ends[partition]
                 elif partition not in behind or behind[partition].offset != offset:
-                    behind[partition] = Standstill(asyncio.get_running_loop().time(), partition, offset)
+                    behind[partition] = StalledPosition(asyncio.get_running_loop().time(), partition, offset)
             self.standstill = min((behind[partition] for partition in ends), default=None)
             if ends:
                 await asyncio.sleep(delay_s)

@@ -27,7 +27,7 @@ class WallTimerCall(NamedTuple):
 
 
 @dataclass(slots=True)
-class Successes:
+class CompletedCalls:
     """What the attempts at one position have achieved. It is kept until that position is passed."""
 
     results: dict[Identity, dict[_CallId, Any]] = field(default_factory=lambda: defaultdict(dict))
@@ -52,7 +52,7 @@ class Slot(NamedTuple):
 class CallMemo:
     """One task's view of the successes of earlier attempts."""
 
-    def __init__(self, successes: Mapping[Position, Successes]) -> None:
+    def __init__(self, successes: Mapping[Position, CompletedCalls]) -> None:
         self.successes = successes
         """Only the positions at which a task waits. So the first attempt remembers nothing."""
         self.passed: set[Position] = set()

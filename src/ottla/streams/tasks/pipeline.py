@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple
 
 from ottla.protocol.records.records import Header
 from ottla.streams.topology.graph import Source, Subtopology, Topology
-from ottla.streams.topology.work import Current, Work
+from ottla.streams.topology.work import TaskActivity, Work
 
 _NO_OWNER: Final = 0
 """The steps of the final stage write dead letters, and belong to no work that could be skipped."""
@@ -59,7 +59,7 @@ class QueuedStep(NamedTuple):
 class Pipeline:
     """A task's stages and their queue. A task without asynchronous steps has only stage 0."""
 
-    def __init__(self, topology: Topology, subtopology: Subtopology, current: Current) -> None:
+    def __init__(self, topology: Topology, subtopology: Subtopology, current: TaskActivity) -> None:
         names = [node.name for node in subtopology.nodes]
         self.concurrency = {
             name: topology.async_steps[name] for name in names if name in topology.async_steps

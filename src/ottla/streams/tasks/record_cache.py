@@ -14,7 +14,7 @@ from typing import Any, Final
 from ottla.client.serdes.serde import Serde, nullable
 from ottla.protocol.records.records import Header
 from ottla.streams.topology.graph import RecordHandler
-from ottla.streams.topology.work import Current
+from ottla.streams.topology.work import TaskActivity
 
 _ENTRY_BYTES: Final = 500
 """The memory of an entry on Python 3.14, which needs most, without the content of key, values and headers."""
@@ -32,7 +32,7 @@ _Entry = tuple[bytes | None, bytes | None, int, tuple[Header, ...], int]
 class RecordCache:
     """The changes that the tables of one task have not forwarded yet."""
 
-    def __init__(self, current: Current) -> None:
+    def __init__(self, current: TaskActivity) -> None:
         self._current = current
         self.bytes_max = 0
         """With 0, tables forward each change at once. Set it to 0 only while the cache is empty."""
@@ -42,7 +42,7 @@ class RecordCache:
         """The merged changes of earlier batches, the least recently changed first."""
         self.size_bytes = 0
 
-    def holding_back(
+    def caching_forwarder(
         self, forward: RecordHandler, key_serde: Serde[Any], value_serde: Serde[Any]
     ) -> RecordHandler:
         """Return the function with which a table passes its changes through the cache to `forward`."""

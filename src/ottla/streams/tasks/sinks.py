@@ -18,7 +18,7 @@ from ottla.streams.topology.failures import InvalidResult
 from ottla.streams.topology.graph import ChoosingSink, Partitioner, RecordHandler, Sink, Topology
 from ottla.streams.topology.ordering import ordered_topics
 from ottla.streams.topology.types import check_is_topic
-from ottla.streams.topology.work import Current
+from ottla.streams.topology.work import TaskActivity
 
 _CONVERT_FIRST: Final = (
     ". Values must pass through an internal topic unchanged. Before this step, use `map_values` to convert "
@@ -29,7 +29,7 @@ _CONVERT_FIRST: Final = (
 def start_sink(
     sink: Sink | ChoosingSink,
     topology: Topology,
-    current: Current,
+    current: TaskActivity,
     add: Callable[[EncodedRecord], None],
 ) -> RecordHandler:
     """Return the function that encodes a record, with the `current` headers, and passes it to `add`."""

@@ -14,7 +14,7 @@ from ottla.streams.processors.idling import CaughtUp
 from ottla.streams.state.expiring import ExpiringStore
 from ottla.streams.state.journal import Journal
 from ottla.streams.state.task_state import TaskState
-from ottla.streams.tasks.call_memo import CallMemo, Successes
+from ottla.streams.tasks.call_memo import CallMemo, CompletedCalls
 from ottla.streams.tasks.clock import TaskClock
 from ottla.streams.tasks.effects import Effects
 from ottla.streams.tasks.lanes import Lanes
@@ -33,7 +33,7 @@ from ottla.streams.topology.graph import RecordHandler, Source, Subtopology, Tim
 from ottla.streams.topology.offset_metadata import OffsetMetadata
 from ottla.streams.topology.ordering import tables_first
 from ottla.streams.topology.stored_formats import empty_state_advice
-from ottla.streams.topology.work import CacheFlush, Current, Position
+from ottla.streams.topology.work import CacheFlush, Position, TaskActivity
 
 _Decoder = Callable[[bytes | None], Any]
 _StartedSource = tuple[_Decoder, _Decoder, TimestampExtractor | None, RecordHandler, tuple[str, ...]]
@@ -57,7 +57,7 @@ class StreamTask:
         state: TaskState,
         skipper: SkipPolicy | None,
         metadata: OffsetMetadata | None = None,
-        successes: Mapping[Position, Successes] | None = None,
+        successes: Mapping[Position, CompletedCalls] | None = None,
     ) -> None:
         """`now_ms` is the time by the wall clock.
 
@@ -72,7 +72,7 @@ class StreamTask:
         self.subtopology = subtopology
         self._metadata = metadata or OffsetMetadata()
         self.clock = TaskClock(now_ms, self._metadata.times, self._metadata.due_ms)
-        self.current = Current(partition, CacheFlush(partition))
+        self.current = TaskActivity(partition, CacheFlush(partition))
         self.pipeline = Pipeline(topology, subtopology, self.current)
         self.cache = RecordCache(self.current)
         self.memo = CallMemo({} if successes is None else successes)

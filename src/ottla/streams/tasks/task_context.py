@@ -5,7 +5,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Literal
 
 from ottla.protocol.records.records import Header
-from ottla.streams.processors.copying import with_copies
+from ottla.streams.processors.deep_copy import with_copies
 from ottla.streams.tasks.call_memo import WallTimerCall
 from ottla.streams.tasks.sinks import start_sink
 from ottla.streams.topology.graph import (
@@ -69,7 +69,7 @@ class TaskContext:
         late_steps = [child for child in children if isinstance(child, Processor) and child.gets_late_records]
         self.forward = self._connect([child for child in children if child not in late_steps])
         if serdes := task.topology.cached_serdes(node.name):
-            self.forward = task.cache.holding_back(self.forward, *serdes)
+            self.forward = task.cache.caching_forwarder(self.forward, *serdes)
         if node.name in task.topology.timed_steps:
             self.forward = self._memoized(self.forward)
         self.only_writes = all(map(partial(_is_plain_sink, task, node), children))

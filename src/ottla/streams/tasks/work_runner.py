@@ -19,7 +19,7 @@ from ottla.streams.topology.failures import (
     run_steps,
 )
 from ottla.streams.topology.graph import Subtopology, Topology
-from ottla.streams.topology.work import CacheFlush, Current, StepWork, Work, describe_work
+from ottla.streams.topology.work import CacheFlush, StepWork, TaskActivity, Work, describe_work
 
 
 class WorkRunner:
@@ -30,7 +30,7 @@ class WorkRunner:
         topology: Topology,
         subtopology: Subtopology,
         *,
-        current: Current,
+        current: TaskActivity,
         effects: Effects,
         pipeline: Pipeline,
         clock: TaskClock,

@@ -88,7 +88,7 @@ def describe_work(work: Work) -> str:
 
 
 @dataclass(slots=True)
-class Current:
+class TaskActivity:
     """What a task is doing now. Its steps, sinks and queues share this object."""
 
     partition: int

@@ -44,7 +44,7 @@ class Driver(ABC):
     def __init__(
         self, connector: type[Connector], config: Config, plugins: Sequence[type[Plugin]], timeout_s: float
     ) -> None:
-        self._worker = WorkerConfig.configured(_WORKER)
+        self._worker = WorkerConfig.from_properties(_WORKER)
         self._worker.plugins = Plugins(self._worker.plugin_path, known=[connector, *plugins])
         texts = {key: _text(value) for key, value in config.items()}
         self._properties = {"name": self.connector, "connector.class": connector.class_name, **texts}

@@ -8,8 +8,8 @@ from typing import Final, NamedTuple
 
 from ottla.connect.api.connector import Source
 from ottla.connect.api.errors import DataError, Retry, TaskStopped, explain
-from ottla.connect.api.passing import check_positions
 from ottla.connect.api.plugin import Plugin
+from ottla.connect.api.record_guard import check_positions
 from ottla.connect.api.records import Position, SourceRecord
 from ottla.connect.api.source_calls import SourceCalls
 from ottla.connect.core.source_offsets import SourceOffset, decode_offset, encode_key, encode_offset
@@ -122,7 +122,7 @@ class SourceDriver(Driver):
         self.activity = activity
 
     async def advance(self, partition: Position, offset: Position | None) -> None:
-        self._buffer.append(_Buffered(None, self._note(SourceOffset(partition, offset))))
+        self._buffer.append(_Buffered(None, self._round_trip_offset(SourceOffset(partition, offset))))
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
@@ -208,10 +208,10 @@ class SourceDriver(Driver):
     def _accept(self, record: SourceRecord, on_durable: Callable[[], object] | None) -> None:
         offset = SourceOffset(record.source_partition, record.source_offset)
         self._buffer.append(
-            _Buffered(record, None if offset.offset is None else self._note(offset), on_durable)
+            _Buffered(record, None if offset.offset is None else self._round_trip_offset(offset), on_durable)
         )
 
-    def _note(self, offset: SourceOffset) -> SourceOffset:
+    def _round_trip_offset(self, offset: SourceOffset) -> SourceOffset:
         """Return the offset as it reads back from Kafka. Raises ConnectError, as a worker does."""
         check_positions(*offset)
         _, copy = decode_offset(*encode_offset("", offset))

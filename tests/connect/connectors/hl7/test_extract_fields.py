@@ -100,7 +100,7 @@ def test_an_instant_before_the_year_1_is_rejected() -> None:
 )
 def test_inconsistent_settings_are_rejected(settings: dict[str, str], message: str) -> None:
     with pytest.raises(ConfigException, match=message):
-        ExtractHl7Fields.configured({"fields": ",".join(FIELDS), **settings})
+        ExtractHl7Fields.from_properties({"fields": ",".join(FIELDS), **settings})
 
 
 def test_dates_need_no_time_zone() -> None:

@@ -95,12 +95,12 @@ def test_setting_a_field_replaces_the_part_that_its_path_names(
     field: str, value: str, expected: bytes
 ) -> None:
     record = Record(topic="t", value=admission(name="Zoë^Jo"))
-    assert SetHl7Field.configured({"field": field, "value": value}).apply(record).value == expected
+    assert SetHl7Field.from_properties({"field": field, "value": value}).apply(record).value == expected
 
 
 def edited(segments: str, properties: dict[str, str]) -> str:
     record = Record(topic="t", value=f"MSH|^~\\&\r{segments}")
-    return str(SetHl7Field.configured(properties).apply(record).value).partition("\r")[2]
+    return str(SetHl7Field.from_properties(properties).apply(record).value).partition("\r")[2]
 
 
 @pytest.mark.parametrize(
@@ -135,4 +135,4 @@ def test_a_star_sets_every_segment_or_repetition(field: str, expected: str) -> N
 
 def test_a_path_for_one_value_refuses_a_star() -> None:
     with pytest.raises(ConfigException, match="only in a path that is set"):
-        SetHl7Field.configured({"field": "OBX-5", "value.from": "OBX[*]-3"})
+        SetHl7Field.from_properties({"field": "OBX-5", "value.from": "OBX[*]-3"})

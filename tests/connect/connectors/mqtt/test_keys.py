@@ -17,7 +17,7 @@ def test_a_scheme_has_its_default_port() -> None:
 )
 def test_a_wrong_uri_is_refused_and_not_quoted(uri: str) -> None:
     with pytest.raises(ConfigException, match="must have the form") as caught:
-        MqttSourceConnector.configured(LEAST | {"mqtt.server.uri": uri})
+        MqttSourceConnector.from_properties(LEAST | {"mqtt.server.uri": uri})
     assert "secret" not in str(caught.value)
 
 
@@ -38,15 +38,15 @@ def test_a_wrong_uri_is_refused_and_not_quoted(uri: str) -> None:
 )
 def test_a_value_that_would_not_apply_is_refused(key: str, value: str, reason: str) -> None:
     with pytest.raises(ConfigException, match=reason):
-        MqttSourceConnector.configured(LEAST | {key: value})
+        MqttSourceConnector.from_properties(LEAST | {key: value})
 
 
 @pytest.mark.parametrize(("filters", "count"), [("a,b", 1), ("a,$share/g/b", 3)])
 def test_only_shared_subscriptions_have_several_tasks(filters: str, count: int) -> None:
-    assert len(MqttSourceConnector.configured(LEAST | {"mqtt.topics": filters}).split(3)) == count
+    assert len(MqttSourceConnector.from_properties(LEAST | {"mqtt.topics": filters}).split(3)) == count
 
 
 def test_tasks_of_connectors_with_similar_names_have_different_client_ids() -> None:
-    source = MqttSourceConnector.configured(LEAST)
+    source = MqttSourceConnector.from_properties(LEAST)
     ids = [source.client_id(name, task) for name in ("ward", "ward-1", "1-ward") for task in range(3)]
     assert len(set(ids)) == len(ids)

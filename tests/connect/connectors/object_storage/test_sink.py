@@ -243,7 +243,7 @@ def test_a_type_that_parquet_does_not_have_affects_only_its_record(tmp_path: Pat
 )
 def test_a_value_that_would_not_apply_is_refused(keys: dict[str, str], reason: str) -> None:
     with pytest.raises(ConfigException, match=reason) as caught:
-        S3SinkConnector.configured({"s3.bucket.name": "archive"} | keys)
+        S3SinkConnector.from_properties({"s3.bucket.name": "archive"} | keys)
     assert "private" not in str(caught.value)
 
 
@@ -259,7 +259,7 @@ def test_the_longest_topics_have_objects_of_their_own(tmp_path: Path) -> None:
 
 def test_a_folder_with_a_name_that_no_disk_takes_is_refused(tmp_path: Path) -> None:
     with pytest.raises(ConfigException, match="1 to 255"):
-        S3SinkConnector.configured({"store.folder": str(tmp_path), "topics.dir": "d" * 256})
+        S3SinkConnector.from_properties({"store.folder": str(tmp_path), "topics.dir": "d" * 256})
 
 
 def test_milliseconds_in_a_text_are_not_taken_for_a_date_of_the_year_1712(tmp_path: Path) -> None:
@@ -350,7 +350,7 @@ def test_uploads_and_copies_ask_for_encryption() -> None:
             "aws.access.key.id": "a",
             "aws.secret.access.key": "b",
         }
-        store = S3SinkConnector.configured(
+        store = S3SinkConnector.from_properties(
             keys | {"s3.ssea.name": "aws:kms", "s3.sse.kms.key.id": "k"}
         ).new_store()
         await store.put("a", b"1")

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, strategies
 
 from ottla.connect import ConnectError
-from ottla.connect.connectors.postgres import texts
+from ottla.connect.connectors.postgres import text_format
 from ottla.connect.connectors.postgres.pgoutput import parse_copy_row
 from ottla.connect.connectors.postgres.progress import CaptureProgress, KeyPart, from_debezium
 from ottla.connect.connectors.typed_fields.debezium import EPOCH
@@ -13,22 +13,28 @@ from ottla.connect.connectors.typed_fields.debezium import EPOCH
 @given(strategies.datetimes())
 def test_a_timestamp_becomes_its_microseconds(moment: datetime) -> None:
     expected = (moment - EPOCH) // timedelta.resolution
-    assert texts.timestamp_us(str(moment)) == expected
-    assert texts.days(str(moment.date())) * texts.DAY_US + texts.time_us(str(moment.time())) == expected
+    assert text_format.timestamp_us(str(moment)) == expected
+    assert (
+        text_format.days(str(moment.date())) * text_format.DAY_US + text_format.time_us(str(moment.time()))
+        == expected
+    )
 
 
 def test_years_beyond_those_of_python_are_counted() -> None:
-    assert texts.days("0001-12-31 BC") == texts.days("0001-01-01") - 1
-    assert texts.timestamp_us("10000-01-01 00:00:00") == (texts.days("9999-12-31") + 1) * texts.DAY_US
-    assert texts.zoned_timestamp("0002-01-01 00:00:00+00 BC", 0) == "-0001-01-01T00:00:00Z"
+    assert text_format.days("0001-12-31 BC") == text_format.days("0001-01-01") - 1
+    assert (
+        text_format.timestamp_us("10000-01-01 00:00:00")
+        == (text_format.days("9999-12-31") + 1) * text_format.DAY_US
+    )
+    assert text_format.zoned_timestamp("0002-01-01 00:00:00+00 BC", 0) == "-0001-01-01T00:00:00Z"
 
 
 def test_a_zoned_time_is_in_utc() -> None:
-    assert texts.zoned_time("00:10:00+05:30") == "18:40:00Z"
+    assert text_format.zoned_time("00:10:00+05:30") == "18:40:00Z"
 
 
 def test_an_array_tells_null_from_its_name() -> None:
-    assert texts.array(r'[0:3]={NULL,"NULL","","a\\\",}"}', str) == [None, "NULL", "", 'a\\",}']
+    assert text_format.array(r'[0:3]={NULL,"NULL","","a\\\",}"}', str) == [None, "NULL", "", 'a\\",}']
 
 
 def test_a_row_of_copy_tells_null_from_its_sign() -> None:

@@ -32,13 +32,14 @@ def event(op: str, before: Any = None, after: Any = None) -> Record:
 )
 def test_the_mode_decides_what_becomes_of_a_delete(keys: dict[str, str], values: list[object]) -> None:
     records = map(
-        ExtractNewRecordState.configured(keys).apply, [event("d", {"id": 1}), Record(topic="t", value=None)]
+        ExtractNewRecordState.from_properties(keys).apply,
+        [event("d", {"id": 1}), Record(topic="t", value=None)],
     )
     assert [each.value for each in records if each is not None] == values
 
 
 def test_a_row_gets_fields_of_its_event_and_chooses_its_topic() -> None:
-    extract = ExtractNewRecordState.configured({"add.fields": "op,table:of", "route.by.field": "ward"})
+    extract = ExtractNewRecordState.from_properties({"add.fields": "op,table:of", "route.by.field": "ward"})
     assert extract.apply(event("c", after={"ward": "a"})) == Record(
         topic="a", value={"ward": "a", "__op": "c", "__of": "beds"}
     )
@@ -82,7 +83,7 @@ def test_an_update_of_the_outbox_can_fail_the_task() -> None:
 
 
 def test_a_tombstone_has_the_header_of_a_delete() -> None:
-    extract = ExtractNewRecordState.configured({"add.headers": "op,table", "drop.tombstones": "false"})
+    extract = ExtractNewRecordState.from_properties({"add.headers": "op,table", "drop.tombstones": "false"})
     tombstone = extract.apply(Record(topic="t", value=None))
     assert tombstone is not None
     assert [each[:2] for each in tombstone.headers] == [("__op", "d")]
@@ -102,7 +103,7 @@ def test_an_expanded_payload_keeps_the_value_of_each_number(number: str) -> None
         event("c", after=OUTBOX | {"payload": payload})
     )
     assert routed is not None
-    data = JsonConverter.configured({"schemas.enable": "false"}).serialize(
+    data = JsonConverter.from_properties({"schemas.enable": "false"}).serialize(
         "t", routed.value_schema, routed.value
     )
     assert json.loads(data or b"", parse_float=Decimal) == json.loads(payload, parse_float=Decimal)
@@ -146,7 +147,7 @@ def test_a_payload_that_is_no_object_or_array_stays_a_text(payload: str) -> None
 )
 def test_an_added_field_never_replaces_a_column(keys: dict[str, str], column: str) -> None:
     with pytest.raises(DataError, match=f"already has a field {column}"):
-        ExtractNewRecordState.configured(keys).apply(event("c", after={column: 7}))
+        ExtractNewRecordState.from_properties(keys).apply(event("c", after={column: 7}))
 
 
 @pytest.mark.parametrize("partition", ["Jane", 1.5, True, -1])

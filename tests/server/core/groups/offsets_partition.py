@@ -131,7 +131,7 @@ class CoordinatorHost:
 
     async def result_of(self, deferred: Deferred[Any]) -> Any:
         future: asyncio.Future[Any] = self.loop.create_future()
-        deferred.read(future.set_result)
+        deferred.on_result(future.set_result)
         return await future
 
 

@@ -210,7 +210,7 @@ def test_a_response_waits_until_its_records_are_committed() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host, host.partition(PARTITION_OF_G, isr=frozenset({1, 2})))
         heard: list[object] = []
-        host.groups.submit("g", commits(5)).read(heard.append)
+        host.groups.submit("g", commits(5)).on_result(heard.append)
         await asyncio.sleep(1)
         assert heard == []
         fetched(partition, host)
@@ -225,7 +225,7 @@ def test_a_fetch_waits_until_earlier_records_are_committed() -> None:
         host.groups.submit("g", commits(5))
         await asyncio.sleep(0)
         responses: list[object] = []
-        host.groups.submit("g", fetches()).read(responses.append)
+        host.groups.submit("g", fetches()).on_result(responses.append)
         await asyncio.sleep(1)
         assert responses == [], "uncommitted offsets are not shown"
         fetched(partition, host)

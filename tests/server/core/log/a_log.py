@@ -10,7 +10,7 @@ from ottla.protocol.records.batch import BatchHeader, batches, validate
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.control import build_end_transaction
 from ottla.protocol.records.records import Record, records
-from ottla.protocol.records.work import Allowance, WithJobs
+from ottla.protocol.records.work import WithJobs, WorkBudget
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import LogConfig
 from ottla.server.core.log.loading import LoadingStep, open_log
@@ -160,11 +160,11 @@ def read_all(log: PartitionLog, start: int | None = None, max_bytes: int = 1 << 
 
 
 def first_since(log: PartitionLog, timestamp: int) -> FoundOffset | None:
-    return _run_inline(log.offset_for_timestamp(timestamp, Allowance()))
+    return _run_inline(log.offset_for_timestamp(timestamp, WorkBudget()))
 
 
 def newest_record(log: PartitionLog) -> FoundOffset | None:
-    return _run_inline(log.offset_of_max_timestamp(Allowance()))
+    return _run_inline(log.offset_of_max_timestamp(WorkBudget()))
 
 
 def headers(log: PartitionLog, start: int | None = None) -> list[BatchHeader]:

@@ -3,7 +3,7 @@
 import pytest
 
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.work import Allowance
+from ottla.protocol.records.work import WorkBudget
 from ottla.server.core.log.disk_waits import PAUSE
 from ottla.server.core.log.offset_lookup import FoundOffset, LogGone
 from ottla.server.core.log.partition_log import PartitionLog
@@ -31,28 +31,28 @@ def a_log_with_imports(count: int, *, is_remote: bool = False) -> PartitionLog:
 @pytest.mark.parametrize(("count", "pauses"), [(999, 0), (1000, 1), (2500, 2)])
 def test_a_scan_pauses_after_every_thousand_batches(count: int, pauses: int, is_remote: bool) -> None:
     log = a_log_with_imports(count, is_remote=is_remote)
-    found, waits = run(log.offset_for_timestamp(START_MS + 15, Allowance()))
+    found, waits = run(log.offset_for_timestamp(START_MS + 15, WorkBudget()))
     assert found == FoundOffset(START_MS + 20, count + 1, 0)
     assert waits == [PAUSE] * pauses
 
 
 @local_and_remote
 def test_the_largest_timestamp_is_found_without_a_long_scan(is_remote: bool) -> None:
-    allowance = Allowance()
+    allowance = WorkBudget()
     found, waits = run(a_log_with_imports(2500, is_remote=is_remote).offset_of_max_timestamp(allowance))
     assert (found, waits) == (FoundOffset(START_MS + 20, 2501, 0), [])
-    assert allowance.steps > 0.95 * Allowance.steps
+    assert allowance.steps > 0.95 * WorkBudget.steps
 
 
 def test_the_short_scans_of_one_request_do_not_add_up_to_a_long_step() -> None:
     log = a_log_with_imports(900)
-    allowance = Allowance()
+    allowance = WorkBudget()
     assert any(run(log.offset_for_timestamp(START_MS + 15, allowance))[1] for _ in range(5))
 
 
 def test_a_scan_fails_if_the_scanned_records_are_replaced() -> None:
     log = a_log_with_imports(1100)
-    steps = log.offset_for_timestamp(START_MS + 15, Allowance())
+    steps = log.offset_for_timestamp(START_MS + 15, WorkBudget())
     next(steps)
 
     log.truncate_to(Offset(5), at())

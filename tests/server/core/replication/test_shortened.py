@@ -7,7 +7,7 @@ import pytest
 from ottla.protocol.uuid import LOST_DIRECTORY, ZERO
 from ottla.server.core.metadata.brokers import BrokerRegistration, BrokersImage
 from ottla.server.core.metadata.partitions import NO_LEADER, LeaderRecoveryState, PartitionRegistration
-from ottla.server.core.replication.shortened import must_withhold
+from ottla.server.core.replication.election_guard import must_withhold
 from ottla.server.core.state_machine.maps import PersistentMap
 
 LEADERLESS = PartitionRegistration(

@@ -9,8 +9,8 @@ def test_a_result_is_delivered_whether_it_is_read_before_or_after_it_is_set() ->
     results: list[int] = []
     early, late = Deferred[int](), Deferred[int]()
     early.settle(1)
-    early.read(results.append)
-    late.read(results.append)
+    early.on_result(results.append)
+    late.on_result(results.append)
     late.settle(2)
     assert results == [1, 2]
 
@@ -19,8 +19,8 @@ def test_transformations_run_in_order_before_or_after_the_result_is_set() -> Non
     results: list[str] = []
     early, late = Deferred[int](), Deferred[int]()
     early.settle(1)
-    early.then(lambda number: number + 1).then(str).read(results.append)
-    late.then(lambda number: number + 1).then(str).read(results.append)
+    early.then(lambda number: number + 1).then(str).on_result(results.append)
+    late.then(lambda number: number + 1).then(str).on_result(results.append)
     late.settle(2)
     assert results == ["2", "3"]
 
@@ -28,7 +28,7 @@ def test_transformations_run_in_order_before_or_after_the_result_is_set() -> Non
 def test_results_are_collected_in_the_order_of_their_requests() -> None:
     results: list[list[str]] = []
     first, second = Deferred[str](), Deferred[str]()
-    all_of([first, second]).read(results.append)
+    all_of([first, second]).on_result(results.append)
     second.settle("b")
     assert results == []
     first.settle("a")
@@ -38,7 +38,7 @@ def test_results_are_collected_in_the_order_of_their_requests() -> None:
 def test_an_abandoned_result_is_not_delivered() -> None:
     results: list[int] = []
     deferred = Deferred[int]()
-    deferred.read(results.append)
+    deferred.on_result(results.append)
     deferred.abandon()
     deferred.settle(1)
     assert results == []

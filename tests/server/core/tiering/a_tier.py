@@ -10,7 +10,7 @@ from ottla.server.core.tiering import policy
 from ottla.server.core.tiering.copy_list import CopyList
 from ottla.server.core.tiering.history import History
 from ottla.server.core.tiering.layout import Indexes
-from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy
+from ottla.server.core.tiering.records import CopyState, PartitionId, RemoteSegmentMetadata
 from ottla.server.core.tiering.remote_segment import OpenCopy
 from ottla.server.core.tiering.tiered_segments import TieredSegments
 from tests.server.core.log.a_log import a_batch, a_log, at, put
@@ -42,7 +42,7 @@ class Store:
     """A `CopySource` that has everything downloaded."""
 
     def __init__(self) -> None:
-        self.copies: list[SegmentCopy] = []
+        self.copies: list[RemoteSegmentMetadata] = []
         self.opened: set[int] = set()
         """The base offsets of the copies whose indexes were needed."""
         self._content: dict[bytes, tuple[Indexes, bytes]] = {}
@@ -58,7 +58,7 @@ class Store:
             :count
         ]:
             log_file, offsets, times, *aborts = (file.read(0, file.size()) for file in segment.files)
-            copy = SegmentCopy(
+            copy = RemoteSegmentMetadata(
                 partition=PARTITION,
                 id=len(self._content).to_bytes(16),
                 base_offset=segment.base_offset,
@@ -78,11 +78,11 @@ class Store:
         log.delete_copied(history.copied_end, at())
         log.readable = TieredSegments(log, lambda: history, self)
 
-    def open(self, copy: SegmentCopy) -> OpenCopy:
+    def open(self, copy: RemoteSegmentMetadata) -> OpenCopy:
         self.opened.add(copy.base_offset)
         return OpenCopy(self._content[copy.id][0], _BLOCK_BYTES)
 
-    def block(self, copy: SegmentCopy, number: int, used: Collection[int]) -> bytes:
+    def block(self, copy: RemoteSegmentMetadata, number: int, used: Collection[int]) -> bytes:
         return self._content[copy.id][1][number * _BLOCK_BYTES :][:_BLOCK_BYTES]
 
 

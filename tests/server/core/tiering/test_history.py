@@ -11,7 +11,7 @@ from ottla.protocol.records.work import unlimited
 from ottla.server.core.log.config import FOREVER
 from ottla.server.core.tiering import policy
 from ottla.server.core.tiering.catalog import Catalog
-from ottla.server.core.tiering.layout import RemoteDamage
+from ottla.server.core.tiering.layout import CorruptRemoteSegment
 from ottla.server.core.tiering.records import CopyState, start_record, update_record
 from tests.server.core.log.a_log import (
     START_MS,
@@ -79,7 +79,7 @@ def test_offsets_without_a_copy_are_an_error_and_are_never_skipped() -> None:
     store.serve(log)
     del store.copies[1]
     store.serve(log)
-    with pytest.raises(RemoteDamage, match="no copy of the offsets 2 to 3 of orders-0"):
+    with pytest.raises(CorruptRemoteSegment, match="no copy of the offsets 2 to 3 of orders-0"):
         read_all(log)
 
 

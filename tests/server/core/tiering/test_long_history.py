@@ -15,14 +15,14 @@ from ottla.server.core.tiering import history as history_module
 from ottla.server.core.tiering import policy
 from ottla.server.core.tiering.copy_list import CopyList
 from ottla.server.core.tiering.history import History
-from ottla.server.core.tiering.records import CopyState, SegmentCopy
+from ottla.server.core.tiering.records import CopyState, RemoteSegmentMetadata
 from ottla.server.core.tiering.tiered_segments import TieredSegments
 from tests.server.core.log.a_log import a_batch, a_log, at, put
 from tests.server.core.tiering.a_tier import PARTITION, Store, a_replica, updated
 
 
-def a_copy(base: int, end: int, timestamp: int, epoch: int = 0) -> SegmentCopy:
-    return SegmentCopy(
+def a_copy(base: int, end: int, timestamp: int, epoch: int = 0) -> RemoteSegmentMetadata:
+    return RemoteSegmentMetadata(
         partition=PARTITION,
         id=b"%05d%05d%06d" % (base, end, timestamp),
         base_offset=base,

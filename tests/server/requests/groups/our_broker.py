@@ -109,7 +109,7 @@ class OurConnection:
         self._waiting.append((api, version, response))
         given = self._broker.pipeline.accept(memoryview(frame), cast("Any", self._connection))
         if isinstance(given, Deferred):
-            given.read(response.append)
+            given.on_result(response.append)
         else:
             response.append(given)
 

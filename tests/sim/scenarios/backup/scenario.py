@@ -7,7 +7,7 @@ from ottla.backup.repository.points import last_manifests, restore_points
 from ottla.backup.repository.repository import Repository
 from ottla.backup.restoring.new_cluster import NewCluster
 from ottla.backup.restoring.node import NodeToRestore
-from ottla.client.core.admin.features import Direction, update_features
+from ottla.client.core.admin.features import FeatureUpgradeType, update_features
 from ottla.protocol.ids import TopicPartition
 from ottla.sim.cluster.members import add_machines
 from ottla.sim.invariants import Invariant, Violation
@@ -34,7 +34,7 @@ class BackupRun(ClusterChainRun):
     async def _create(self) -> list[TopicPartition]:
         if self._world.seed % 2 == 0:
             admin = self._members.connect("admin")
-            lowering = update_features({"transaction.version": 1}, Direction.SAFE_DOWNGRADE)
+            lowering = update_features({"transaction.version": 1}, FeatureUpgradeType.SAFE_DOWNGRADE)
             while any((await admin.call(lowering)).values()):
                 await asyncio.sleep(0.1)
             await admin.close()

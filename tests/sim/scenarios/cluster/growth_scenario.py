@@ -107,7 +107,7 @@ class Operator:
                         with suppress(ApiError):  # only new replicas may be in sync
                             await mover.cancel(moves_in_progress(layout, goal))
                     else:
-                        await mover.reach(goal, plan_moves(layout, goal))
+                        await mover.execute_plan(goal, plan_moves(layout, goal))
                     return True
             return False
         finally:

@@ -33,7 +33,7 @@ class SimWorker:
         self._world = world
         self._name = name
         self._systems = systems
-        self._config = DistributedConfig.configured(properties)
+        self._config = DistributedConfig.from_properties(properties)
         self._config.plugins = Plugins(known=[Rows, Copies])
         self._runs: list[asyncio.Task[None]] = []
         """One task for each start.

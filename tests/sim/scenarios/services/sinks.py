@@ -158,7 +158,7 @@ class SinkTask(Reader):
 
     def _create(self) -> None:
         converter = "org.apache.kafka.connect.converters.ByteArrayConverter"
-        worker = WorkerConfig.configured(
+        worker = WorkerConfig.from_properties(
             {
                 "bootstrap.servers": SETTINGS["bootstrap_servers"],
                 "key.converter": converter,

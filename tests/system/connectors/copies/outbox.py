@@ -198,7 +198,7 @@ class Outbox:
 
     def _start(self, source: type[PostgresSource] = PostgresSource) -> None:
         keys = source.with_defaults(self.keys | {"status.update.interval.ms": "50"})
-        self._runner = runner("", source.configured(keys), keys, self.worker, self._storage)
+        self._runner = runner("", source.from_properties(keys), keys, self.worker, self._storage)
         self._task = asyncio.create_task(self._runner.run())
 
     def _has_written(self, lsn: int) -> bool:

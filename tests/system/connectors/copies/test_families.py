@@ -68,7 +68,7 @@ class Link:
 
     async def consume(self, families: Families, count: float = inf) -> None:
         """Start the sink, and kill it after `count` records, or when the copy is complete."""
-        sink = SqlSink.configured(self._keys)
+        sink = SqlSink.from_properties(self._keys)
         task = runner(self._kafka.bootstrap, sink, self._keys, {"offset.flush.interval.ms": "100"})
         progress = task.progress
         running = asyncio.create_task(task.run())

@@ -8,7 +8,7 @@ from typing import Any
 from ottla.protocol.records.batch import batches, read_header
 from ottla.protocol.records.batch_builder import build_batch
 from ottla.protocol.records.records import Record, record_bytes, spans
-from ottla.protocol.records.work import Allowance
+from ottla.protocol.records.work import WorkBudget
 from ottla.protocol.uuid import uuid_text
 from ottla.protocol.wire.messages import initialize_share_group_state_request as initialize
 from ottla.protocol.wire.messages import share_acknowledge_request as acknowledge
@@ -91,7 +91,7 @@ def offsets_in(data: bytes) -> Iterator[int]:
     """Yield the offsets of the records that an application gets."""
     for at, header in batches(data):
         if not header.is_control:
-            for span in spans(record_bytes(data, at, header, Allowance()), header.record_count):
+            for span in spans(record_bytes(data, at, header, WorkBudget()), header.record_count):
                 yield header.base_offset + span.offset_delta
 
 

@@ -93,7 +93,7 @@ def test_a_protobuf_schema_with_imports_compiles() -> None:
 def test_ctrl_c_interrupts_a_blocking_call() -> None:
     assert "KeyboardInterrupt" in python("""
 import asyncio, signal, threading
-from ottla.client.blocking.calling import Caller
+from ottla.client.blocking.loop_bridge import Caller
 
 async def wait_forever():
     threading.Timer(0.5, signal.raise_signal, [signal.SIGINT]).start()
@@ -106,7 +106,7 @@ Caller().run(wait_forever)
 def test_ctrl_c_wakes_an_event_loop_that_has_used_a_blocking_client() -> None:
     assert "KeyboardInterrupt" in python("""
 import asyncio, signal, threading
-from ottla.client.blocking.calling import background_loop
+from ottla.client.blocking.loop_bridge import background_loop
 
 async def wait_forever():
     background_loop()

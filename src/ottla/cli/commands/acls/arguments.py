@@ -14,7 +14,7 @@ from ottla.operations.apply.change import ApplyRefused
 from ottla.operations.apply.declarations import AclRule
 from ottla.protocol.acls import ANY, OPERATION_NAMES, WILDCARD, Acl, AclFilter, PermissionType
 from ottla.protocol.authorization import Operation, ResourceType
-from ottla.protocol.topics import name_refusal
+from ottla.protocol.topics import topic_name_error
 
 OPERATIONS = [name.lower() for code, name in OPERATION_NAMES.items() if code != ANY]
 EPILOG = (
@@ -110,7 +110,7 @@ def _check_operation(acl: Acl) -> None:
 def _check_names(acl: Acl) -> None:
     """Reject what looks like a pattern or a list. Kafka stores it literally, so it would never apply."""
     name = acl.resource_name
-    is_invalid_topic = acl.resource_type == ResourceType.TOPIC and name_refusal(name)
+    is_invalid_topic = acl.resource_type == ResourceType.TOPIC and topic_name_error(name)
     if name != WILDCARD and (WILDCARD in name or is_invalid_topic):
         raise click.UsageError(
             f"Invalid resource name {name!r}. A * works only at the end of a name. "

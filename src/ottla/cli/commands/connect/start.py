@@ -51,7 +51,7 @@ def command(**options: Any) -> int:
 
 
 def _configure(options: dict[str, Any]) -> DistributedConfig:
-    config = DistributedConfig.configured(_properties(options))
+    config = DistributedConfig.from_properties(_properties(options))
     config.settings_files = [Path(name) for name in (options["file"], options["command_config"]) if name]
     if options["file"] is None and config.allowed_paths == [_FILES]:
         Path(_FILES).mkdir(DATA_DIRECTORY_MODE, exist_ok=True)

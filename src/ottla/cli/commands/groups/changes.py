@@ -14,7 +14,7 @@ from ottla.client.runtime.ports import wall_ms
 from ottla.overview import offset_resets
 from ottla.overview.groups import fetch_groups
 from ottla.overview.offset_resets import Plan, ResetTarget
-from ottla.overview.phrases import listed
+from ottla.overview.phrases import join_truncated
 from ottla.overview.records.cursor import ReadRefused
 from ottla.overview.records.times import parse_time
 from ottla.overview.topics import fetch_topics
@@ -84,7 +84,8 @@ def delete(target: TargetCluster, name: str, **options: bool) -> None:
         await Confirmation(target, **options).carry_out(
             partial(cluster.call, delete_group(name)),
             effect=[
-                f"This deletes the offsets of group {name} in {listed(group.topics) or 'all topics'}.",
+                f"This deletes the offsets of group {name} in "
+                f"{join_truncated(group.topics) or 'all topics'}.",
                 f"Its lag is {number_text(group.lag)}. New members will start according to "
                 "auto.offset.reset.",
             ],

@@ -11,7 +11,7 @@ import click
 from ottla.cli.commands.schemas.commands import problems_of, verdict
 from ottla.cli.commands.schemas.running import Output, with_registry
 from ottla.client.schemas.local_check import local_problems
-from ottla.client.schemas.rest_client import Found, RegistryClient
+from ottla.client.schemas.rest_client import RegistryClient, SchemaResponse
 from ottla.client.schemas.schema import ResolvedSchema
 from ottla.client.serdes.serde import RegistryError, all_schema_serdes
 from ottla.client.topic import Topic
@@ -38,7 +38,7 @@ def check(client: RegistryClient, topics: tuple[str, ...]) -> Output:
 
 def _check(
     client: RegistryClient, subject: str, schema: ResolvedSchema, results: dict[str, list[str]]
-) -> Found | None:
+) -> SchemaResponse | None:
     """Add the results for a schema and its references. Returns its version, if it is registered."""
     known = {name: _check(client, name, referenced, results) for name, referenced in schema.references}
     problems = results.setdefault(subject, [])

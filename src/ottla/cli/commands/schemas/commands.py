@@ -9,7 +9,7 @@ from msgspec import to_builtins
 
 from ottla.cli.commands.schemas.running import Output, with_registry
 from ottla.cli.toolkit.output import Screen, table, wrapped
-from ottla.client.schemas.rest_client import Found, RegistryClient, subject_path
+from ottla.client.schemas.rest_client import RegistryClient, SchemaResponse, subject_path
 from ottla.client.schemas.schema import KINDS_BY_SUFFIX, readable_lines
 from ottla.client.serdes.serde import RegistryError
 from ottla.ottla_command import ottla_command
@@ -143,5 +143,5 @@ def _reference(client: RegistryClient, text: str) -> Reference:
     return Reference(name, target or name, client.version(target or name, LATEST).version)
 
 
-def _lines(found: Found) -> list[str]:
+def _lines(found: SchemaResponse) -> list[str]:
     return readable_lines(found.kind, found.text)

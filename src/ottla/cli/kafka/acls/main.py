@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended, JavaException, message_of, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, message_of, stack_trace
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.acls.rules import patterns, rules
 from ottla.cli.shared.client_properties import read_properties
@@ -25,7 +25,7 @@ def run(arguments: list[str]) -> int:
         usage.help_or_version(options, arguments, "This tool helps to manage acls on kafka.")
         _check_arguments(usage, options)
         _run_action(usage, options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         sys.stdout.write(f"Error while executing ACL command: {message_of(error)}\n{stack_trace(error)}\n")

@@ -3,7 +3,7 @@
 import asyncio
 import sys
 
-from ottla.cli.java.exceptions import Ended, JavaException, print_error
+from ottla.cli.java.exceptions import JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.api_versions import api_versions_text
 from ottla.cli.shared.client_properties import Definition, read_properties
@@ -24,7 +24,7 @@ def run(arguments: list[str]) -> int:
         usage.help_or_version(options, arguments, "This tool helps to retrieve broker version information.")
         usage.require(options, "bootstrap-server")
         return asyncio.run(_print_versions(_cluster(options)))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ConfigException, JavaException) as failure:
         print_error(failure)

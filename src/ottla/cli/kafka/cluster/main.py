@@ -3,7 +3,7 @@
 import sys
 from argparse import Namespace
 
-from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, print_error
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, print_error
 from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -23,7 +23,7 @@ _COMMANDS = {
 def run(arguments: list[str]) -> int:
     try:
         return _run_action(_parse(arguments))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)

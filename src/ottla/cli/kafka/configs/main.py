@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, message_of, stack_trace
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, message_of, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.kafka.configs import entities as kinds
 from ottla.cli.kafka.configs.changes import changes
@@ -33,7 +33,7 @@ def run(arguments: list[str]) -> int:
         )
         entities = parse_entities(usage, options)
         _run_action(options, entities)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (IllegalArgument, OptionFailure, UnsupportedVersion) as error:
         sys.stderr.write(f"{message_of(error)}\n")

@@ -10,7 +10,7 @@ from ottla.cli.kafka.configs.credentials import alter_scram, describe_scram
 from ottla.cli.kafka.configs.entities import Entities
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.quotas import Component, Entity, alter_quotas, describe_quotas
+from ottla.client.core.admin.quotas import ClientQuotaFilterComponent, Entity, alter_quotas, describe_quotas
 from ottla.client.core.admin.scram import MECHANISMS
 from ottla.java.double import double_text, parse_double
 from ottla.java.hash_order import hash_order, string_hash
@@ -123,7 +123,7 @@ async def _quotas(cluster: Cluster, entities: Entities) -> dict[Entity, dict[str
     for kind, name in zip_longest(entities.types, entities.names):
         if kind is None:
             raise IllegalArgument("More entity names specified than entity types")
-        components.append(Component(_KINDS[kind], name))
+        components.append(ClientQuotaFilterComponent(_KINDS[kind], name))
     try:
         return await cluster.call(describe_quotas(components))
     except _ERRORS as error:

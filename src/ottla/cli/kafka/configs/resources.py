@@ -22,7 +22,7 @@ from ottla.client.core.cluster_view import NodeAddress
 from ottla.java.hash_order import hash_order
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.protocol.topics import name_refusal
+from ottla.protocol.topics import topic_name_error
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _RESOURCES = {
@@ -140,7 +140,7 @@ async def _entries(cluster: Cluster, kind: str, name: str, *, everything: bool) 
 
 
 def _check_topic(name: str) -> None:
-    refusal = name_refusal(name)
+    refusal = topic_name_error(name)
     if refusal is not None:
         raise JavaException(refusal, "org.apache.kafka.common.errors.InvalidTopicException")
 

@@ -3,7 +3,7 @@
 import re
 import sys
 
-from ottla.cli.java.exceptions import Ended, JavaException, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure
 from ottla.cli.java.regex import java_pattern
 from ottla.cli.kafka.console_consumer.options import ConsumerOptions
@@ -40,7 +40,7 @@ _NEW_PROTOCOL = (
 def run(arguments: list[str]) -> int:
     try:
         options = ConsumerOptions(arguments, SystemEntropy())
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except JavaException as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')

@@ -3,7 +3,7 @@
 import re
 import sys
 
-from ottla.cli.java.exceptions import Ended
+from ottla.cli.java.exceptions import ToolExit
 from ottla.cli.java.joptsimple import Usage
 from ottla.cli.shared.console_consumers.options import ConsoleConsumerOptions
 from ottla.client.core.consumer.settings import EARLIEST, LATEST
@@ -77,7 +77,7 @@ class ConsumerOptions(ConsoleConsumerOptions):
                 f"Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}', "
                 "please remove one option\n"
             )
-            raise Ended(1)
+            raise ToolExit(1)
 
     def _offset(self) -> int:
         """Return the start position for `--partition`: an offset, or a negative timestamp of ListOffsets."""

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable
 from functools import partial
 
-from ottla.cli.java.exceptions import Ended, JavaException, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure
 from ottla.cli.kafka.console_producer.line_reader import Line, LineReader
 from ottla.cli.kafka.console_producer.options import ProducerOptions
@@ -23,7 +23,7 @@ _CALLBACK = "org.apache.kafka.clients.producer.internals.ErrorLoggingCallback"
 def run(arguments: list[str]) -> int:
     try:
         _produce(ProducerOptions(arguments))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except OptionFailure as failure:
         sys.stderr.write(f"{failure}\n")
@@ -88,7 +88,7 @@ class _Session:
             except JavaException as failure:
                 # An invalid line is reported before the records of earlier lines are flushed.
                 sys.stderr.write(stack_trace(failure))
-                raise Ended(1) from failure
+                raise ToolExit(1) from failure
 
     def _print_prompt(self) -> None:
         if self._prompt:

@@ -3,7 +3,7 @@
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, JavaException, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace
 from ottla.cli.kafka.console_share_consumer.options import ShareConsumerOptions
 from ottla.cli.shared.clients import share_consumer
 from ottla.cli.shared.console_consumers.printer import Printer, run_until_terminated
@@ -25,7 +25,7 @@ _TERMINATING: Final = (ApiError, CallTimedOut, CorruptBatch, JavaException, Inva
 def run(arguments: list[str]) -> int:
     try:
         options = ShareConsumerOptions(arguments)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except JavaException as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')

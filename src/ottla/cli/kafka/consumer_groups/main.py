@@ -3,7 +3,7 @@
 import re
 import sys
 
-from ottla.cli.java.exceptions import Ended, stack_trace
+from ottla.cli.java.exceptions import ToolExit, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.group_tools.command import run_group_command
 from ottla.client.connecting.cluster import Cluster
@@ -43,7 +43,7 @@ def run(arguments: list[str]) -> int:
         options = usage.parse(arguments)
         _check(usage, options, arguments)
         _run_action(usage, options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except OptionFailure as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')

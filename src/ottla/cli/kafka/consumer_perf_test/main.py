@@ -4,7 +4,7 @@ import asyncio
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, print_error
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import key_values, read_properties
 from ottla.config.config_exception import ConfigException
@@ -28,7 +28,7 @@ def run(arguments: list[str]) -> int:
             first = "time, threadId" if options.has("show-detailed-stats") else "start.time, end.time"
             sys.stdout.write(f"{first}, {_RATES}\n")
         _measure(options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ApiError, ConfigException, JavaException) as error:
         sys.stdout.flush()
@@ -48,7 +48,7 @@ def _check(usage: Usage, options: Options, arguments: list[str]) -> None:
             sys.stdout.write(f"Warning: --{old} is deprecated. Use --{new} instead.\n")
     if options.has("print-metrics"):
         sys.stderr.write("--print-metrics is not supported: its client sends metrics to brokers only.\n")
-        raise Ended(1)
+        raise ToolExit(1)
 
 
 def _measure(options: Options) -> None:

@@ -6,7 +6,7 @@ from binascii import Error as Base64Error
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
-from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, execution_failure, print_error
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, execution_failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.cluster_connection import with_admin
@@ -14,7 +14,7 @@ from ottla.cli.shared.principals import parse_principals
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.core.admin.delegation_tokens import (
-    Token,
+    DelegationToken,
     create_token,
     describe_tokens,
     expire_token,
@@ -49,7 +49,7 @@ def run(arguments: list[str]) -> int:
         _check_arguments(usage, options)
         properties = read_properties(options.text("command-config") or "")
         with_admin(options.text("bootstrap-server") or "", properties, lambda cluster: _act(cluster, options))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)
@@ -123,7 +123,7 @@ async def _describe(cluster: Cluster, owners: Sequence[Principal]) -> None:
     _print(tokens)
 
 
-def _print(tokens: Sequence[Token]) -> None:
+def _print(tokens: Sequence[DelegationToken]) -> None:
     names = ("TOKENID", "HMAC", "OWNER", "REQUESTER", "RENEWERS", "ISSUEDATE", "EXPIRYDATE", "MAXDATE")
     sys.stdout.write(_ROW.format(*names))
     for token in tokens:

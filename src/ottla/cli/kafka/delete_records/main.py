@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended, JavaException, execution_failure, message_of, print_error
+from ottla.cli.java.exceptions import JavaException, ToolExit, execution_failure, message_of, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared import json_values as values
 from ottla.cli.shared.client_properties import read_properties
@@ -23,7 +23,7 @@ def run(arguments: list[str]) -> int:
         usage.help_or_version(options, arguments, about)
         usage.require(options, "bootstrap-server", "offset-json-file")
         return _delete(options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)

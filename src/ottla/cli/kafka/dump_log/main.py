@@ -3,7 +3,7 @@
 import sys
 from pathlib import PurePath
 
-from ottla.cli.java.exceptions import Ended, JavaException, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.dump_log.index_dump import IndexDump
 from ottla.cli.kafka.dump_log.log_dump import BYTES_MAX, LogDump
@@ -37,7 +37,7 @@ def run(arguments: list[str]) -> int:
         )
         usage.require(options, "files")
         _dump(options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except JavaException as failure:
         sys.stdout.flush()

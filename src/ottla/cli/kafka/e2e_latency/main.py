@@ -4,7 +4,7 @@ import asyncio
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, JavaException, print_error
+from ottla.cli.java.exceptions import JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.client.connecting.attempt import CallTimedOut
@@ -26,7 +26,7 @@ def run(arguments: list[str]) -> int:
         options = usage.parse_or_end(named)
         _check(usage, options, named)
         _measure(options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException) as error:
         print_error(error)
@@ -43,7 +43,7 @@ def _named(arguments: list[str]) -> list[str]:
             f"Invalid number of arguments. Expected 5 or 6 positional arguments, but got {len(arguments)}. "
             f"Usage: {' '.join(_REQUIRED)} [optional] command-config\n"
         )
-        raise Ended(1)
+        raise ToolExit(1)
     sys.stdout.write(
         "WARNING: Positional argument usage is deprecated and will be removed in Apache Kafka 5.0. Please "
         f"use named arguments instead: {', '.join(f'--{name}' for name in _POSITIONS)}\n"

@@ -4,7 +4,7 @@ import sys
 from argparse import Namespace
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, JavaException, execution_failure, message_of
+from ottla.cli.java.exceptions import JavaException, ToolExit, execution_failure, message_of
 from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -27,7 +27,7 @@ def run(arguments: list[str]) -> int:
     parser = _parser()
     try:
         return _execute(parser, parser.parse(with_full_command(arguments, _COMMANDS), help_code=0))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         sys.stderr.write(f"{message_of(error)}\n")

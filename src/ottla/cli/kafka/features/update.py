@@ -8,7 +8,7 @@ from ottla.cli.java.exceptions import JavaException, message_of
 from ottla.cli.kafka.features.tables import default_levels, name_and_level
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
-from ottla.client.core.admin.features import Direction, update_features
+from ottla.client.core.admin.features import FeatureUpgradeType, update_features
 from ottla.java.hash_order import hash_order
 from ottla.protocol.errors import ApiError
 from ottla.protocol.wire.primitives import UnsupportedVersion
@@ -40,10 +40,10 @@ async def _outcome(cluster: Cluster, given: Namespace, levels: dict[str, int]) -
     return dict(outcome)
 
 
-def _direction(given: Namespace) -> Direction:
+def _direction(given: Namespace) -> FeatureUpgradeType:
     if given.command == "upgrade":
-        return Direction.UPGRADE
-    return Direction.UNSAFE_DOWNGRADE if given.unsafe else Direction.SAFE_DOWNGRADE
+        return FeatureUpgradeType.UPGRADE
+    return FeatureUpgradeType.UNSAFE_DOWNGRADE if given.unsafe else FeatureUpgradeType.SAFE_DOWNGRADE
 
 
 def _levels(given: Namespace) -> dict[str, int]:

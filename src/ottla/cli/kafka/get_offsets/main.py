@@ -3,7 +3,7 @@
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, JavaException, TerseFailure, message_of, stack_trace
+from ottla.cli.java.exceptions import JavaException, TerseFailure, ToolExit, message_of, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.java.number import LONG, is_number
 from ottla.cli.shared.bootstrap_list import bootstrap_error
@@ -36,7 +36,7 @@ _TIMES: Final = {
 def run(arguments: list[str]) -> int:
     try:
         return _run(arguments)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         trace = "" if isinstance(error, TerseFailure) else f"{stack_trace(error)}\n"

@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Callable
 
-from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, message_of, print_error
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, message_of, print_error
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.log_line import log_trace
@@ -24,7 +24,7 @@ def run(arguments: list[str]) -> int:
     try:
         options = _options(arguments)
         return _run_action(options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (JavaException, ConfigException) as failure:
         print_error(failure)

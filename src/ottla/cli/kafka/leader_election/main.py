@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended, JavaException, print_error
+from ottla.cli.java.exceptions import JavaException, ToolExit, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.cli.shared.json_values import COMMAND
@@ -28,7 +28,7 @@ def run(arguments: list[str]) -> int:
         usage.help_or_version(options, arguments, _ABOUT)
         _check(usage, options)
         return _elect(options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)

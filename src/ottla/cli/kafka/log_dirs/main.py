@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Iterable
 
-from ottla.cli.java.exceptions import Ended, JavaException, execution_failure, print_error
+from ottla.cli.java.exceptions import JavaException, ToolExit, execution_failure, print_error
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.java.number import number
 from ottla.cli.shared.client_properties import read_properties
@@ -23,7 +23,7 @@ def run(arguments: list[str]) -> int:
         usage.help_or_version(options, arguments, about)
         usage.require(options, "bootstrap-server", "describe")
         return _run_action(options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ApiError, CallTimedOut, ConfigException, JavaException, UnsupportedVersion) as error:
         print_error(error)
@@ -62,7 +62,7 @@ async def _describe(cluster: Cluster, topics: list[str], wanted: set[int]) -> No
             f"ERROR: The given brokers do not exist from --broker-list: {_listed(wanted - known)}. "
             f"Current existent brokers: {_listed(known)}\n"
         )
-        raise Ended(1)
+        raise ToolExit(1)
     sys.stdout.write("Querying brokers for log directories information\n")
     brokers = sorted(wanted or known)
     described = await cluster.call_all(describe_log_dirs(broker) for broker in brokers)

@@ -4,7 +4,7 @@ import sys
 from argparse import Namespace
 from pathlib import Path
 
-from ottla.cli.java.exceptions import Ended, JavaException, TerseFailure, execution_failure, print_error
+from ottla.cli.java.exceptions import JavaException, TerseFailure, ToolExit, execution_failure, print_error
 from ottla.cli.shared.tool_parser import ToolParser, int32, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -16,7 +16,7 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 def run(arguments: list[str]) -> int:
     try:
         _run_action(_parse(arguments))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except TerseFailure as refusal:
         sys.stderr.write(f"{refusal}\n")

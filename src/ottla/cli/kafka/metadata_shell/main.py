@@ -3,7 +3,7 @@
 import sys
 from argparse import Namespace
 
-from ottla.cli.java.exceptions import Ended, JavaException, execution_failure, message_of, stack_trace
+from ottla.cli.java.exceptions import JavaException, ToolExit, execution_failure, message_of, stack_trace
 from ottla.cli.shared.tool_parser import ToolParser
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord
 from ottla.protocol.wire.primitives import ProtocolError
@@ -14,7 +14,7 @@ def run(arguments: list[str]) -> int:
     try:
         given = _parse(arguments)
         _show(given)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (CorruptBatch, JavaException, InvalidRecord, ProtocolError, ReplayError) as error:
         failure = execution_failure(error)

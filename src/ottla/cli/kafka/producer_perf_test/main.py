@@ -6,7 +6,7 @@ from argparse import Namespace
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, stack_trace
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, stack_trace
 from ottla.cli.shared.tool_parser import ToolParser, int32, int64
 from ottla.config.config_exception import ConfigException
 from ottla.host.entropy import SystemEntropy
@@ -15,7 +15,7 @@ from ottla.protocol.uuid import uuid_text
 if TYPE_CHECKING:
     from random import Random
 
-    from ottla.cli.kafka.producer_perf_test.sending import Test
+    from ottla.cli.kafka.producer_perf_test.sending import PerfTestOptions
 
 _SOURCES: Final = (
     "bootstrap-server",
@@ -39,7 +39,7 @@ def run(arguments: list[str]) -> int:
         given = parser.parse(arguments)
         _check(parser, given)
         asyncio.run(measure(_test(given)))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ConfigException, JavaException) as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')
@@ -137,19 +137,19 @@ def _value(given: Namespace, option: str) -> Any:
 
 def _unsupported(what: str, why: str) -> NoReturn:
     sys.stderr.write(f"{what} is not supported: {why}.\n")
-    raise Ended(1)
+    raise ToolExit(1)
 
 
-def _test(given: Namespace) -> "Test":
+def _test(given: Namespace) -> "PerfTestOptions":
     from random import Random
 
     from ottla.cli.kafka.producer_perf_test.payloads import keys
-    from ottla.cli.kafka.producer_perf_test.sending import Test
+    from ottla.cli.kafka.producer_perf_test.sending import PerfTestOptions
 
     random = Random(given.random_seed)  # noqa: S311  # the same records in each run
     payloads = _payloads(given, random)
     properties = _properties(given)
-    return Test(
+    return PerfTestOptions(
         topic=given.topic,
         records=given.num_records,
         warmup=max(0, given.warmup_records),

@@ -15,7 +15,7 @@ from ottla.protocol.errors import ApiError
 from ottla.server.runtime.loop.clock import Clock
 
 
-class Test(NamedTuple):
+class PerfTestOptions(NamedTuple):
     """Parameters of the test."""
 
     topic: str
@@ -30,7 +30,7 @@ class Test(NamedTuple):
     """Duration of each transaction. None to send without transactions."""
 
 
-async def measure(test: Test) -> None:
+async def measure(test: PerfTestOptions) -> None:
     async with producer(test.properties, "perf-producer-client") as client:
         if test.warmup:
             sys.stdout.write(
@@ -67,7 +67,7 @@ class _Transactions:
             self._began_ms = None
 
 
-async def _send_all(client: Producer, test: Test) -> list[Latencies]:
+async def _send_all(client: Producer, test: PerfTestOptions) -> list[Latencies]:
     """Send all records. Return the overall latencies, and the latencies after any warm-up."""
     clock = Clock().mono_ms
     throttle = Throttle(test.rate, asyncio.get_running_loop().time)

@@ -4,9 +4,9 @@ import sys
 from typing import Final
 
 from ottla.cli.java.exceptions import (
-    Ended,
     JavaException,
     TerseFailure,
+    ToolExit,
     execution_failure,
     message_of,
     stack_trace,
@@ -53,7 +53,7 @@ def run(arguments: list[str]) -> int:
             options, arguments, "This tool helps to move topic partitions between replicas."
         )
         return _run_action(options, _action(usage, options))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except OptionFailure as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')

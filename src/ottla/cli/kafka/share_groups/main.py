@@ -3,7 +3,7 @@
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, stack_trace
+from ottla.cli.java.exceptions import ToolExit, stack_trace
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.group_tools.command import run_group_command
 from ottla.client.connecting.cluster import Cluster
@@ -31,7 +31,7 @@ def run(arguments: list[str]) -> int:
             await _execute(cluster, usage, options, timeout_ms)
 
         run_group_command("share", usage, options, run_action)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except OptionFailure as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')

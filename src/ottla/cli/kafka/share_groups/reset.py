@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended, message_of
+from ottla.cli.java.exceptions import ToolExit, message_of
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.kafka.consumer_groups.reset import plan_table
 from ottla.cli.shared.group_tools.csv_plan import Plan, plan_text
@@ -59,4 +59,4 @@ async def _check_empty(cluster: Cluster, group: str, timeout_ms: int) -> None:
             return
         reason = f"Share group '{group}' is not empty."
     sys.stderr.write(f"{reason}\n")
-    raise Ended(1)
+    raise ToolExit(1)

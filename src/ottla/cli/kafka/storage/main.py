@@ -3,7 +3,7 @@
 import sys
 from argparse import Namespace
 
-from ottla.cli.java.exceptions import Ended
+from ottla.cli.java.exceptions import ToolExit
 from ottla.cli.shared.tool_parser import ToolParser, with_full_command
 from ottla.config.config_exception import ConfigException
 from ottla.host.entropy import SystemEntropy
@@ -22,7 +22,7 @@ def run(arguments: list[str]) -> int:
     """Return 0, or 1 for errors and problems, like Kafka's tool."""
     try:
         return _run(_parse(arguments))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except StorageError as error:
         sys.stderr.write(f"{error}\n")

@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended, JavaException, stack_trace, thrown_text
+from ottla.cli.java.exceptions import JavaException, ToolExit, stack_trace, thrown_text
 from ottla.cli.java.joptsimple import Options, Usage
 from ottla.cli.shared.client_properties import read_properties
 from ottla.client.connecting.attempt import CallTimedOut
@@ -35,7 +35,7 @@ def run(arguments: list[str]) -> int:
         for scenario in _SCENARIOS:
             usage.exclude(options, scenario, *(other for other in _SCENARIOS if other != scenario))
         return _reset(options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (CallTimedOut, ConfigException, JavaException, KafkaError, UnsupportedVersion) as error:
         sys.stderr.write(f"ERROR: {thrown_text(error)}\n{stack_trace(error)}")

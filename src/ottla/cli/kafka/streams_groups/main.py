@@ -2,7 +2,7 @@
 
 import sys
 
-from ottla.cli.java.exceptions import Ended
+from ottla.cli.java.exceptions import ToolExit
 from ottla.cli.java.joptsimple import OptionFailure, Options, Usage
 from ottla.cli.shared.group_tools.command import run_group_command
 from ottla.client.connecting.cluster import Cluster
@@ -35,7 +35,7 @@ def run(arguments: list[str]) -> int:
         options = usage.parse(arguments)
         _check(usage, options, arguments)
         return _run_action(usage, options)
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except OptionFailure as failure:
         sys.stderr.write(f"{failure}\n{usage.text}")

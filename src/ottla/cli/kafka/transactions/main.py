@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Final, NoReturn
 
 from ottla import KAFKA_VERSION
-from ottla.cli.java.exceptions import Ended, JavaException, print_error
+from ottla.cli.java.exceptions import JavaException, ToolExit, print_error
 from ottla.cli.shared.tool_parser import ToolParser, int32, int64, with_full_command
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -29,7 +29,7 @@ class _PrintVersion(Action):
 
     def __call__(self, *_: object, **__: object) -> NoReturn:
         sys.stdout.write(f"{KAFKA_VERSION} (Commit:unknown)\n")
-        raise Ended(0)
+        raise ToolExit(0)
 
 
 def run(arguments: list[str]) -> int:
@@ -37,7 +37,7 @@ def run(arguments: list[str]) -> int:
 
     try:
         _run_action(_parser().parse(with_full_command(arguments, _COMMANDS)))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except TransactionCommandRefused as refusal:
         sys.stderr.write(f"{refusal}\n")

@@ -4,7 +4,7 @@ import asyncio
 import sys
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended, IllegalArgument, JavaException, stack_trace
+from ottla.cli.java.exceptions import IllegalArgument, JavaException, ToolExit, stack_trace
 from ottla.cli.shared.tool_parser import ToolParser
 from ottla.cli.shared.verifiable_clients import client_parser, command_config
 from ottla.client.core.consumer.share_session import Acknowledgement
@@ -40,7 +40,7 @@ def run(arguments: list[str]) -> int:
             "bootstrap.servers": given.bootstrap_server,
         }
         asyncio.run(consume(task, properties))
-    except Ended as ended:
+    except ToolExit as ended:
         return ended.code
     except (ConfigException, JavaException) as failure:
         sys.stderr.write(f'Exception in thread "main" {stack_trace(failure)}')

@@ -41,7 +41,7 @@ def run_until_signal(set_up: Callable[[], Setup], on_ready: Callable[[str], None
 
 def distributed(worker_file: str) -> Setup:
     """Read the configuration of a distributed worker. Raises ConfigException."""
-    config = DistributedConfig.configured(read_properties(worker_file))
+    config = DistributedConfig.from_properties(read_properties(worker_file))
     config.settings_files = [Path(worker_file)]
     return config, []
 
@@ -51,12 +51,14 @@ def standalone(worker_file: str, connector_files: Sequence[str]) -> Setup:
 
     The operator wrote these connectors, so the paths in their settings are added to `allowed.paths`.
     """
-    config = WorkerConfig.configured(read_properties(worker_file))
+    config = WorkerConfig.from_properties(read_properties(worker_file))
     config.settings_files = [Path(worker_file)]
     connectors = [read_connector(path) for path in connector_files]
     for path, (properties, _) in zip(connector_files, connectors, strict=True):
         try:
-            found = config.plugins.find(Connector, ConnectorConfig.configured(properties).connector_class)
+            found = config.plugins.find(
+                Connector, ConnectorConfig.from_properties(properties).connector_class
+            )
             keys = [setting.key for setting in definitions(found) if setting.annotation is Path]
             config.allowed_paths += [properties[key].strip() for key in keys if properties.get(key)]
             configure_connector(properties, config)

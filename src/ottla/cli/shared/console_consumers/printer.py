@@ -8,7 +8,7 @@ from collections.abc import Coroutine
 from contextlib import suppress
 from typing import Final
 
-from ottla.cli.java.exceptions import Ended
+from ottla.cli.java.exceptions import ToolExit
 from ottla.cli.shared.console_consumers.formatters import Formatter
 from ottla.client.core.consumer.record import RawRecord
 from ottla.host.signals import add_signal_handler
@@ -50,7 +50,7 @@ class Printer:
             self._out.flush()
         except BrokenPipeError:
             _handle_closed_output()
-            raise Ended(0) from None
+            raise ToolExit(0) from None
 
     def report(self, *, with_event: bool) -> None:
         """Print the number of records at the end. `with_event` adds the event for system tests."""

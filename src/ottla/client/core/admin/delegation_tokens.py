@@ -25,7 +25,7 @@ from ottla.protocol.wire.messages.renew_delegation_token_request import RenewDel
 from ottla.protocol.wire.messages.renew_delegation_token_response import RenewDelegationTokenResponse
 
 
-class Token(NamedTuple):
+class DelegationToken(NamedTuple):
     """A delegation token with its secret. Times are wall-clock milliseconds. Java: `DelegationToken`."""
 
     id: str
@@ -38,12 +38,14 @@ class Token(NamedTuple):
     max_ms: int
 
     def __repr__(self) -> str:
-        return f"Token(id={self.id!r}, hmac=[hidden], owner={self.owner}, expiry_ms={self.expiry_ms})"
+        return (
+            f"DelegationToken(id={self.id!r}, hmac=[hidden], owner={self.owner}, expiry_ms={self.expiry_ms})"
+        )
 
 
 def create_token(
     renewers: Sequence[Principal] = (), max_lifetime_ms: int = -1, owner: Principal | None = None
-) -> Call[Token]:
+) -> Call[DelegationToken]:
     """Create a token for the owner, by default the client itself.
 
     If `max_lifetime_ms` is -1, the token gets the longest lifetime that the brokers allow.
@@ -57,9 +59,9 @@ def create_token(
         max_lifetime_ms=max_lifetime_ms,
     )
 
-    def created(response: CreateDelegationTokenResponse) -> Token:
+    def created(response: CreateDelegationTokenResponse) -> DelegationToken:
         _check(response.error_code)
-        return Token(
+        return DelegationToken(
             id=response.token_id,
             hmac=response.hmac,
             owner=Principal(response.principal_type, response.principal_name),
@@ -92,7 +94,7 @@ def expire_token(hmac: bytes, period_ms: int = -1) -> Call[int]:
     return Call("expireDelegationToken", ANYONE, request, _expiry_ms)
 
 
-def describe_tokens(owners: Sequence[Principal] = ()) -> Call[list[Token]]:
+def describe_tokens(owners: Sequence[Principal] = ()) -> Call[list[DelegationToken]]:
     """List the tokens of these owners. Default: all tokens that the client may see.
 
     Java: `Admin.describeDelegationToken`.
@@ -102,13 +104,13 @@ def describe_tokens(owners: Sequence[Principal] = ()) -> Call[list[Token]]:
     return Call("describeDelegationToken", ANYONE, request, _described)
 
 
-def _described(response: DescribeDelegationTokenResponse) -> list[Token]:
+def _described(response: DescribeDelegationTokenResponse) -> list[DelegationToken]:
     raise_error(response.error_code)
     return [_token(token) for token in response.tokens]
 
 
-def _token(token: DescribedDelegationToken) -> Token:
-    return Token(
+def _token(token: DescribedDelegationToken) -> DelegationToken:
+    return DelegationToken(
         id=token.token_id,
         hmac=token.hmac,
         owner=Principal(token.principal_type, token.principal_name),

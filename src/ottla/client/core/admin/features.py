@@ -16,7 +16,7 @@ _TIMEOUT_MS = 30_000
 _SOFTWARE = ("ottla", __version__)
 
 
-class Direction(IntEnum):
+class FeatureUpgradeType(IntEnum):
     """The kind of feature level change to allow. An `UNSAFE_DOWNGRADE` may lose metadata.
 
     Java: `FeatureUpdate.UpgradeType`.
@@ -54,7 +54,7 @@ def _described(response: ApiVersionsResponse) -> Features:
 
 
 def update_features(
-    levels: Mapping[str, int], direction: Direction, *, validate_only: bool = False
+    levels: Mapping[str, int], direction: FeatureUpgradeType, *, validate_only: bool = False
 ) -> Call[dict[str, ApiError | None]]:
     """Set feature levels. Returns each feature's error, or None. Java: `Admin.updateFeatures`."""
     request = UpdateFeaturesRequest(

@@ -19,7 +19,7 @@ _DEFAULT = 1
 _ANY = 2
 
 
-class Component(NamedTuple):
+class ClientQuotaFilterComponent(NamedTuple):
     """A filter for one entity type. A `name` of "" matches the default entity, and None matches all names.
 
     Java: `ClientQuotaFilterComponent`.
@@ -30,7 +30,7 @@ class Component(NamedTuple):
 
 
 def describe_quotas(
-    components: Sequence[Component], *, strict: bool = True
+    components: Sequence[ClientQuotaFilterComponent], *, strict: bool = True
 ) -> Call[dict[Entity, dict[str, float]]]:
     """Describe the quotas of matching entities; `strict` omits entities with types not in the filter.
 

@@ -3,7 +3,7 @@
 import re
 from typing import Final, Literal, NamedTuple
 
-from ottla.connect.api.errors import RefusedByReceiver
+from ottla.connect.api.errors import RejectedByReceiver
 from ottla.schemas.hl7.delimiters import STANDARD
 from ottla.schemas.hl7.errors import Hl7Error
 from ottla.schemas.hl7.message import Message, Segment
@@ -32,10 +32,10 @@ class Acknowledgement(NamedTuple):
         """The error code, if it means an invalid message."""
         return self.error_code if _FAULTS_OF_MESSAGE.fullmatch(self.error_code) else None
 
-    def refusal(self, detail: str = "", *, attempts: int = 1) -> RefusedByReceiver:
+    def refusal(self, detail: str = "", *, attempts: int = 1) -> RejectedByReceiver:
         error = self.fault or _ERRORS_OF_RECEIVER.get(self.error_code)
         reason = f", with the error {error}" if error else ""
-        return RefusedByReceiver(
+        return RejectedByReceiver(
             f"The receiver returned {self.code}{detail}{reason}.",
             code=self.code,
             response=self.data,

@@ -12,7 +12,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Secret, setting
 from ottla.connect.api.errors import (
     DataError,
-    RefusedByReceiver,
+    RejectedByReceiver,
     RetriableDataError,
     Retry,
     RetryInOrder,
@@ -32,7 +32,7 @@ _OF_SETTINGS: Final = (405, 406, 415)
 _log = logging.getLogger("ottla.connect")
 
 
-class RefusedForNow(RefusedByReceiver, RetriableDataError):
+class RefusedForNow(RejectedByReceiver, RetriableDataError):
     """The server has responded with one of `record.retry.status.codes`."""
 
 
@@ -191,7 +191,7 @@ class HttpSink(ReportingSink, ClientConfig):
         has_fixed_url = not self._url.has_variables and not self.request_from_headers
         if status not in expected and (status in _OF_SETTINGS or (status in _GONE and has_fixed_url)):
             raise WriteRefused(f"{summary} Check http.api.url, request.method and headers.")
-        refusal = RefusedForNow if status in self._later else RefusedByReceiver
+        refusal = RefusedForNow if status in self._later else RejectedByReceiver
         raise refusal(summary, code=str(status), response=response.body)
 
     def _body(self, values: list[bytes]) -> bytes:

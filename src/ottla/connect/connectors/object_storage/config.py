@@ -197,8 +197,8 @@ class StorageConfig(Configurable):
     """For `RecordField`: a field such as `visit.start`, with a logical type, milliseconds or ISO 8601."""
 
     @classmethod
-    def configured(cls, properties: Mapping[str, str]) -> Self:
-        config = super().configured(properties)
+    def from_properties(cls, properties: Mapping[str, str]) -> Self:
+        config = super().from_properties(properties)
         # Parsing trims a string, but a separator is often white space.
         config.format_bytearray_separator = properties.get("format.bytearray.separator", "\n")
         return config

@@ -182,8 +182,8 @@ class CaptureConfig(Configurable):
     is_tolerant: bool = field(init=False, default=False)
 
     @classmethod
-    def configured(cls, properties: Mapping[str, str]) -> Self:
-        config = super().configured(properties)
+    def from_properties(cls, properties: Mapping[str, str]) -> Self:
+        config = super().from_properties(properties)
         config.masks = parse_column_masks(properties)
         config.is_tolerant = properties.get("errors.tolerance", "").strip().lower() == "all"
         patterns = "".join(config.table_include_list)

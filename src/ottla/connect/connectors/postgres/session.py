@@ -10,7 +10,7 @@ import psycopg
 from psycopg.pq import ExecStatus
 
 from ottla.connect.api.errors import ConnectError, Retry
-from ottla.connect.connectors.sql import hanging
+from ottla.connect.connectors.sql import hang_detector
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options, is_retriable
 
 _SETTINGS: Final = {
@@ -61,7 +61,7 @@ class Session:
     def __init__(self, connection: psycopg.AsyncConnection[Any], arguments: Mapping[str, Any]) -> None:
         self._connection = connection
         self._pq = connection.pgconn
-        self._backend = hanging.Backend(connection, arguments)
+        self._backend = hang_detector.Backend(connection, arguments)
         self._silent_s = 0.0
         self._is_unchecked = self._pq.parameter_status(b"server_encoding") == b"SQL_ASCII"
         self.pid = self._backend.pid
@@ -170,22 +170,22 @@ class Session:
         finally:
             loop.remove_reader(socket)
         self._silent_s = 0 if readable.is_set() else self._silent_s + timeout_s
-        if self._silent_s >= hanging.SILENCE_S:
+        if self._silent_s >= hang_detector.SILENCE_S:
             await self._leave_if_hanging()
         return readable.is_set()
 
     async def _watch(self) -> None:
         while True:
-            await asyncio.sleep(hanging.SILENCE_S)
+            await asyncio.sleep(hang_detector.SILENCE_S)
             await self._leave_if_hanging()
 
     async def _leave_if_hanging(self) -> None:
         self._silent_s = 0
         if await asyncio.to_thread(self._backend.is_working) or self._connection.closed:
             return
-        if not hanging.has_input(self._pq.socket):
+        if not hang_detector.has_input(self._pq.socket):
             _log.warning("Process %d of PostgreSQL does not respond, so its connection is closed.", self.pid)
-            hanging.disconnect(self._pq.socket)
+            hang_detector.disconnect(self._pq.socket)
 
 
 @contextmanager

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from ottla.connect.api.schema import DATE_SCHEMA, TIME_SCHEMA, TIMESTAMP_SCHEMA, Schema, Type, decimal_schema
-from ottla.connect.connectors.postgres import texts
+from ottla.connect.connectors.postgres import text_format
 from ottla.connect.connectors.typed_fields.debezium import EPOCH, NOT_FINITE, time_of_day
 
 
@@ -86,7 +86,7 @@ _FIXED: Final = {
     "ltree": Codec(named(Type.STRING, "data.Ltree")),
     "tsvector": Codec(named(Type.STRING, "data.Tsvector")),
     "uuid": Codec(named(Type.STRING, "data.Uuid"), str, "00000000-0000-0000-0000-000000000000"),
-    "timetz": Codec(named(Type.STRING, "time.ZonedTime"), texts.zoned_time, "00:00:00+00"),
+    "timetz": Codec(named(Type.STRING, "time.ZonedTime"), text_format.zoned_time, "00:00:00+00"),
     "point": Codec(
         named(Type.STRUCT, "data.geometry.Point", doc="Geometry (POINT)", fields=_POINT_FIELDS),
         _point,
@@ -122,7 +122,7 @@ class Codecs:
             if inner is None:
                 return None
             schema = Schema(Type.ARRAY, value_schema=inner.schema.as_optional())
-            return Codec(schema, partial(texts.array, element=inner.decode), "{}")
+            return Codec(schema, partial(text_format.array, element=inner.decode), "{}")
         if kind.labels is not None:
             return Codec(named(Type.STRING, "data.Enum", parameters={"allowed": ",".join(kind.labels)}))
         digits = 6 if kind.modifier < 0 else kind.modifier
@@ -147,11 +147,11 @@ class Codecs:
         if self.decimals == "double":
             return Codec(_DOUBLE, float, "0")
         if modifier < 0:
-            return Codec(_VARIABLE_DECIMAL, texts.variable_decimal, "0")
+            return Codec(_VARIABLE_DECIMAL, text_format.variable_decimal, "0")
         precision = modifier - 4 >> 16
         scale = ((modifier - 4 & 0x7FF) ^ 0x400) - 0x400
         parameters = {"scale": str(scale), "connect.decimal.precision": str(precision)}
-        return Codec(replace(decimal_schema(scale), parameters=parameters), texts.finite_decimal, "0")
+        return Codec(replace(decimal_schema(scale), parameters=parameters), text_format.finite_decimal, "0")
 
     def _money(self) -> Codec:
         schema, decode, _ = (
@@ -169,22 +169,22 @@ class Codecs:
         if self.times == "connect":
             return Codec(DATE_SCHEMA, date.fromisoformat, "1970-01-01")
         return Codec(
-            named(Type.INT32, "time.Date"), _or_infinite(texts.days, 2**31 - 1, -(2**31)), "1970-01-01"
+            named(Type.INT32, "time.Date"), _or_infinite(text_format.days, 2**31 - 1, -(2**31)), "1970-01-01"
         )
 
     def _time(self, digits: int) -> Codec:
         if self.times == "connect":
             return Codec(
-                TIME_SCHEMA, lambda text: time_of_day(timedelta.resolution * texts.time_us(text)), "0"
+                TIME_SCHEMA, lambda text: time_of_day(timedelta.resolution * text_format.time_us(text)), "0"
             )
         if self.times == "adaptive" and digits <= 3:
-            return Codec(named(Type.INT32, "time.Time"), lambda text: texts.time_us(text) // 1000, "0")
-        return Codec(named(Type.INT64, "time.MicroTime"), texts.time_us, "0")
+            return Codec(named(Type.INT32, "time.Time"), lambda text: text_format.time_us(text) // 1000, "0")
+        return Codec(named(Type.INT64, "time.MicroTime"), text_format.time_us, "0")
 
     def _timestamp(self, digits: int) -> Codec:
         epoch = EPOCH.replace(tzinfo=UTC)
         zero = str(EPOCH)
-        micros = texts.timestamp_us
+        micros = text_format.timestamp_us
         if self.times == "connect":
             return Codec(TIMESTAMP_SCHEMA, lambda text: epoch + timedelta.resolution * micros(text), zero)
         if digits <= 3:
@@ -198,20 +198,20 @@ class Codecs:
 
     def _interval(self) -> Codec:
         if self.intervals == "string":
-            return Codec(named(Type.STRING, "time.Interval"), texts.interval_text, "PT0S")
-        return Codec(named(Type.INT64, "time.MicroDuration"), texts.interval_us, "PT0S")
+            return Codec(named(Type.STRING, "time.Interval"), text_format.interval_text, "PT0S")
+        return Codec(named(Type.INT64, "time.MicroDuration"), text_format.interval_us, "PT0S")
 
     def _hstore(self) -> Codec:
         if self.hstores == "map":
             return Codec(
-                Schema(Type.MAP, key_schema=_STRING, value_schema=_STRING.as_optional()), texts.hstore
+                Schema(Type.MAP, key_schema=_STRING, value_schema=_STRING.as_optional()), text_format.hstore
             )
-        return Codec(_JSON, lambda text: msgspec.json.encode(texts.hstore(text)).decode())
+        return Codec(_JSON, lambda text: msgspec.json.encode(text_format.hstore(text)).decode())
 
 
 def _zoned_timestamp(digits: int) -> Codec:
     schema = named(Type.STRING, "time.ZonedTimestamp")
-    return Codec(schema, lambda text: texts.zoned_timestamp(text, digits), f"{EPOCH}+00")
+    return Codec(schema, lambda text: text_format.zoned_timestamp(text, digits), f"{EPOCH}+00")
 
 
 def _bits(length: int) -> Codec:

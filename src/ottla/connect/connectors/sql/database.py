@@ -124,7 +124,7 @@ def _engine(address: Address, is_source: bool) -> sa.Engine:
             engine = sa.create_engine(url, connect_args=_mysql_arguments(address), **options)
             sa.event.listen(engine, "connect", lambda raw, _: mysql_session.prepare(raw, is_source=is_source))
             return engine
-        from ottla.connect.connectors.sql import hanging, postgres_session  # psycopg is optional
+        from ottla.connect.connectors.sql import hang_detector, postgres_session  # psycopg is optional
     except ModuleNotFoundError as error:
         extra = "mysql" if address.dialect == "mysql" else "postgres"
         raise ConnectError(f"The package {error.name} is missing. {install_advice(extra)}") from None
@@ -132,7 +132,9 @@ def _engine(address: Address, is_source: bool) -> sa.Engine:
     timeout_s = int(arguments.pop("socket_timeout")) if "socket_timeout" in arguments else None
     engine = sa.create_engine(url, connect_args=arguments, use_native_hstore=False, **options)
     sa.event.listen(
-        engine, "do_connect", lambda *arguments: hanging.WatchedConnection.open(arguments[-1], timeout_s)
+        engine,
+        "do_connect",
+        lambda *arguments: hang_detector.WatchedConnection.open(arguments[-1], timeout_s),
     )
     prepare = postgres_session.prepare_source if is_source else postgres_session.prepare_sink
     sa.event.listen(engine, "connect", lambda connection, _: prepare(connection))

@@ -19,7 +19,7 @@ from ottla.connect.api.confirmation import Confirmation
 from ottla.connect.api.connector import SelfReconnecting, Sink
 from ottla.connect.api.errors import ConnectError, DataError, Retry
 from ottla.connect.api.records import SinkRecord
-from ottla.connect.connectors.sql import foreign_settings
+from ottla.connect.connectors.sql import unsupported_settings
 from ottla.connect.connectors.sql.cascades import Cascade, find_cascades
 from ottla.connect.connectors.sql.changes import Planner, RowChange
 from ottla.connect.connectors.sql.database import Database, DatabaseConfig
@@ -47,8 +47,8 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     class_name = "io.confluent.connect.jdbc.JdbcSinkConnector"
     plugin_version = __version__
     needs_exact_numbers = True
-    ignored_keys = foreign_settings.SINK_IGNORED
-    refused_keys = foreign_settings.SINK_REFUSED
+    ignored_keys = unsupported_settings.SINK_IGNORED
+    refused_keys = unsupported_settings.SINK_REFUSED
 
     table_name_format: str = setting(default="${topic}", check=not_empty)
     """The table, or `SCHEMA.TABLE`.
@@ -100,8 +100,8 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     has_one_topic: bool = field(init=False, default=False)
 
     @classmethod
-    def configured(cls, properties: Mapping[str, str]) -> Self:
-        sink = super().configured(properties)
+    def from_properties(cls, properties: Mapping[str, str]) -> Self:
+        sink = super().from_properties(properties)
         sink.has_one_topic = len(properties.get("topics", "").replace(",", " ").split()) == 1
         return sink
 

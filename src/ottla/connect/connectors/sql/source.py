@@ -12,7 +12,7 @@ from ottla.config.config_exception import ConfigException, invalid
 from ottla.connect.api.connector import SelfReconnecting, Source
 from ottla.connect.api.errors import ConnectError, Retry
 from ottla.connect.api.records import Header, Position, SourceRecord
-from ottla.connect.connectors.sql import foreign_settings
+from ottla.connect.connectors.sql import unsupported_settings
 from ottla.connect.connectors.sql.database import Database
 from ottla.connect.connectors.sql.fields import Fields
 from ottla.connect.connectors.sql.source_config import SourceConfig
@@ -27,14 +27,14 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
 
     class_name = "io.confluent.connect.jdbc.JdbcSourceConnector"
     plugin_version = __version__
-    ignored_keys = foreign_settings.SOURCE_IGNORED
-    refused_keys = foreign_settings.SOURCE_REFUSED
+    ignored_keys = unsupported_settings.SOURCE_IGNORED
+    refused_keys = unsupported_settings.SOURCE_REFUSED
     can_resume_exactly = True
     poll_interval_ms = 100
 
     @classmethod
-    def configured(cls, properties: Mapping[str, str]) -> Self:
-        source = super().configured(properties)
+    def from_properties(cls, properties: Mapping[str, str]) -> Self:
+        source = super().from_properties(properties)
         is_required = properties.get("exactly.once.support", "").strip().lower() == "required"
         if is_required and "incrementing" not in source.mode:
             raise invalid(

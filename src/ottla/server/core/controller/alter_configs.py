@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.protocol.topics import name_refusal
+from ottla.protocol.topics import topic_name_error
 from ottla.protocol.wire.messages.clear_elr_record import ClearElrRecord
 from ottla.protocol.wire.messages.config_record import ConfigRecord
 from ottla.server.core.controller.context import ControllerContext
@@ -190,7 +190,7 @@ def check_resource_name(resource: ConfigResource) -> None:
     match resource:
         case (ConfigResourceType.TOPIC, ""):
             raise ApiError(ErrorCode.INVALID_REQUEST, "Default topic resources are not allowed.")
-        case (ConfigResourceType.TOPIC, name) if refusal := name_refusal(name):
+        case (ConfigResourceType.TOPIC, name) if refusal := topic_name_error(name):
             raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, refusal)
         case (ConfigResourceType.BROKER, name) if name:
             if not _DECIMAL.fullmatch(name):

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.protocol.topics import METADATA_TOPIC, collision_key, name_refusal
+from ottla.protocol.topics import METADATA_TOPIC, collision_key, topic_name_error
 from ottla.protocol.uuid import Uuid
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreateTopicsRequest
 from ottla.protocol.wire.messages.create_topics_response import (
@@ -159,7 +159,7 @@ def _check_name(context: ControllerContext, name: str) -> None:
             ErrorCode.INVALID_TOPIC_EXCEPTION,
             f"Topic '{name}' collides with existing topic: {colliding[0]}",
         )
-    refusal = name_refusal(name)
+    refusal = topic_name_error(name)
     if refusal is not None:
         raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, refusal)
 

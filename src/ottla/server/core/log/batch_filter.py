@@ -30,7 +30,7 @@ from ottla.protocol.records.control import end_transaction
 from ottla.protocol.records.record_encoding import with_timestamp_delta
 from ottla.protocol.records.record_spans import RecordSpan
 from ottla.protocol.records.records import record_bytes, span_lists, spans
-from ottla.protocol.records.work import Allowance, WithJobs, within
+from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.server.core.log.cleaned_transactions import CleanedTransactions
 from ottla.server.core.log.config import FOREVER
 from ottla.server.core.log.offset_map import OffsetMap
@@ -88,7 +88,7 @@ class BatchFilter:
         """Number of records without a key. Compaction removes them."""
 
     def apply(
-        self, batch: memoryview, header: BatchHeader, allowance: Allowance
+        self, batch: memoryview, header: BatchHeader, allowance: WorkBudget
     ) -> WithJobs[FilteredBatch | None]:
         """Return what replaces the batch, or None to remove it."""
         if header.is_control:
@@ -101,7 +101,7 @@ class BatchFilter:
             return self._without_records(header)
         if header.is_control or header.record_count == 0:
             return self._marker(batch, header, starts_horizon=decided)
-        return (yield from within(allowance, partial(self._filter_records, batch, header)))
+        return (yield from run_or_offload(allowance, partial(self._filter_records, batch, header)))
 
     def _has_expired(self, header: BatchHeader) -> bool:
         """Return whether the tombstones or the marker of a batch may be removed."""
@@ -109,7 +109,7 @@ class BatchFilter:
         return self._is_fully_replicated and horizon is not None and horizon <= self._now_ms
 
     def _filter_records(
-        self, batch: memoryview, header: BatchHeader, allowance: Allowance
+        self, batch: memoryview, header: BatchHeader, allowance: WorkBudget
     ) -> FilteredBatch | None:
         data = record_bytes(batch, 0, header, allowance)
         if header.compression:

@@ -29,7 +29,7 @@ from ottla.protocol.records.batch import LOG_OVERHEAD, BatchHeader, batch_size, 
 from ottla.protocol.records.control import end_transaction
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.records.records import record_bytes, span_lists
-from ottla.protocol.records.work import INLINE_STEPS, Allowance, Job, within
+from ottla.protocol.records.work import INLINE_STEPS, Job, WorkBudget, run_or_offload
 from ottla.server.core.log.batch_filter import BatchFilter
 from ottla.server.core.log.cleanable import Cleanable
 from ottla.server.core.log.cleaned_transactions import CleanedTransactions
@@ -109,7 +109,7 @@ class _Round:
         self._now = now
         self._truncations = self._log.truncations
         self._transactions = CleanedTransactions()
-        self._allowance = Allowance()
+        self._allowance = WorkBudget()
         self._buffer = memoryview(bytearray())
         self._bytes_read = self._bytes_written = self._records_read = self._records_written = 0
         self._filter = BatchFilter(
@@ -168,7 +168,7 @@ class _Round:
             if header.is_control:
                 transactions.can_discard_marker(header, end_transaction(data, 0, header))
             elif not transactions.can_discard_data(header):
-                yield from within(self._allowance, partial(self._map_batch, data, header))
+                yield from run_or_offload(self._allowance, partial(self._map_batch, data, header))
             if header.last_offset >= start:
                 self._offsets.advance_to(header.last_offset)
             if self._offsets.is_full:
@@ -176,7 +176,7 @@ class _Round:
             if self._is_step_over:
                 yield from self._pause(segment)
 
-    def _map_batch(self, data: memoryview, header: BatchHeader, allowance: Allowance) -> None:
+    def _map_batch(self, data: memoryview, header: BatchHeader, allowance: WorkBudget) -> None:
         content = record_bytes(data, 0, header, allowance)
         offset = header.base_offset - 1
         for spans in span_lists(content, header.record_count):

@@ -26,7 +26,7 @@ from ottla.protocol.records.compression import codec_of, compress, decompress
 from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.records.invalid_record import InvalidRecord, UnsupportedCompression
 from ottla.protocol.records.record_scan import RecordScan, scan_plain_batch
-from ottla.protocol.records.work import Allowance, TooMuchWork
+from ottla.protocol.records.work import WorkBudget, WorkBudgetExceeded
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import FOREVER, RECORD_BYTES_MAX, LogConfig
 from ottla.server.core.log.origin import Origin
@@ -46,11 +46,11 @@ def check_batch(
     config: LogConfig,
     now_ms: int,
     partition: TopicPartition,
-    allowance: Allowance,
+    allowance: WorkBudget,
 ) -> CheckedBatch:
     """Return the batch to append for `data`, and its header. `data` is changed in place if possible.
 
-    Raises AppendRefused and TooMuchWork.
+    Raises AppendRefused and WorkBudgetExceeded.
     """
     header = _check_header(data, origin, config.max_message_bytes, partition)
     try:
@@ -74,7 +74,7 @@ def _check_content(
     config: LogConfig,
     now_ms: int,
     partition: TopicPartition,
-    allowance: Allowance,
+    allowance: WorkBudget,
 ) -> CheckedBatch:
     content: Buffer = data
     start = HEADER_SIZE
@@ -103,14 +103,14 @@ def _check_records(
     config: LogConfig,
     now_ms: int,
     partition: TopicPartition,
-    allowance: Allowance,
+    allowance: WorkBudget,
 ) -> int:
     """Check the uncompressed records in `content` from `start` on. Return the timestamp for the header."""
     size_max = RECORD_BYTES_MAX if start else config.max_decompressed_message_bytes
     scan = RecordScan(content, start, header.record_count, size_max)
     while not scan.is_complete:
         if allowance.steps <= 0:
-            raise TooMuchWork
+            raise WorkBudgetExceeded
         allowance.steps -= scan.advance()
     smallest = header.base_timestamp + scan.timestamp_delta_min
     largest = header.base_timestamp + scan.timestamp_delta_max
@@ -134,7 +134,7 @@ def _recompress(
     header: BatchHeader,
     config: LogConfig,
     partition: TopicPartition,
-    allowance: Allowance,
+    allowance: WorkBudget,
 ) -> CheckedBatch:
     assert config.codec is not None, "the topic has a codec of its own"
     allowance.spend(len(content) // _ANY_LEVEL_BYTES_PER_STEP)

@@ -4,14 +4,14 @@ from typing import NamedTuple
 
 from ottla.protocol.records.batch import LOG_APPEND_TIME, NO_TIMESTAMP, BatchHeader
 from ottla.protocol.records.records import record_bytes, spans
-from ottla.protocol.records.work import Allowance
+from ottla.protocol.records.work import WorkBudget
 from ottla.server.core.log.leader_epochs import UNDEFINED_EPOCH, LeaderEpochs
 from ottla.server.core.log.segments import ReadableSegments
 
 _SCAN_BYTES_MAX = 1024 * 1024
 _SCAN_BATCHES_MAX = 1000
 _STEPS_PER_HEADER = 10
-"""What a scanned header costs in an `Allowance`. A request scans for about 10 ms before it must pause."""
+"""What a scanned header costs in an `WorkBudget`. A request scans for about 10 ms before it must pause."""
 
 
 class FoundOffset(NamedTuple):
@@ -46,7 +46,7 @@ class CandidateBatch(NamedTuple):
     skipped: int
     """The number of headers that were scanned before this one."""
 
-    def find(self, timestamp: int, start: int, allowance: Allowance) -> FoundOffset | None:
+    def find(self, timestamp: int, start: int, allowance: WorkBudget) -> FoundOffset | None:
         """Return the first record at or after offset `start` whose timestamp is at least `timestamp`."""
         allowance.spend(self.skipped * _STEPS_PER_HEADER)  # one request can search many partitions
         header = self.header

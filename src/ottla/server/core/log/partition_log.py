@@ -20,7 +20,7 @@ from ottla.protocol.records.batch import (
     set_offset_and_epoch,
 )
 from ottla.protocol.records.invalid_record import CorruptBatch
-from ottla.protocol.records.work import Allowance, TooMuchWork, unlimited
+from ottla.protocol.records.work import WorkBudget, WorkBudgetExceeded, unlimited
 from ottla.protocol.transaction_version import TV_0
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.assigned_offsets import check_assigned
@@ -35,7 +35,7 @@ from ottla.server.core.log.partition_directory import PartitionDirectory
 from ottla.server.core.log.producer_entry import BatchMetadata
 from ottla.server.core.log.producer_log import PRODUCER_EXPIRATION_MS, ProducerLog
 from ottla.server.core.log.producer_snapshots import ProducerSnapshots
-from ottla.server.core.log.producer_state import ProducerState, Staged
+from ottla.server.core.log.producer_state import PendingProducerUpdates, ProducerState
 from ottla.server.core.log.read_ahead import read_ahead
 from ottla.server.core.log.read_plan import OffsetOutOfRange, Slice
 from ottla.server.core.log.readable_log import ReadableLog
@@ -179,14 +179,14 @@ class PartitionLog(ReadableLog):
         """Append one batch as leader and write it to its file. Sets the offset and leader epoch in `data`.
 
         If `header` is given, `data` and `header` must be the result of `check_batch`. Raises AppendRefused,
-        TooMuchWork if a client's batch needs a long check, and OSError if the disk fails. Then nothing is
-        appended.
+        WorkBudgetExceeded if a client's batch needs a long check, and OSError if the disk fails. Then
+        nothing is appended.
         """
         # The hot path: one header, one checksum, one scan, two changed fields, one write.
         config = self.config
         first = self.log_end_offset
         if header is None:
-            allowance = Allowance() if origin is _CLIENT else unlimited()
+            allowance = WorkBudget() if origin is _CLIENT else unlimited()
             data, header = check_batch(data, origin, config, now.wall_ms, self.partition, allowance)
         if config.message_timestamp_type == LOG_APPEND_TIME:
             data = bytearray(data)  # a batch that is refused below may be checked again
@@ -203,7 +203,7 @@ class PartitionLog(ReadableLog):
         if header.producer_id >= 0:
             if origin is _CLIENT and (repeat := self._state.find_duplicate(header)):
                 return self._duplicate_result(repeat, header.max_timestamp)
-            staged = Staged()
+            staged = PendingProducerUpdates()
             self._state.stage(staged, data, 0, header, first, origin, transaction_version)
         segment.append(data, len(data), last, header.max_timestamp)
         self._advance(last + 1, segment, staged)
@@ -225,7 +225,7 @@ class PartitionLog(ReadableLog):
             return []
         end: int = self.log_end_offset
         size = 0
-        allowance = Allowance()
+        allowance = WorkBudget()
         offsets: list[int] = []
         summaries: list[BatchSummary] = []
         # The first batch of a segment determines the segment's age for time-based rolling, so it is appended
@@ -240,11 +240,11 @@ class PartitionLog(ReadableLog):
                 if checked is not data or not self._has_room(segment, size, last, newest, now):
                     break
                 if header.producer_id >= 0:
-                    staged = staged or Staged()
+                    staged = staged or PendingProducerUpdates()
                     if header.producer_id not in staged.entries and self._state.find_duplicate(header):
                         break
                     self._state.stage(staged, data, 0, header, end, _CLIENT)
-            except (AppendRefused, TooMuchWork):
+            except (AppendRefused, WorkBudgetExceeded):
                 break
             set_offset_and_epoch(data, header, end, leader_epoch)
             offsets.append(end)
@@ -307,15 +307,15 @@ class PartitionLog(ReadableLog):
 
     def _stage_assigned(
         self, data: memoryview | bytearray | bytes, found: Iterable[BatchAt], origin: Origin
-    ) -> Staged | None:
+    ) -> PendingProducerUpdates | None:
         staged = None
         for position, header in found:
             if header.producer_id >= 0:
-                staged = staged or Staged()
+                staged = staged or PendingProducerUpdates()
                 self._state.stage(staged, data, position, header, header.base_offset, origin)
         return staged
 
-    def _advance(self, end: int, segment: Segment, staged: Staged | None) -> None:
+    def _advance(self, end: int, segment: Segment, staged: PendingProducerUpdates | None) -> None:
         """Move the end of the log to `end` after a write."""
         assert end > self.log_end_offset, "every append makes the log longer"
         self.log_end_offset = Offset(end)

@@ -14,7 +14,7 @@ from ottla.server.core.log.producer_snapshots import (
     SnapshotDamaged,
     decode,
 )
-from ottla.server.core.log.producer_state import ProducerState, Staged
+from ottla.server.core.log.producer_state import PendingProducerUpdates, ProducerState
 from ottla.server.core.log.read_ahead import FileRange, ReadSteps
 from ottla.server.core.log.segment import Segment
 from ottla.server.core.log.segments import Segments
@@ -44,7 +44,7 @@ class ProducerLog:
         state = ProducerState(self.state.partition, high_watermark=_OFFSET_MAX)
         return ProducerLog(state, self.snapshots, self.expiration_ms)
 
-    def appended(self, staged: Staged, segment: Segment) -> None:
+    def appended(self, staged: PendingProducerUpdates, segment: Segment) -> None:
         """Apply `staged` after a write to `segment`, and add aborted transactions to its index."""
         state = self.state
         state.commit(staged)

@@ -7,7 +7,7 @@ from ottla.protocol.records.batch import NO_PRODUCER_ID, BatchHeader, validate
 from ottla.protocol.records.invalid_record import CorruptBatch, InvalidRecord, UnsupportedCompression
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.origin import Origin
-from ottla.server.core.log.producer_state import ProducerState, Staged
+from ottla.server.core.log.producer_state import PendingProducerUpdates, ProducerState
 from ottla.server.core.log.read_ahead import FileRange, ReadSteps
 from ottla.server.core.log.segment import SCAN_BYTES, Segment
 
@@ -93,7 +93,7 @@ class SegmentReplay:
         loaded = self._next_range(limit)
         yield [loaded]
 
-        staged = Staged()
+        staged = PendingProducerUpdates()
         for count, (position, header) in enumerate(segment.batches_from(self._position, limit), 1):
             if header.producer_id != NO_PRODUCER_ID and self._on_damage is not None:
                 if loaded.end < position + header.size:
@@ -108,7 +108,7 @@ class SegmentReplay:
 
             if count % _BATCHES_PER_STEP == 0 or loaded.end < min(self._position + SCAN_BYTES, limit):
                 self._commit(staged)
-                staged = Staged()
+                staged = PendingProducerUpdates()
                 yield None
 
                 loaded = self._next_range(limit)
@@ -131,7 +131,7 @@ class SegmentReplay:
     def _next_range(self, limit: int) -> FileRange:
         return FileRange(self._segment.file, self._position, min(self._position + _READ_AHEAD_BYTES, limit))
 
-    def _commit(self, staged: Staged) -> None:
+    def _commit(self, staged: PendingProducerUpdates) -> None:
         self._state.commit(staged)
         for completed in staged.completed:
             self._state.complete(completed)

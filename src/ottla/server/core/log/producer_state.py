@@ -36,7 +36,7 @@ from ottla.server.core.log.producer_snapshots import SnapshotContent
 from ottla.server.core.log.unreplicated_transactions import UnreplicatedTransactions
 
 
-class Staged:
+class PendingProducerUpdates:
     """The producer state changes of an append. They are applied only after the write has succeeded."""
 
     __slots__ = ("completed", "entries", "started")
@@ -95,7 +95,7 @@ class ProducerState:
 
     def stage(
         self,
-        staged: Staged,
+        staged: PendingProducerUpdates,
         buffer: Buffer,
         position: int,
         header: BatchHeader,
@@ -129,7 +129,7 @@ class ProducerState:
                 staged.started[offset] = producer_id
         staged.entries[producer_id] = after
 
-    def commit(self, staged: Staged) -> None:
+    def commit(self, staged: PendingProducerUpdates) -> None:
         """Apply `staged` after the write."""
         assert self.ongoing.keys().isdisjoint(staged.started), "each transaction starts at its own offset"
         self._update(staged.entries)

@@ -13,7 +13,7 @@ from ottla.protocol.records.invalid_record import (
     InvalidRecord,
     UnsupportedCompression,
 )
-from ottla.protocol.records.work import Allowance, WithJobs, within
+from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.server.core.log import offset_lookup
 from ottla.server.core.log.disk_waits import PAUSE, DiskSteps, when_cached
 from ottla.server.core.log.leader_epochs import LeaderEpochs
@@ -135,14 +135,14 @@ class ReadableLog(ABC):
     def latest_offset(self) -> FoundOffset:
         return offset_lookup.latest(self.log_end_offset, self.epochs)
 
-    def offset_of_max_timestamp(self, allowance: Allowance) -> WithJobs[FoundOffset | None]:
+    def offset_of_max_timestamp(self, allowance: WorkBudget) -> WithJobs[FoundOffset | None]:
         """Return the first record with the largest timestamp, or None if the log is empty."""
         batch = yield from self.when_cached(partial(offset_lookup.newest_batch, self.readable))
         if batch is None:
             return None
-        return (yield from within(allowance, partial(batch.find, batch.header.max_timestamp, 0)))
+        return (yield from run_or_offload(allowance, partial(batch.find, batch.header.max_timestamp, 0)))
 
-    def offset_for_timestamp(self, timestamp: int, allowance: Allowance) -> WithJobs[FoundOffset | None]:
+    def offset_for_timestamp(self, timestamp: int, allowance: WorkBudget) -> WithJobs[FoundOffset | None]:
         """Return the first record with this timestamp or a later one, or None. Scans in short steps.
 
         Raises LogGone if the log is deleted or truncated meanwhile.
@@ -158,7 +158,7 @@ class ReadableLog(ABC):
         # The segments can change during a job or a pause, so each step finds its position by offset.
         while batch := (yield from self.when_cached(first_batch)):
             start = max(start, self.log_start_offset)
-            found = yield from within(allowance, partial(batch.find, timestamp, start))
+            found = yield from run_or_offload(allowance, partial(batch.find, timestamp, start))
             if self.is_deleted or self.truncations != truncations:
                 raise LogGone
             if found is not None:

@@ -35,7 +35,7 @@ from ottla.server.core.log.batch_run import index_run
 from ottla.server.core.log.leader_epochs import LeaderEpochs
 from ottla.server.core.log.origin import Origin
 from ottla.server.core.log.producer_log import ProducerLog
-from ottla.server.core.log.producer_state import Staged
+from ottla.server.core.log.producer_state import PendingProducerUpdates
 from ottla.server.core.log.segment import Segment
 
 _BLOCK_BYTES = 1024 * 1024
@@ -94,7 +94,7 @@ def recover_segment(
 def _update_producers(
     producers: ProducerLog, segment: Segment, data: memoryview, positions: list[int]
 ) -> None:
-    staged = Staged()
+    staged = PendingProducerUpdates()
     origin = Origin.REPLICATION
     for position in positions:
         header = read_header(data, position)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ottla.server.core.metadata.changed_keys import touched_by
 from ottla.server.core.metadata.delta import MetadataDelta, between
 from ottla.server.core.metadata.image import EMPTY, MetadataImage, Provenance
 from ottla.server.core.metadata.replay import apply, apply_all, group_by_topic
-from ottla.server.core.metadata.touched import touched_by
 from ottla.server.core.metadata.transactions import OpenTransaction, begin, close
 
 if TYPE_CHECKING:

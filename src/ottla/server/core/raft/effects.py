@@ -11,8 +11,8 @@ from typing import NamedTuple
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Ticket
 from ottla.protocol.wire.message import Message
-from ottla.server.core.raft.distinct import distinct
 from ottla.server.core.raft.positions import EpochAndOffset
+from ottla.server.core.raft.typed_tuples import distinct
 from ottla.server.core.raft.voters import Endpoints, Node
 
 

@@ -5,8 +5,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ottla.server.core.raft.distinct import distinct
 from ottla.server.core.raft.positions import EpochAndOffset
+from ottla.server.core.raft.typed_tuples import distinct
 
 
 @dataclass(slots=True)

@@ -58,7 +58,7 @@ class Deferred(Generic[T]):
         """The result, or None if it is not available yet."""
         return self._value if self._settled else None
 
-    def read(self, callback: Callable[[T], None], on_fault: OnFault = _raise) -> None:
+    def on_result(self, callback: Callable[[T], None], on_fault: OnFault = _raise) -> None:
         """Call `callback` with the result or `on_fault` with the exception, as soon as it exists."""
         assert self._callback is None, "a result is read once"
         self._callback = callback
@@ -87,13 +87,13 @@ class Deferred(Generic[T]):
     def and_then(self, start: "Callable[[T], Deferred[U]]") -> "Deferred[U]":
         """Pass the result to `start` when it arrives, and return the result of the started operation."""
         last: Deferred[U] = Deferred()
-        self.then(start).read(lambda started: started.read(last.settle, last.fail), last.fail)
+        self.then(start).on_result(lambda started: started.on_result(last.settle, last.fail), last.fail)
         return last
 
     def recover(self, replace: Callable[[Exception], T]) -> "Deferred[T]":
         """Return the result, or what `replace` returns for the exception."""
         recovered: Deferred[T] = Deferred()
-        self.read(recovered.settle, lambda fault: recovered.settle(replace(fault)))
+        self.on_result(recovered.settle, lambda fault: recovered.settle(replace(fault)))
         return recovered
 
     def _notify(self) -> None:
@@ -127,7 +127,7 @@ def all_of(deferreds: Sequence[Deferred[T]]) -> Deferred[list[T]]:
             together.settle([results[index] for index in range(len(deferreds))])
 
     for index, deferred in enumerate(deferreds):
-        deferred.read(partial(note, index), together.fail)
+        deferred.on_result(partial(note, index), together.fail)
     if not deferreds:
         together.settle([])
     return together

@@ -9,7 +9,13 @@ from ottla.protocol.wire.messages.remote_log_segment_metadata_update_record impo
     RemoteLogSegmentMetadataUpdateRecord,
 )
 from ottla.server.core.tiering.copy_list import CopyList
-from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy, copy_of, partition_of
+from ottla.server.core.tiering.records import (
+    CopyState,
+    PartitionId,
+    RemoteSegmentMetadata,
+    copy_of,
+    partition_of,
+)
 
 _TRANSITIONS: Final = {
     (CopyState.STARTED, CopyState.FINISHED),
@@ -25,7 +31,7 @@ class Catalog:
     def __init__(self) -> None:
         self.next_offset = 0
         """The offset of the first record that is not applied yet."""
-        self.interrupted: dict[SegmentCopy, int] = {}
+        self.interrupted: dict[RemoteSegmentMetadata, int] = {}
         """Copies that were deleted unfinished, and when, in ms since 1970. The caller may remove entries."""
         self._lists = defaultdict[PartitionId, CopyList](CopyList)
 
@@ -37,11 +43,11 @@ class Catalog:
         """Return the list that `apply` keeps current."""
         return self._lists[partition]
 
-    def copies(self, partition: PartitionId) -> list[SegmentCopy]:
+    def copies(self, partition: PartitionId) -> list[RemoteSegmentMetadata]:
         """Return the copies that may have objects, in the order of their offsets."""
         return sorted(self._lists[partition].by_id.values(), key=lambda copy: copy.base_offset)
 
-    def state_of(self, copy: SegmentCopy) -> CopyState:
+    def state_of(self, copy: RemoteSegmentMetadata) -> CopyState:
         known = self._lists[copy.partition].by_id.get(copy.id)
         return CopyState.DELETED if known is None else known.state
 

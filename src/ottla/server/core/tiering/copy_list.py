@@ -3,17 +3,17 @@
 from bisect import bisect_right
 from collections.abc import Iterable
 
-from ottla.server.core.tiering.records import CopyState, SegmentCopy
+from ottla.server.core.tiering.records import CopyState, RemoteSegmentMetadata
 
 
 class CopyList:
     """The copies that may have objects. Normally, they finish at the end and expire at the start."""
 
-    def __init__(self, copies: Iterable[SegmentCopy] = ()) -> None:
-        self.by_id: dict[bytes, SegmentCopy] = {}
-        self.finished: list[SegmentCopy] = []
+    def __init__(self, copies: Iterable[RemoteSegmentMetadata] = ()) -> None:
+        self.by_id: dict[bytes, RemoteSegmentMetadata] = {}
+        self.finished: list[RemoteSegmentMetadata] = []
         """In the order of their end offsets."""
-        self.unfinished: dict[bytes, SegmentCopy] = {}
+        self.unfinished: dict[bytes, RemoteSegmentMetadata] = {}
         """The copies that are being uploaded or deleted, by id."""
         self.expired_until = 0
         """The largest end offset of a finished copy that a leader has deleted."""
@@ -26,7 +26,7 @@ class CopyList:
         """Return how many finished copies end at or before `offset`."""
         return bisect_right(self.finished, offset, key=lambda copy: copy.end_offset)
 
-    def put(self, copy: SegmentCopy) -> None:
+    def put(self, copy: RemoteSegmentMetadata) -> None:
         """Add a copy, or change its state."""
         if copy.id in self.by_id:
             self._remove(self.by_id.pop(copy.id))
@@ -41,7 +41,7 @@ class CopyList:
         else:
             self.finished.append(copy)
 
-    def _remove(self, copy: SegmentCopy) -> None:
+    def _remove(self, copy: RemoteSegmentMetadata) -> None:
         if self.unfinished.pop(copy.id, None) is None:
             del self.finished[self.finished.index(copy, self.count_until(copy.end_offset - 1))]
             if copy.end_offset <= self.expired_until:

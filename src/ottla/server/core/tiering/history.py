@@ -12,7 +12,7 @@ from typing import Final
 from ottla.server.core.log.leader_epochs import EpochStart
 from ottla.server.core.log.readable_log import ReadableLog
 from ottla.server.core.tiering.copy_list import CopyList
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 from ottla.server.core.tiering.spans import Span, Spans, count_until
 
 _COPIES_PER_STEP: Final = 1_000
@@ -81,7 +81,7 @@ class History:
 
 
 def spans_between(
-    copies: Iterable[SegmentCopy], epochs: Sequence[EpochStart], start: int, end: int
+    copies: Iterable[RemoteSegmentMetadata], epochs: Sequence[EpochStart], start: int, end: int
 ) -> list[Span]:
     """Return the spans of all offsets from `start` up to `end`, in a log with these `epochs`.
 
@@ -91,13 +91,15 @@ def spans_between(
     return list(_cover(_usable(later, epochs, end), start, end))
 
 
-def _usable(copies: Iterable[SegmentCopy], epochs: Sequence[EpochStart], log_end: int) -> list[Span]:
+def _usable(
+    copies: Iterable[RemoteSegmentMetadata], epochs: Sequence[EpochStart], log_end: int
+) -> list[Span]:
     """Return the parts of copies that belong to a log, in the order of their starts."""
     reached = (copy for copy in copies if copy.base_offset < log_end)
     return sorted(Span(copy.base_offset, _shared_end(copy, epochs, log_end), copy) for copy in reached)
 
 
-def _shared_end(copy: SegmentCopy, epochs: Sequence[EpochStart], log_end: int) -> int:
+def _shared_end(copy: RemoteSegmentMetadata, epochs: Sequence[EpochStart], log_end: int) -> int:
     """Return the offset below which a copy has the records of the log with these `epochs`.
 
     Logs that have the same epoch at an offset have the same records up to there.

@@ -15,7 +15,7 @@ from ottla.protocol.records.crc32c import crc32c
 from ottla.protocol.records.invalid_record import CorruptBatch
 from ottla.protocol.uuid import uuid_text
 from ottla.server.core.log.segment_files import file_name
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 
 LOG: Final = ".log"
 INDEXES: Final = ".indexes"
@@ -28,11 +28,11 @@ _CHECKSUM: Final = Struct(">I")
 _Size = Annotated[int, msgspec.Meta(ge=0)]
 
 
-class RemoteDamage(CorruptBatch):
+class CorruptRemoteSegment(CorruptBatch):
     """An object or the record of a copy is missing or damaged. The message names it."""
 
 
-class UndecryptableCopy(RemoteDamage):
+class UndecryptableCopy(CorruptRemoteSegment):
     """The reader lacks the key pair of a copy, which may be intact."""
 
 
@@ -109,14 +109,14 @@ class Manifest(msgspec.Struct, rename="camel", omit_defaults=True):
         return max(1, BLOCK_BYTES // self.chunk_index.original_chunk_size)
 
 
-def object_key(prefix: str, copy: SegmentCopy, suffix: str) -> str:
+def object_key(prefix: str, copy: RemoteSegmentMetadata, suffix: str) -> str:
     topic, topic_id, index = copy.partition
     name = file_name(copy.base_offset, f"-{uuid_text(copy.id)}{suffix}")
     return f"{prefix}{topic}-{uuid_text(topic_id)}/{index}/{name}"
 
 
 def new_manifest(
-    copy: SegmentCopy, stored: Indexes, chunk_bytes: int, overhead: int, key: WrappedKey | None
+    copy: RemoteSegmentMetadata, stored: Indexes, chunk_bytes: int, overhead: int, key: WrappedKey | None
 ) -> Manifest:
     """Describe a copy. `stored` are its indexes as they are stored. Encryption adds `overhead` bytes."""
     ranges = [_Range(sum(map(len, stored[:count])), len(index)) for count, index in enumerate(stored)]
@@ -141,7 +141,7 @@ def new_manifest(
     )
 
 
-def decode_manifest(content: bytes, copy: SegmentCopy) -> Manifest:
+def decode_manifest(content: bytes, copy: RemoteSegmentMetadata) -> Manifest:
     """Raises ValueError if the manifest is damaged, belongs to another copy, or has compressed chunks."""
     try:
         manifest = msgspec.json.decode(content, type=Manifest)

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.segment import Segment
 from ottla.server.core.tiering.history import History
-from ottla.server.core.tiering.records import CopyState, SegmentCopy
+from ottla.server.core.tiering.records import CopyState, RemoteSegmentMetadata
 from ottla.server.core.tiering.spans import Span, share_of
 
 
@@ -75,7 +75,7 @@ def start_after_deletions(log: PartitionLog, history: History) -> int:
     return min(spans[0].end, max(history.copies.expired_until, first_epoch_start))
 
 
-def needless(history: History, log_start: int) -> list[SegmentCopy]:
+def needless(history: History, log_start: int) -> list[RemoteSegmentMetadata]:
     """Return the copies to delete.
 
     An unfinished copy stays until other copies have its records. An earlier leader may still finish it, and

@@ -41,7 +41,7 @@ class PartitionId(NamedTuple):
         return partition_for_key(java_hash.to_bytes(4), partition_count)
 
 
-class SegmentCopy(NamedTuple):
+class RemoteSegmentMetadata(NamedTuple):
     """A copy of a segment in the store (`RemoteLogSegmentMetadata`). Each attempt to copy has its own id."""
 
     partition: PartitionId
@@ -56,7 +56,7 @@ class SegmentCopy(NamedTuple):
     state: CopyState = CopyState.STARTED
 
 
-def start_record(copy: SegmentCopy, broker: int, now_ms: int) -> Message:
+def start_record(copy: RemoteSegmentMetadata, broker: int, now_ms: int) -> Message:
     """Return the record that announces a copy, before any of its objects exists."""
     topic, topic_id, index = copy.partition
     partition = added.TopicIdPartitionEntry(name=topic, id=topic_id, partition=index)
@@ -76,7 +76,7 @@ def start_record(copy: SegmentCopy, broker: int, now_ms: int) -> Message:
     )
 
 
-def update_record(copy: SegmentCopy, state: CopyState, broker: int, now_ms: int) -> Message:
+def update_record(copy: RemoteSegmentMetadata, state: CopyState, broker: int, now_ms: int) -> Message:
     topic, topic_id, index = copy.partition
     partition = updated.TopicIdPartitionEntry(name=topic, id=topic_id, partition=index)
     return updated.RemoteLogSegmentMetadataUpdateRecord(
@@ -94,9 +94,9 @@ def partition_of(
     return PartitionId(entry.name, bytes(entry.id), entry.partition)
 
 
-def copy_of(record: added.RemoteLogSegmentMetadataRecord) -> SegmentCopy:
+def copy_of(record: added.RemoteLogSegmentMetadataRecord) -> RemoteSegmentMetadata:
     epochs = (EpochStart(entry.leader_epoch, entry.offset) for entry in record.segment_leader_epochs)
-    return SegmentCopy(
+    return RemoteSegmentMetadata(
         partition=partition_of(record),
         id=bytes(record.remote_log_segment_id.id),
         base_offset=record.start_offset,

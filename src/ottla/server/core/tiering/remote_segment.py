@@ -15,8 +15,8 @@ from ottla.server.core.log.offset_index import OffsetIndex
 from ottla.server.core.log.segment import Segment
 from ottla.server.core.log.time_index import TimeIndex
 from ottla.server.core.log.transaction_index import AbortedTransaction, find_position, read_aborted
-from ottla.server.core.tiering.layout import BLOCK_BYTES, LOG, Indexes, RemoteDamage, object_key
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.layout import BLOCK_BYTES, LOG, CorruptRemoteSegment, Indexes, object_key
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 
 _INDEX_ENTRY: Final = Struct(">II")
 
@@ -29,11 +29,11 @@ class OpenCopy(NamedTuple):
 
 
 class CopySource(Protocol):
-    """The downloaded parts of copies. The methods raise RemoteRead and RemoteDamage."""
+    """The downloaded parts of copies. The methods raise RemoteRead and CorruptRemoteSegment."""
 
-    def open(self, copy: SegmentCopy) -> OpenCopy: ...
+    def open(self, copy: RemoteSegmentMetadata) -> OpenCopy: ...
 
-    def block(self, copy: SegmentCopy, number: int, used: Collection[int]) -> bytes:
+    def block(self, copy: RemoteSegmentMetadata, number: int, used: Collection[int]) -> bytes:
         """Return a block. The reader will need the blocks in `used` again if it must wait for this one."""
 
 
@@ -42,7 +42,7 @@ class RemoteSegment(Segment):
 
     read_bytes_max = BLOCK_BYTES
 
-    def __init__(self, copy: SegmentCopy, end_offset: int, source: CopySource) -> None:
+    def __init__(self, copy: RemoteSegmentMetadata, end_offset: int, source: CopySource) -> None:
         path = object_key("", copy, LOG)
         offsets = _IndexFile(path, lambda: source.open(copy).indexes.offset)
         timestamps = _IndexFile(path, lambda: source.open(copy).indexes.timestamp)
@@ -78,14 +78,14 @@ class RemoteSegment(Segment):
 
 
 class MissingSegment(Segment):
-    """Offsets that neither the disk nor a copy has. Each attempt to read them raises RemoteDamage."""
+    """Offsets that neither the disk nor a copy has. Each attempt to read them raises CorruptRemoteSegment."""
 
     def __init__(self, base_offset: int, damage: str) -> None:
         self.base_offset = base_offset
         self._damage = damage
 
     def __getattr__(self, name: str) -> None:
-        raise RemoteDamage(self._damage)
+        raise CorruptRemoteSegment(self._damage)
 
 
 class _StoredOffsetIndex(OffsetIndex):
@@ -121,7 +121,7 @@ class _IndexFile:
 class _LogFile:
     """The methods of `File` that read batches."""
 
-    def __init__(self, path: str, copy: SegmentCopy, source: CopySource) -> None:
+    def __init__(self, path: str, copy: RemoteSegmentMetadata, source: CopySource) -> None:
         self.path = path
         self._copy = copy
         self._source = source

@@ -6,7 +6,7 @@ from itertools import takewhile
 from math import inf
 from typing import NamedTuple
 
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 
 
 class Span(NamedTuple):
@@ -14,7 +14,7 @@ class Span(NamedTuple):
 
     start: int
     end: int
-    copy: SegmentCopy | None
+    copy: RemoteSegmentMetadata | None
 
     @property
     def base_offset(self) -> int:

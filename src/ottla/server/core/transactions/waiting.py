@@ -22,7 +22,7 @@ def wait_for_markers(
     waiting = context.soft.waiting.get(transactional_id, ())
     if not waiting:
         delay_ms = context.config.add_partitions_to_txn_retry_backoff_ms
-        context.set_timer(_timer_key(transactional_id), delay_ms, WaitedTooLong(transactional_id))
+        context.set_timer(_timer_key(transactional_id), delay_ms, MarkerWaitTimedOut(transactional_id))
     context.soft = context.soft.with_waiting(
         transactional_id, (*waiting, WaitingRequest(context.ticket, command))
     )
@@ -38,7 +38,7 @@ def decide_waiting(context: TransactionsContext, transactional_id: str) -> None:
         context.respond(ticket, response)
 
 
-class WaitedTooLong(NamedTuple):
+class MarkerWaitTimedOut(NamedTuple):
     """Refuse the requests that wait for the markers of a transaction."""
 
     transactional_id: str

@@ -61,7 +61,7 @@ class QuorumReplica:
     async def stop(self, within_ms: int) -> None:
         """Hand over leadership within `within_ms`, and close the log."""
         left: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
-        self.driver.when_left().read(left.set_result)
+        self.driver.when_left().on_result(left.set_result)
         self.driver.step(ShutdownRequested(within_ms))
         await left
         self.peers.close()

@@ -6,7 +6,7 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import BatchHeader
-from ottla.protocol.records.work import Allowance, WithJobs, within
+from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.protocol.wire.messages.produce_request import PartitionProduceData, ProduceRequest
 from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import LogConfig
@@ -18,7 +18,7 @@ from ottla.server.requests.data.produced_batch import BatchRefused, one_batch
 from ottla.server.requests.permission_log import TRACE
 
 
-class CheckedAhead:
+class PrevalidationResults:
     """The results of the checks of one request."""
 
     def __init__(self, version: int, now_ms: int) -> None:
@@ -29,7 +29,7 @@ class CheckedAhead:
         self._record_errors_left = RECORD_ERRORS_MAX
 
     def check(
-        self, data: PartitionProduceData, config: LogConfig, partition: TopicPartition, allowance: Allowance
+        self, data: PartitionProduceData, config: LogConfig, partition: TopicPartition, allowance: WorkBudget
     ) -> None:
         """Check the records of `data`, and replace them by the batch to append."""
         try:
@@ -55,10 +55,10 @@ class CheckedAhead:
         return result
 
 
-def check_ahead(request: ProduceRequest, context: RequestContext) -> WithJobs[CheckedAhead]:
+def check_ahead(request: ProduceRequest, context: RequestContext) -> WithJobs[PrevalidationResults]:
     """Check the batches of the partitions that this broker leads and the client may write to."""
-    checked = CheckedAhead(context.version, context.now.wall_ms)
-    allowance = Allowance()
+    checked = PrevalidationResults(context.version, context.now.wall_ms)
+    allowance = WorkBudget()
     for topic in request.topic_data:
         # The append logs the decision.
         if context.authorize_topic(
@@ -68,5 +68,5 @@ def check_ahead(request: ProduceRequest, context: RequestContext) -> WithJobs[Ch
                 partition, _ = context.broker.partitions.find_leader(topic.name, topic.topic_id, data.index)
                 if partition is not None:
                     work = partial(checked.check, data, partition.log.config, partition.topic_partition)
-                    yield from within(allowance, work)
+                    yield from run_or_offload(allowance, work)
     return checked

@@ -24,7 +24,7 @@ from ottla.protocol.records.batch import (
     read_header,
     set_base_offset,
 )
-from ottla.protocol.records.work import TooMuchWork
+from ottla.protocol.records.work import WorkBudgetExceeded
 from ottla.protocol.topics import is_internal
 from ottla.protocol.wire.messages.produce_request import ProduceRequest
 from ottla.protocol.wire.messages.produce_response import (
@@ -211,7 +211,7 @@ class RepeatedProduce:
         correlation, batch, end = repeat
         try:
             first, last, _, append_time, _, _ = self.partition.append(batch, now, _CLIENT, self.acks)
-        except (AppendRefused, TooMuchWork, OSError):
+        except (AppendRefused, WorkBudgetExceeded, OSError):
             set_base_offset(batch, 0)  # the log may have set the offset before it refused the batch
             return start, None
         request_bytes = end - start - SIZE_BYTES

@@ -62,7 +62,7 @@ class Workers:
                     done = self._start(partial(_settle_after, job))
                 else:
                     done = self.run(job.run, is_abandoned)
-                done.then(resume).read(lambda _: None, result.fail)
+                done.then(resume).on_result(lambda _: None, result.fail)
 
         resume(None)
         return result

@@ -30,7 +30,7 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.disk_steps import complete, end_of
 from ottla.server.runtime.loop.step_queue import StepQueue
 from ottla.server.runtime.loop.tasks import Tasks
-from ottla.server.runtime.partitions.copying import UNSOUND, append_copied
+from ottla.server.runtime.partitions.follower_effects import UNSOUND, append_copied
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.log_directory import CaseClash, LogDirectory
 from ottla.server.runtime.partitions.partition import Partition

@@ -280,7 +280,7 @@ class Partition:
             if self.leader is None:  # a follower may have to truncate the records
                 flushed.settle(ErrorCode.NOT_LEADER_OR_FOLLOWER)
             elif self.log is not log:  # the partition has moved to another log directory
-                self.wait_flushed().read(flushed.settle)
+                self.wait_flushed().on_result(flushed.settle)
             else:
                 flushed.settle(ErrorCode.KAFKA_STORAGE_ERROR if error else ErrorCode.NONE)
 

@@ -3,7 +3,8 @@
 Like Kafka's `AssignmentsManager`. A broker with several directories chooses one for each replica. If a
 directory fails, the controller must know its partitions to elect other leaders for them.
 
-A replica that has lost records may be reported in LOST_DIRECTORY instead (`core/replication/shortened.py`).
+A replica that has lost records may be reported in LOST_DIRECTORY instead
+(`core/replication/election_guard.py`).
 """
 
 import asyncio
@@ -21,7 +22,7 @@ from ottla.server.core.metadata import metadata_version
 from ottla.server.core.metadata.delta import PartitionChange
 from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.local_changes import LocalChanges
-from ottla.server.core.replication.shortened import has_other_leader, must_withhold
+from ottla.server.core.replication.election_guard import has_other_leader, must_withhold
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.partitions.log_directories import LogDirectories
 from ottla.server.runtime.partitions.partition import Partition

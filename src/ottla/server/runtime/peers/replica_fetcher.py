@@ -24,7 +24,7 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.disk_steps import complete_all
 from ottla.server.runtime.loop.fair_share import FairShare
 from ottla.server.runtime.loop.tasks import Tasks
-from ottla.server.runtime.partitions.copying import carry_out
+from ottla.server.runtime.partitions.follower_effects import carry_out
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.partitions.partitions import Partitions
 

@@ -129,7 +129,7 @@ class ShareStates:
         if partition is None or partition.leader < 0:
             self._refuse(sent, ErrorCode.COORDINATOR_NOT_AVAILABLE)
         elif partition.leader == self._broker_id:
-            self._coordinators.submit(key, sent.command).read(partial(self._on_result, sent))
+            self._coordinators.submit(key, sent.command).on_result(partial(self._on_result, sent))
         else:
             self._outbox.add(partition.leader, sent)
 

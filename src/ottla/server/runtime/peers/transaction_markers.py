@@ -122,7 +122,7 @@ class TransactionMarkers:
             transaction.remove(partition)
         elif found.leader == self._broker_id:
             written = self._writer.write(transaction.marker, partition)
-            written.read(partial(self._handle_result, transaction, partition))
+            written.on_result(partial(self._handle_result, transaction, partition))
         elif found.leader < 0:
             self._retry_later(transaction, partition)
         else:

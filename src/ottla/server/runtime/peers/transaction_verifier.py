@@ -159,10 +159,12 @@ class TransactionVerifier:
         elif verification.add:
             command = AddPartitions(transactional_id, verification.producer, partitions, TV_2)
             added = self._transactions.submit(transactional_id, command)
-            added.read(lambda error: self._on_errors(verification, dict.fromkeys(partitions, error)))
+            added.on_result(lambda error: self._on_errors(verification, dict.fromkeys(partitions, error)))
         else:
             verify = VerifyPartitions(transactional_id, verification.producer, partitions)
-            self._transactions.submit(transactional_id, verify).read(partial(self._on_errors, verification))
+            self._transactions.submit(transactional_id, verify).on_result(
+                partial(self._on_errors, verification)
+            )
 
     def _coordinator(self, transactional_id: str) -> int | None:
         index = self._transactions.partition_for(transactional_id)

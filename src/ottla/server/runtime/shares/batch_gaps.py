@@ -8,7 +8,7 @@ from typing import Final
 from ottla.host.ports import File
 from ottla.protocol.records.batch import BatchHeader, validate
 from ottla.protocol.records.records import record_bytes, spans
-from ottla.protocol.records.work import BYTES_PER_STEP, Allowance, TooMuchWork
+from ottla.protocol.records.work import BYTES_PER_STEP, WorkBudget, WorkBudgetExceeded
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.shares.log_batches import LogBatch
 
@@ -28,11 +28,11 @@ def find_gaps(file: File, batches: Iterable[tuple[int, BatchHeader]]) -> list[Lo
 
     A batch that is damaged or too large has no gaps, so the member gets all its offsets.
     """
-    allowance = Allowance()
+    allowance = WorkBudget()
     allowance.steps = _STEPS_MAX
     gaps: list[LogBatch] = []
     for position, header in batches:
-        with suppress(TooMuchWork, *UNREADABLE):
+        with suppress(WorkBudgetExceeded, *UNREADABLE):
             allowance.spend(header.size // BYTES_PER_STEP)
             batch = file.read(position, header.size)
             validate(batch, 0, header)

@@ -8,7 +8,7 @@ from typing import Final
 from ottla.protocol.ids import Offset
 from ottla.protocol.records.batch import BatchHeader
 from ottla.protocol.records.records import record_bytes, spans
-from ottla.protocol.records.work import Allowance, WithJobs, within
+from ottla.protocol.records.work import WithJobs, WorkBudget, run_or_offload
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.log.read_plan import OffsetOutOfRange
 from ottla.server.core.log.readable_log import UNREADABLE, ReadableLog
@@ -21,12 +21,12 @@ _BYTES_MAX: Final = 1_048_576
 def read_records(log: ReadableLog, offsets: range, high_watermark: Offset) -> WithJobs[dict[int, Original]]:
     """Return the records at `offsets`, without those that can't be read."""
     found: dict[int, Original] = {}
-    allowance = Allowance()
+    allowance = WorkBudget()
     try:
         # All batches are read first, because the log may be closed after a job.
         batches = yield from log.when_cached(lambda: list(_batches(log, offsets, high_watermark)))
         for header, data in batches:
-            found |= yield from within(allowance, partial(_originals, header, data, offsets))
+            found |= yield from run_or_offload(allowance, partial(_originals, header, data, offsets))
     except (LogGone, OffsetOutOfRange, OSError, *UNREADABLE) as error:
         _log.warning(
             "Unable to read records at offset %d. Skipping it. %s", offsets.start + len(found), error
@@ -47,7 +47,7 @@ def _batches(log: ReadableLog, offsets: range, end: Offset) -> Iterator[tuple[Ba
 
 
 def _originals(
-    header: BatchHeader, batch: bytes, offsets: range, allowance: Allowance
+    header: BatchHeader, batch: bytes, offsets: range, allowance: WorkBudget
 ) -> dict[int, Original]:
     data = record_bytes(batch, 0, header, allowance)
     return {

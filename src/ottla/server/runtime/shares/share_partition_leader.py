@@ -13,7 +13,7 @@ from ottla.host.ports import ColdRead
 from ottla.java.duration import duration_ms
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.work import Allowance, WithJobs
+from ottla.protocol.records.work import WithJobs, WorkBudget
 from ottla.protocol.wire.messages import (
     read_share_group_state_request,
     read_share_group_state_response,
@@ -101,7 +101,7 @@ class SharePartitionLeader:
         data = read_share_group_state_request.PartitionData(
             partition=key.partition, leader_epoch=self._leader_epoch
         )
-        states.submit(ReadState(key, data)).read(self._on_state)
+        states.submit(ReadState(key, data)).on_result(self._on_state)
 
     @property
     def is_idle(self) -> bool:
@@ -178,7 +178,9 @@ class SharePartitionLeader:
             _log.error("Unexpected error in share partition %s", self.key, exc_info=fault)
             self.close(ErrorCode.UNKNOWN_SERVER_ERROR)
 
-        self._workers.run_jobs(computation, lambda: self.failure is not None).read(lambda _: None, on_fault)
+        self._workers.run_jobs(computation, lambda: self.failure is not None).on_result(
+            lambda _: None, on_fault
+        )
 
     def acquire(
         self, member_id: str, found: FoundRecords, max_records: int, batch_size: int, *, is_strict: bool
@@ -258,7 +260,7 @@ class SharePartitionLeader:
             return log.log_start_offset
         if policy != "latest":
             timestamp = self._clock.now().wall_ms - duration_ms(policy.removeprefix("by_duration:"))
-            found = yield from log.offset_for_timestamp(timestamp, Allowance())
+            found = yield from log.offset_for_timestamp(timestamp, WorkBudget())
             if found is not None:
                 return found.offset
         return self.partition.high_watermark
@@ -283,7 +285,7 @@ class SharePartitionLeader:
             delivery_complete_count=write.delivery_complete_count,
             state_batches=encode_batches(StateBatch, write.batches),
         )
-        self._states.submit(WriteState(self.key, data)).read(on_result)
+        self._states.submit(WriteState(self.key, data)).on_result(on_result)
         return stored
 
     def _on_stored(self, write: StateWrite, error: ErrorCode, message: str | None) -> PartitionFailure | None:
@@ -318,7 +320,7 @@ class SharePartitionLeader:
             originals = yield from read_records(partition.log, offsets, partition.high_watermark)
         self._queues.write(
             self.key.group_id, settings.dead_letter_topic, letters, partition.topic_partition, originals
-        ).read(partial(self._on_copied, letters.id))
+        ).on_result(partial(self._on_copied, letters.id))
 
     def _on_copied(self, copy_id: int, failure: str | None) -> None:
         self._open_writes -= 1

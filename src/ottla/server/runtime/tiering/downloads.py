@@ -8,8 +8,8 @@ from typing import Any, Final, NamedTuple
 
 from ottla.host.ports import Done, RemoteRead, StoreUnavailable
 from ottla.protocol.uuid import uuid_text
-from ottla.server.core.tiering.layout import RemoteDamage
-from ottla.server.core.tiering.records import PartitionId, SegmentCopy
+from ottla.server.core.tiering.layout import CorruptRemoteSegment
+from ottla.server.core.tiering.records import PartitionId, RemoteSegmentMetadata
 from ottla.server.core.tiering.remote_segment import OpenCopy
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.tasks import Tasks
@@ -56,12 +56,12 @@ class Downloads:
         self._running: dict[Hashable, asyncio.Task[object]] = {}
         self._slots = asyncio.Semaphore(_DOWNLOADS_MAX)
 
-    def open(self, copy: SegmentCopy) -> OpenCopy:
+    def open(self, copy: RemoteSegmentMetadata) -> OpenCopy:
         stored = self._need(copy, _INDEXES, ())
         assert isinstance(stored, StoredCopy)
         return OpenCopy(stored.indexes, stored.manifest.block_bytes)
 
-    def block(self, copy: SegmentCopy, number: int, used: Collection[int]) -> bytes:
+    def block(self, copy: RemoteSegmentMetadata, number: int, used: Collection[int]) -> bytes:
         block = self._need(copy, number, used)
         assert isinstance(block, bytes)
         stored = self._cache.get((copy.id, _INDEXES))
@@ -84,7 +84,7 @@ class Downloads:
 
         return RemoteRead(name, load, self.wait_ms_max)
 
-    def _read_ahead(self, copy: SegmentCopy, number: int, stored: StoredCopy) -> None:
+    def _read_ahead(self, copy: RemoteSegmentMetadata, number: int, stored: StoredCopy) -> None:
         """Download the blocks after `number`, unless they would evict blocks that other readers need."""
         readers = len({copy_id for copy_id, _ in islice(reversed(self._cache), _RECENT_ENTRIES)})
         block_bytes = stored.manifest.block_bytes
@@ -95,7 +95,7 @@ class Downloads:
             if is_missing and len(self._running) < _DOWNLOADS_MAX:
                 self._start((copy.id, ahead), partial(self._download, copy, [ahead]))
 
-    def _need(self, copy: SegmentCopy, number: int, used: Collection[int]) -> StoredCopy | bytes:
+    def _need(self, copy: RemoteSegmentMetadata, number: int, used: Collection[int]) -> StoredCopy | bytes:
         key = (copy.id, number)
         if (found := self._cached(key)) is None:
             blocks = [] if number == _INDEXES else [*used, number]
@@ -106,7 +106,7 @@ class Downloads:
         found = self._cache.get(key)
         if isinstance(found, _Damage):
             if self._clock.mono_ms() < found.until_ms:
-                raise RemoteDamage(found.text)
+                raise CorruptRemoteSegment(found.text)
             return None
         if found is not None:
             self._cache[key] = self._cache.pop(key)
@@ -120,7 +120,7 @@ class Downloads:
             self._running[key].add_done_callback(lambda _: self._running.pop(key))
         return self._running.get(key)
 
-    async def _download(self, copy: SegmentCopy, blocks: list[int]) -> None:
+    async def _download(self, copy: RemoteSegmentMetadata, blocks: list[int]) -> None:
         """Cache the indexes and `blocks` all at once, so that the reader finds everything that it needs."""
         found: dict[_Key, StoredCopy | bytes | _Damage] = {}
         key = (copy.id, _INDEXES)
@@ -131,7 +131,7 @@ class Downloads:
                 for number in blocks:
                     key = (copy.id, number)
                     found[key] = self._cached(key) or await self._objects.block(copy, stored, number)
-        except RemoteDamage as damage:
+        except CorruptRemoteSegment as damage:
             # Another broker may have deleted the copy. The reader then needs only the current history.
             if self.refresh_history is None or await self.refresh_history(copy.partition):
                 found[key] = _Damage(str(damage), self._clock.mono_ms() + _DAMAGE_KEPT_MS)

@@ -6,8 +6,8 @@ Remote log metadata can't show this. The leader may have other keys, another buc
 from typing import Final
 
 from ottla.server.core.tiering.history import History
-from ottla.server.core.tiering.layout import RemoteDamage
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.layout import CorruptRemoteSegment
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 from ottla.server.runtime.tiering.tier import Tier
 
 _LOOKUPS_MAX: Final = 20
@@ -29,7 +29,7 @@ class FoundCopies:
     async def find_more(self, history: History) -> bool:
         """Look up new copies, and return whether there were any.
 
-        Raises PeerUnavailable, StoreUnavailable and RemoteDamage.
+        Raises PeerUnavailable, StoreUnavailable and CorruptRemoteSegment.
         """
         copies = {span.copy.id: span.copy for span in history.local_spans if span.copy}
         self._ids &= copies.keys()
@@ -38,9 +38,9 @@ class FoundCopies:
             await self._find(copy)
         return bool(new)
 
-    async def _find(self, copy: SegmentCopy) -> None:
+    async def _find(self, copy: RemoteSegmentMetadata) -> None:
         try:
             if await self._tier.check(copy):
                 self._ids.add(copy.id)
-        except RemoteDamage as damage:
-            raise RemoteDamage(f"{damage} All brokers need the same store and key pairs.") from None
+        except CorruptRemoteSegment as damage:
+            raise CorruptRemoteSegment(f"{damage} All brokers need the same store and key pairs.") from None

@@ -8,16 +8,16 @@ from typing import Any
 from ottla.host.ports import Entropy, StoreUnavailable
 from ottla.server.core.log.offset_lookup import LogGone
 from ottla.server.core.replication.follower import FollowerReplica
-from ottla.server.core.tiering.layout import RemoteDamage
+from ottla.server.core.tiering.layout import CorruptRemoteSegment
 from ottla.server.core.tiering.records import PartitionId
 from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.peers.broker_channels import BrokerChannels
 from ottla.server.runtime.tiering.abandoned_copies import AbandonedCopies
-from ottla.server.runtime.tiering.joining import PrefixSearch
 from ottla.server.runtime.tiering.peer_requests import LeaderRequests, PeerUnavailable
 from ottla.server.runtime.tiering.tier import Tier
+from ottla.server.runtime.tiering.tier_state_machine import PrefixSearch
 from ottla.server.runtime.tiering.tiered_partition import TieredPartition
 
 _log = logging.getLogger("kafka.server.ReplicaFetcherThread")
@@ -82,7 +82,7 @@ class RemoteLogManager:
         try:
             prefix = await search.find(tiered.id, is_longest=self.prefers_longest_prefix)
             await complete(partition.restart_after(replica, prefix))
-        except (PeerUnavailable, StoreUnavailable, RemoteDamage) as error:
+        except (PeerUnavailable, StoreUnavailable, CorruptRemoteSegment) as error:
             counts.join_errors += 1
             self.tier.problems.report("A follower can't continue after the remote records.", error)
             return False

@@ -32,7 +32,13 @@ from ottla.server.core.metadata.image import MetadataImage
 from ottla.server.core.metadata.topics import Topic
 from ottla.server.core.replication.follower import OffsetSpec
 from ottla.server.core.tiering.catalog import Catalog
-from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy, start_record, update_record
+from ottla.server.core.tiering.records import (
+    CopyState,
+    PartitionId,
+    RemoteSegmentMetadata,
+    start_record,
+    update_record,
+)
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.peers.broker_channels import BrokerChannels
 from ottla.server.runtime.tiering.peer_requests import TIMEOUT_S, LeaderRequests, PeerUnavailable
@@ -84,10 +90,10 @@ class MetadataTopic:
                 await self._fetch(leader, topic, catalog)
             return catalog
 
-    async def announce(self, copy: SegmentCopy) -> None:
+    async def announce(self, copy: RemoteSegmentMetadata) -> None:
         await self._write(copy.partition, [start_record(copy, self._broker, self._clock.now().wall_ms)])
 
-    async def update(self, copies: Sequence[SegmentCopy], state: CopyState) -> None:
+    async def update(self, copies: Sequence[RemoteSegmentMetadata], state: CopyState) -> None:
         """Change the state of some copies of one partition. It is harmless to repeat this."""
         now_ms = self._clock.now().wall_ms
         updates = [update_record(copy, state, self._broker, now_ms) for copy in copies]

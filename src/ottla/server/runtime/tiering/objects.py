@@ -24,12 +24,12 @@ from ottla.server.core.tiering.layout import (
     INDEXES,
     LOG,
     MANIFEST,
+    CorruptRemoteSegment,
     Indexes,
     Manifest,
-    RemoteDamage,
     UndecryptableCopy,
 )
-from ottla.server.core.tiering.records import SegmentCopy
+from ottla.server.core.tiering.records import RemoteSegmentMetadata
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.tiering.counts import TierCounts
 from ottla.server.runtime.tiering.encryption import Cipher, KeyRing, MissingKeyPair
@@ -50,7 +50,7 @@ class StoredCopy(NamedTuple):
 
 
 class Objects:
-    """The copies in a store. The methods raise StoreUnavailable, and downloads also RemoteDamage."""
+    """The copies in a store. The methods raise StoreUnavailable, and downloads also CorruptRemoteSegment."""
 
     def __init__(
         self,
@@ -78,7 +78,7 @@ class Objects:
         """Callers of `upload` hold one, which bounds the memory for indexes and chunks."""
 
     async def upload(
-        self, copy: SegmentCopy, indexes: Indexes, read: Callable[[int, int], Awaitable[bytes]]
+        self, copy: RemoteSegmentMetadata, indexes: Indexes, read: Callable[[int, int], Awaitable[bytes]]
     ) -> None:
         """Write or replace the objects. `read` gets a position in the segment and a size."""
         counts = self.counts[copy.partition.topic]
@@ -112,7 +112,7 @@ class Objects:
             raise
         counts.copy_bytes += copy.size
 
-    async def open(self, copy: SegmentCopy) -> StoredCopy:
+    async def open(self, copy: RemoteSegmentMetadata) -> StoredCopy:
         """Download the manifest and the indexes."""
 
         def read_manifest(content: bytes) -> tuple[Manifest, Cipher]:
@@ -126,7 +126,7 @@ class Objects:
         manifest, cipher = await self._download(copy, MANIFEST, None, read_manifest)
         return await self._download(copy, INDEXES, None, read_indexes)
 
-    async def prefix(self, copy: SegmentCopy, start: int) -> RemotePrefix:
+    async def prefix(self, copy: RemoteSegmentMetadata, start: int) -> RemotePrefix:
         """Download what a replica needs to continue after a copy. Its log starts at the offset `start`."""
         indexes = (await self.open(copy)).indexes
         key = self._key(copy, INDEXES)
@@ -134,10 +134,10 @@ class Objects:
             producer_snapshots.decode(indexes.producer_snapshot)
             epochs = decode_epochs(key, indexes.leader_epoch)
         except (producer_snapshots.SnapshotDamaged, CheckpointDamaged) as damage:
-            raise RemoteDamage(f"The object {key} is damaged: {damage}.") from None
+            raise CorruptRemoteSegment(f"The object {key} is damaged: {damage}.") from None
         return RemotePrefix(Offset(start), Offset(copy.end_offset), epochs, indexes.producer_snapshot)
 
-    async def mirror(self, copy: SegmentCopy, target: ObjectStore) -> None:
+    async def mirror(self, copy: RemoteSegmentMetadata, target: ObjectStore) -> None:
         """Check the objects of a copy, and write them unchanged to `target`, without the key prefix."""
         stored = await self.open(copy)
         indexes = await self._download(copy, INDEXES, None, bytes)
@@ -153,7 +153,7 @@ class Objects:
             await target.put(key(MANIFEST), only_part(manifest))
 
     async def block(
-        self, copy: SegmentCopy, stored: StoredCopy, number: int, *, is_raw: bool = False
+        self, copy: RemoteSegmentMetadata, stored: StoredCopy, number: int, *, is_raw: bool = False
     ) -> bytes:
         """Download and check a block of the segment. With `is_raw`, return the block as it is stored."""
         chunks = stored.manifest.chunks_of(number)
@@ -174,7 +174,7 @@ class Objects:
         await self._throttle(self._download_throttle, len(positions))
         return await self._download(copy, LOG, positions, unseal)
 
-    async def delete(self, copies: Sequence[SegmentCopy]) -> None:
+    async def delete(self, copies: Sequence[RemoteSegmentMetadata]) -> None:
         """Delete the objects of some copies of one topic."""
         counts = self.counts[copies[0].partition.topic]
         counts.deletes += len(copies)
@@ -201,21 +201,25 @@ class Objects:
             )
 
     async def _download(
-        self, copy: SegmentCopy, suffix: str, positions: range | None, decode: Callable[[bytes], Result]
+        self,
+        copy: RemoteSegmentMetadata,
+        suffix: str,
+        positions: range | None,
+        decode: Callable[[bytes], Result],
     ) -> Result:
         counts = self.counts[copy.partition.topic]
         key = self._key(copy, suffix)
         with _counting_fetch(counts):
             content = await self._store.get(key, positions)
             if content is None:
-                raise RemoteDamage(f"The object {key} is missing in the store.")
+                raise CorruptRemoteSegment(f"The object {key} is missing in the store.")
             counts.fetch_bytes += len(content)
             try:
                 return await asyncio.to_thread(decode, content)
             except MissingKeyPair as error:
                 raise UndecryptableCopy(f"The object {key} is unreadable: {error}.") from None
             except ValueError as error:
-                raise RemoteDamage(f"The object {key} is damaged or unreadable: {error}.") from None
+                raise CorruptRemoteSegment(f"The object {key} is damaged or unreadable: {error}.") from None
 
     async def _throttle(self, throttle: Throttle, size: int) -> None:
         while throttle.is_exceeded(self._clock.mono_ms()):  # noqa: ASYNC110  # a rate has no event
@@ -235,7 +239,7 @@ def _counting_fetch(counts: TierCounts) -> Iterator[None]:
     counts.fetches += 1
     try:
         yield
-    except (StoreUnavailable, RemoteDamage):
+    except (StoreUnavailable, CorruptRemoteSegment):
         counts.fetch_errors += 1
         raise
 

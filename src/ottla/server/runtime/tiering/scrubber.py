@@ -5,7 +5,7 @@ from typing import Final
 from ottla.host.ports import StoreUnavailable
 from ottla.protocol.ids import TopicPartition
 from ottla.server.core.tiering.history import History
-from ottla.server.core.tiering.layout import RemoteDamage
+from ottla.server.core.tiering.layout import CorruptRemoteSegment
 from ottla.server.core.tiering.spans import count_until
 from ottla.server.core.tiering.tiered_segments import describe_gap
 from ottla.server.runtime.tiering.tier import Tier
@@ -26,17 +26,17 @@ class Scrubber:
         self._idle_rounds = 0
 
     async def check_next(self, history: History) -> None:
-        """Raises PeerUnavailable, StoreUnavailable and RemoteDamage."""
+        """Raises PeerUnavailable, StoreUnavailable and CorruptRemoteSegment."""
         try:
             await self._check_next(history)
-        except (StoreUnavailable, RemoteDamage):
+        except (StoreUnavailable, CorruptRemoteSegment):
             self.has_failed = True
             raise
         self.has_failed = False
 
     async def _check_next(self, history: History) -> None:
         if gaps := history.spans.gaps:
-            raise RemoteDamage(describe_gap(gaps[0], self._partition))
+            raise CorruptRemoteSegment(describe_gap(gaps[0], self._partition))
         if self._idle_rounds:
             self._idle_rounds -= 1
         elif spans := history.spans.all:

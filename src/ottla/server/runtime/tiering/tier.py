@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from ottla.server.core.tiering.layout import RemoteDamage
-from ottla.server.core.tiering.records import CopyState, SegmentCopy
+from ottla.server.core.tiering.layout import CorruptRemoteSegment
+from ottla.server.core.tiering.records import CopyState, RemoteSegmentMetadata
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.tiering.downloads import Downloads
 from ottla.server.runtime.tiering.metadata_topic import MetadataTopic
@@ -32,24 +32,25 @@ class Tier:
     """`remote.log.manager.task.interval.ms`"""
     _check_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_CHECKS_MAX))
 
-    async def check(self, copy: SegmentCopy) -> int:
+    async def check(self, copy: RemoteSegmentMetadata) -> int:
         """Read the indexes and the last block of a copy with this broker's keys, and return their bytes.
 
-        Returns 0 if the copy has just expired. Raises PeerUnavailable, StoreUnavailable and RemoteDamage.
+        Returns 0 if the copy has just expired. Raises PeerUnavailable, StoreUnavailable and
+        CorruptRemoteSegment.
         """
         try:
             async with self._check_slots:
                 stored = await self.objects.open(copy)
                 count = stored.manifest.block_count
                 block = await self.objects.block(copy, stored, count - 1) if count else b""
-        except RemoteDamage:
+        except CorruptRemoteSegment:
             catalog = await self.metadata.read(self.metadata.index_of(copy.partition))
             if catalog.state_of(copy) is CopyState.FINISHED:
                 raise
             return 0
         return sum(map(len, stored.indexes)) + len(block)
 
-    async def delete(self, copies: Sequence[SegmentCopy]) -> None:
+    async def delete(self, copies: Sequence[RemoteSegmentMetadata]) -> None:
         """Delete copies of one partition. Raises PeerUnavailable and StoreUnavailable.
 
         No object is deleted while it is listed as readable, and none is forgotten while it exists.

@@ -16,7 +16,7 @@ from ottla.server.core.tiering import policy
 from ottla.server.core.tiering.catalog import Catalog
 from ottla.server.core.tiering.copy_list import CopyList
 from ottla.server.core.tiering.history import History
-from ottla.server.core.tiering.records import PartitionId, SegmentCopy
+from ottla.server.core.tiering.records import PartitionId, RemoteSegmentMetadata
 from ottla.server.core.tiering.tiered_segments import TieredSegments
 from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.partitions.partition import Partition
@@ -40,7 +40,7 @@ class TieredPartition:
         topic, index = partition.topic_partition
         self.partition = partition
         self.id = PartitionId(topic, partition.topic_id, index)
-        self.needless: list[SegmentCopy] = []
+        self.needless: list[RemoteSegmentMetadata] = []
         """The copies that this replica has still to delete, if it leads."""
         self._tier = tier
         self._uploader = Uploader(partition, self.id, tier, entropy)

@@ -15,7 +15,7 @@ from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.tiering.catalog import Catalog
 from ottla.server.core.tiering.layout import Indexes
 from ottla.server.core.tiering.policy import ClosedSegment
-from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy
+from ottla.server.core.tiering.records import CopyState, PartitionId, RemoteSegmentMetadata
 from ottla.server.runtime.loop.disk_steps import complete
 from ottla.server.runtime.partitions.partition import Partition
 from ottla.server.runtime.tiering.tier import Tier
@@ -36,7 +36,7 @@ class Uploader:
         self._id = partition_id
         self._tier = tier
         self._entropy = entropy
-        self.current: SegmentCopy | None = None
+        self.current: RemoteSegmentMetadata | None = None
         """The announced copy. It is FINISHED once its objects are complete, and may then have readers."""
 
     async def settle(self, catalog: Catalog) -> None:
@@ -73,7 +73,7 @@ class Uploader:
         await metadata.update([current], CopyState.FINISHED)
         _log.info("Copied %020d.log of %s to remote storage", current.base_offset, self._id)
 
-    def _describe(self, log: PartitionLog, closed: ClosedSegment) -> tuple[SegmentCopy, Indexes]:
+    def _describe(self, log: PartitionLog, closed: ClosedSegment) -> tuple[RemoteSegmentMetadata, Indexes]:
         self._check(log, closed)
         segment, end_offset = closed
         prefix = log.prefix_before(end_offset, self._tier.clock.now())
@@ -86,7 +86,7 @@ class Uploader:
         )
         # Messages from before Kafka 0.11 have no epoch, but a copy needs one.
         epochs = log.epochs.between(segment.base_offset, end_offset) or [EpochStart(0, segment.base_offset)]
-        copy = SegmentCopy(
+        copy = RemoteSegmentMetadata(
             partition=self._id,
             id=b"",
             base_offset=segment.base_offset,

@@ -11,7 +11,7 @@ from functools import cache, partial
 from ottla.protocol.authorization import Operation
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.errors import ApiError, ErrorCode
-from ottla.protocol.topics import name_refusal
+from ottla.protocol.topics import topic_name_error
 from ottla.protocol.wire.messages.describe_configs_request import (
     DescribeConfigsRequest,
     DescribeConfigsResource,
@@ -63,7 +63,7 @@ def describe_configs(
 
 
 def _documentation(type_: ConfigResourceType, key: str) -> str | None:
-    from ottla.server.config.meanings import limitations, meanings
+    from ottla.server.config.descriptions import limitations, meanings
 
     sections = [meanings()[name] for name in _SECTIONS.get(type_, ())]
     return next((section[key] for section in sections if key in section), limitations().get(key))
@@ -117,7 +117,7 @@ def _configs_of(resource: ConfigResource, context: RequestContext) -> Sequence[D
 
 
 def _check_topic(name: str, context: RequestContext) -> None:
-    refusal = name_refusal(name)
+    refusal = topic_name_error(name)
     if refusal is not None:
         raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, refusal)
     if context.image.topics.by_name(name) is None:

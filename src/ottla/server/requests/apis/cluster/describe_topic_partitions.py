@@ -8,7 +8,7 @@ Permission: DESCRIBE on the topic. A list of all topics leaves out unauthorized 
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
-from ottla.protocol.topics import is_internal, name_refusal
+from ottla.protocol.topics import is_internal, topic_name_error
 from ottla.protocol.wire.messages.describe_topic_partitions_request import DescribeTopicPartitionsRequest
 from ottla.protocol.wire.messages.describe_topic_partitions_response import (
     Cursor,
@@ -75,7 +75,9 @@ def _topic(
     operations = authorized_operations(Resource(ResourceType.TOPIC, name), context)
     if found is None:
         error = (
-            ErrorCode.INVALID_TOPIC_EXCEPTION if name_refusal(name) else ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+            ErrorCode.INVALID_TOPIC_EXCEPTION
+            if topic_name_error(name)
+            else ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         )
         return DescribeTopicPartitionsResponseTopic(
             name=name, error_code=error, topic_authorized_operations=operations

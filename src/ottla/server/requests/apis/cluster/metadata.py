@@ -13,7 +13,7 @@ from collections.abc import Iterable
 
 from ottla.protocol.authorization import CLUSTER, Operation, Resource, ResourceType
 from ottla.protocol.errors import ErrorCode
-from ottla.protocol.topics import is_internal, name_refusal
+from ottla.protocol.topics import is_internal, topic_name_error
 from ottla.protocol.uuid import ZERO
 from ottla.protocol.wire.messages.metadata_request import MetadataRequest, MetadataRequestTopic
 from ottla.protocol.wire.messages.metadata_response import (
@@ -122,7 +122,7 @@ def _find_topic(
         return MetadataResponseTopic(
             name=name, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED, is_internal=is_internal(name)
         )
-    if name_refusal(name) is not None:
+    if topic_name_error(name) is not None:
         return MetadataResponseTopic(name=name, error_code=ErrorCode.INVALID_TOPIC_EXCEPTION)
     absent.append(name)
     return MetadataResponseTopic(

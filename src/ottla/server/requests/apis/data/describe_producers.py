@@ -6,7 +6,7 @@ Permission: READ on the topic.
 
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
-from ottla.protocol.topics import name_refusal
+from ottla.protocol.topics import topic_name_error
 from ottla.protocol.uuid import ZERO
 from ottla.protocol.wire.messages.describe_producers_request import DescribeProducersRequest
 from ottla.protocol.wire.messages.describe_producers_response import (
@@ -37,7 +37,7 @@ def describe_producers(
 
 
 def _partition(topic: str, index: int, context: RequestContext) -> Steps[PartitionResponse]:
-    refusal = name_refusal(topic)
+    refusal = topic_name_error(topic)
     if refusal is not None:
         return PartitionResponse(
             partition_index=index, error_code=ErrorCode.INVALID_TOPIC_EXCEPTION, error_message=refusal

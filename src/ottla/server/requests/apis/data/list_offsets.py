@@ -17,7 +17,7 @@ from typing import NamedTuple
 from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset
-from ottla.protocol.records.work import Allowance, WithJobs
+from ottla.protocol.records.work import WithJobs, WorkBudget
 from ottla.protocol.wire.messages.list_offsets_request import (
     ListOffsetsPartition,
     ListOffsetsRequest,
@@ -32,7 +32,7 @@ from ottla.server.core.log.offset_lookup import FoundOffset, LogGone
 from ottla.server.core.log.readable_log import UNREADABLE
 from ottla.server.core.state_machine.deferred import Deferred
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.data.long_work import respond_after_jobs
+from ottla.server.requests.data.offloading import respond_after_jobs
 from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.partitions.partition import Partition
 
@@ -54,7 +54,7 @@ class _TimedOut(Exception):
 class _Limits(NamedTuple):
     """What all lookups of one request share."""
 
-    allowance: Allowance
+    allowance: WorkBudget
     deadline_ms: int
     """The monotonic time until which lookups wait for tiered storage."""
 
@@ -72,7 +72,7 @@ def _topics(request: ListOffsetsRequest, context: RequestContext) -> WithJobs[Li
     response = ListOffsetsResponse(topics=[])
     default_ms = context.configs.values.number("remote.list.offsets.request.timeout.ms")
     timeout_ms = request.timeout_ms if request.timeout_ms > 0 else default_ms
-    limits = _Limits(Allowance(), context.clock.mono_ms() + timeout_ms)
+    limits = _Limits(WorkBudget(), context.clock.mono_ms() + timeout_ms)
     for topic in request.topics:
         results = yield from _partitions(topic, named, context, request, limits)
         response.topics.append(ListOffsetsTopicResponse(name=topic.name, partitions=results))
@@ -186,7 +186,7 @@ def _last_fetchable(partition: Partition, request: ListOffsetsRequest) -> Offset
 
 
 def _look_up(
-    partition: Partition, timestamp: int, end: Offset, allowance: Allowance
+    partition: Partition, timestamp: int, end: Offset, allowance: WorkBudget
 ) -> WithJobs[FoundOffset]:
     log = partition.log
     match timestamp:

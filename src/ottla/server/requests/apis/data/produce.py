@@ -43,9 +43,9 @@ from ottla.server.core.state_machine.deferred import Deferred, all_of
 from ottla.server.core.state_machine.now import Now
 from ottla.server.network.pause_reasons import PauseReason
 from ottla.server.requests.context import RequestContext
-from ottla.server.requests.data.checked_ahead import CheckedAhead, check_ahead
+from ottla.server.requests.data.checked_ahead import PrevalidationResults, check_ahead
 from ottla.server.requests.data.current_leader import add_leaders
-from ottla.server.requests.data.long_work import respond_after_jobs
+from ottla.server.requests.data.offloading import respond_after_jobs
 from ottla.server.requests.data.produced_batch import BatchRefused, is_cheap, is_transactional, one_batch
 from ottla.server.requests.fast.repeated_produce import remember
 from ottla.server.requests.transactional_writes import overtakes_first_batch, when_verified
@@ -95,7 +95,7 @@ def _check_and_append(request: ProduceRequest, context: RequestContext) -> WithJ
 
 
 def _verify_and_append(
-    request: ProduceRequest, context: RequestContext, checked: CheckedAhead | None
+    request: ProduceRequest, context: RequestContext, checked: PrevalidationResults | None
 ) -> _Result:
     # Transactional batches without an id were refused.
     if request.transactional_id is None or (producer := _transactional_producer(request)) is None:
@@ -126,7 +126,7 @@ def _append_all(
     request: ProduceRequest,
     context: RequestContext,
     unverified: Mapping[TopicPartition, ErrorCode],
-    checked: CheckedAhead | None,
+    checked: PrevalidationResults | None,
 ) -> _Result:
     """Append all batches, except to `unverified` partitions, which are not part of the transaction."""
     waiting: list[_Waiting] = []
@@ -141,7 +141,9 @@ def _append_all(
         if waiting:  # the producer waits for no response, so only its connection can slow it down
             connection = context.connection
             connection.pause(PauseReason.FLUSH)
-            all_of([flushed for _, flushed in waiting]).read(lambda _: connection.resume(PauseReason.FLUSH))
+            all_of([flushed for _, flushed in waiting]).on_result(
+                lambda _: connection.resume(PauseReason.FLUSH)
+            )
         return None
     if not waiting:
         return _add_leaders(response, context)
@@ -155,7 +157,7 @@ def _append_topic(
     topic: TopicProduceData,
     context: RequestContext,
     unverified: Mapping[TopicPartition, ErrorCode],
-    checked: CheckedAhead | None,
+    checked: PrevalidationResults | None,
     waiting: list[_Waiting],
 ) -> TopicProduceResponse:
     references = len(topic.partition_data)
@@ -179,7 +181,7 @@ def _append(
     data: PartitionProduceData,
     context: RequestContext,
     unverified: Mapping[TopicPartition, ErrorCode],
-    checked: CheckedAhead | None,
+    checked: PrevalidationResults | None,
     waiting: list[_Waiting],
 ) -> PartitionProduceResponse:
     partition, error = context.broker.partitions.find_leader(topic.name, topic.topic_id, data.index)

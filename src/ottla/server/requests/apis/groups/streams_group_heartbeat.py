@@ -14,7 +14,7 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.member_epochs import JOINING, LEAVING_FOR_RESTART
 from ottla.protocol.streams_topic_plan import Problem, StreamsStatusCode
 from ottla.protocol.streams_topology import InternalTopic, Topology, topology_of
-from ottla.protocol.topics import is_internal, name_refusal
+from ottla.protocol.topics import is_internal, topic_name_error
 from ottla.protocol.wire.messages import streams_group_heartbeat_response
 from ottla.protocol.wire.messages.create_topics_request import CreatableTopic, CreatableTopicConfig
 from ottla.protocol.wire.messages.streams_group_heartbeat_request import (
@@ -75,7 +75,7 @@ def _check_topics(topology: Topology, context: RequestContext) -> None:
             ErrorCode.STREAMS_INVALID_TOPOLOGY,
             f"Use of Kafka internal topics {','.join(internal)} in a Kafka Streams topology is prohibited.",
         )
-    invalid = [name for name in names if name_refusal(name) is not None]
+    invalid = [name for name in names if topic_name_error(name) is not None]
     if invalid:
         raise ApiError(
             ErrorCode.STREAMS_INVALID_TOPOLOGY, f"Topic names {','.join(invalid)} are not valid topic names."

@@ -7,14 +7,14 @@ from ottla.protocol.wire.messages.offset_for_leader_epoch_request import (
 )
 from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.replication.follower import OffsetSpec
-from ottla.server.core.tiering.layout import RemoteDamage
-from ottla.server.core.tiering.records import CopyState, PartitionId, SegmentCopy
+from ottla.server.core.tiering.layout import CorruptRemoteSegment
+from ottla.server.core.tiering.records import CopyState, PartitionId, RemoteSegmentMetadata
 from ottla.server.runtime.tiering.peer_requests import LeaderRequests, PeerUnavailable
 from ottla.server.runtime.tiering.tier import Tier
 
 
 class PrefixSearch:
-    """One attempt of a follower. Raises PeerUnavailable, StoreUnavailable and RemoteDamage."""
+    """One attempt of a follower. Raises PeerUnavailable, StoreUnavailable and CorruptRemoteSegment."""
 
     def __init__(self, tier: Tier, leader: LeaderRequests, broker: int, leader_epoch: int) -> None:
         self._tier = tier
@@ -32,16 +32,16 @@ class PrefixSearch:
             for copy in catalog.copies(partition)
             if copy.state is CopyState.FINISHED and copy.end_offset >= local_start
         ]
-        damage: RemoteDamage | None = None
+        damage: CorruptRemoteSegment | None = None
         for copy in sorted(candidates, key=lambda copy: copy.end_offset, reverse=is_longest):
             if await self._belongs_to_leader(copy):
                 try:
                     return await self._tier.objects.prefix(copy, start)
-                except RemoteDamage as found:  # a later copy will do as well
+                except CorruptRemoteSegment as found:  # a later copy will do as well
                     damage = found
         raise damage or PeerUnavailable(f"No copy of {partition} reaches the offset {local_start} yet.")
 
-    async def _belongs_to_leader(self, copy: SegmentCopy) -> bool:
+    async def _belongs_to_leader(self, copy: RemoteSegmentMetadata) -> bool:
         topic, index = self._leader.partition
         epoch = copy.epochs[-1].epoch
         asked = OffsetForLeaderPartition(

@@ -1,14 +1,14 @@
 """The changes that a partition needs whatever the load is: its number of replicas, and their racks."""
 
-from ottla.operations.planner.layout import Impossible
+from ottla.operations.planner.layout import PlanningError
 from ottla.operations.planner.placement import FREE_SPACE_SHARE_MAX, Placement
 from ottla.protocol.ids import TopicPartition
 
 
 def resize(placement: Placement, name: TopicPartition, factor: int) -> None:
-    """Add or remove replicas until the partition has `factor` of them. Raises Impossible."""
+    """Add or remove replicas until the partition has `factor` of them. Raises PlanningError."""
     if factor > len(placement.racks):
-        raise Impossible(
+        raise PlanningError(
             f"Topic {name.topic} needs {factor} brokers for its replicas, and the cluster would have "
             f"{len(placement.racks)}. Add a broker, or give the topic a lower replication factor."
         )
@@ -17,7 +17,7 @@ def resize(placement: Placement, name: TopicPartition, factor: int) -> None:
     while len(placement.replicas[name]) < factor:
         destination = _best_destination(placement, name)
         if not placement.has_room(name, destination):
-            raise Impossible(
+            raise PlanningError(
                 f"{name} has {placement.partitions[name].size:,} bytes, and broker {destination} has no "
                 "room for it, nor does any other broker in a suitable rack. A plan fills at most "
                 f"{FREE_SPACE_SHARE_MAX:.0%} of the free space. Add space or a broker, or delete records."

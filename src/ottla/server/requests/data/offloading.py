@@ -38,9 +38,9 @@ def respond_after_jobs(
 
     def finish(response: Response | Deferred[Response]) -> None:
         last = response if isinstance(response, Deferred) else settled(response)
-        last.read(result.settle, result.fail)
+        last.on_result(result.settle, result.fail)
         connection.resume(PauseReason.WORKER)
 
     finished = context.broker.workers.run_jobs(remaining(), lambda: connection.is_closed)
-    finished.then(finish).read(lambda _: None, result.fail)
+    finished.then(finish).on_result(lambda _: None, result.fail)
     return result
