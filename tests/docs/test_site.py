@@ -1,6 +1,7 @@
 """The documentation site builds without broken links, has both languages, and needs no other site."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -291,6 +292,26 @@ def test_a_search_shows_references_and_the_other_language_last(
     wait_until(kinds_after_scrolling, equals=order, interval_s=0.2, timeout_s=20)
     results = shown_results(page)
     assert len(set(results)) == len(results) > 10, "More results load, and none is repeated."
+
+
+@pytest.mark.slow
+@pytest.mark.needs("chromium")
+def test_results_stay_readable_after_scrolling_and_after_changing_the_query(address: str, page: Page) -> None:
+    results = page.locator(RESULTS)
+
+    def has_more_pages_after_scrolling() -> bool:
+        results.last.scroll_into_view_if_needed()
+        return results.count() > 20
+
+    page.goto(address, wait_until="networkidle")
+    page.locator(".md-search__button").click()
+    for query, heading in [("delete a topic", "Delete a topic"), ("create a topic", "Create a topic")]:
+        page.get_by_role("combobox").fill(query)
+        expect(results.first.get_by_role("heading")).to_have_text(heading)
+        wait_until(has_more_pages_after_scrolling, interval_s=0.1, timeout_s=20)
+        expect(results.filter(has_text=re.compile("</?(p|code|li|td|mark)>"))).to_have_count(0)
+        expect(results.filter(has_not=page.locator("mark"))).to_have_count(0)
+        assert len(set(links := shown_results(page))) == len(links)
 
 
 @pytest.mark.slow

@@ -19,6 +19,7 @@ let sections = [];
 let ranks = []; // for each section of the site; lower ranks are shown first
 let headings = []; // the words of each section's heading
 let query = null;
+let firstPage = []; // the worker's first results for the query, if it has more than one page
 
 /** Replace accents and question marks. The length stays, because highlights are positions in the original string. */
 function plain(text) {
@@ -61,6 +62,7 @@ self.onmessage = ({ data: message }) => {
   if (message.type === INDEX) prepareIndex(message.data.items);
   if (message.type !== QUERY) return search({ data: message });
   query = { ...message.data, input: keywords(message.data.input) };
+  firstPage = [];
   search({ data: { type: QUERY, data: { ...query, page: undefined } } });
 };
 
@@ -68,11 +70,12 @@ self.postMessage = (message) => {
   if (message.type !== RESULT) return respond(message);
   const { pagination } = message.data;
   if (pagination.next) {
-    // Only the first page came. Ask for all results, to sort them.
-    const page = { id: pagination.next.id, from: 0, size: pagination.total };
+    // Sorting needs all results. Request only the rest, because returning a result twice corrupts its highlights.
+    firstPage = message.data.items;
+    const page = { ...pagination.next, size: pagination.total };
     return search({ data: { type: QUERY, data: { ...query, page } } });
   }
-  const items = ordered(message.data.items);
+  const items = ordered([...firstPage, ...message.data.items]);
   const from = query.page?.from ?? 0;
   const pageAt = (start) => (start >= 0 && start < items.length ? { from: start, size: PAGE_SIZE } : undefined);
   const data = {
