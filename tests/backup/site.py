@@ -1,4 +1,4 @@
-"""A simulated node with a store for its backup. Time is virtual, so waiting costs nothing."""
+"""A simulated node and its backup store, running on virtual time."""
 
 import asyncio
 from collections.abc import Awaitable, Callable

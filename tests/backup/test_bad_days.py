@@ -1,4 +1,4 @@
-"""Earlier restore points stay valid, a gap is never silent, and a restore overwrites nothing."""
+"""Earlier restore points stay valid, gaps are always reported, and a restore never overwrites data."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -63,7 +63,7 @@ async def back_up_twice(site: Site) -> None:
 
 
 @on_site()
-async def test_records_that_are_deleted_before_they_are_copied_are_a_gap(site: Site) -> None:
+async def test_records_deleted_before_they_are_backed_up_are_reported_as_a_gap(site: Site) -> None:
     await back_up_twice(site)
     await site.write("c", "d", "e")
     await site.admin.delete_records({VITALS: 4})
@@ -73,7 +73,7 @@ async def test_records_that_are_deleted_before_they_are_copied_are_a_gap(site: S
 
 
 @on_site()
-async def test_a_topic_that_was_created_again_has_only_its_new_records(site: Site) -> None:
+async def test_a_recreated_topic_is_restored_with_only_its_new_records(site: Site) -> None:
     await back_up_twice(site)
     await site.admin.delete_topics(["vitals"])
     await site.write("new")
@@ -83,7 +83,7 @@ async def test_a_topic_that_was_created_again_has_only_its_new_records(site: Sit
 
 
 @on_site()
-async def test_a_log_that_has_lost_its_end_is_copied_again(site: Site) -> None:
+async def test_a_truncated_log_is_copied_again(site: Site) -> None:
     await back_up_twice(site)
     site.machine.kill()
     segment = Mount(site.machine.disk).open(f"/data/vitals-0/{0:020}.log")
@@ -110,7 +110,7 @@ async def test_a_key_stays_erased_if_its_tombstone_is_removed_during_a_pause(sit
 
 
 @on_site()
-async def test_erased_records_leave_the_store_in_time_while_restore_points_continue(site: Site) -> None:
+async def test_erased_records_are_purged_on_time_without_interrupting_restore_points(site: Site) -> None:
     await site.write("Zacarias", "Luis")
     await site.back_up()
     await site.admin.delete_records({VITALS: 1})
@@ -121,7 +121,7 @@ async def test_erased_records_leave_the_store_in_time_while_restore_points_conti
 
 
 @on_site()
-async def test_the_later_of_two_backups_stops(site: Site) -> None:
+async def test_the_second_of_two_concurrent_backups_fails(site: Site) -> None:
     first = asyncio.create_task(site.back_up(follows=True))
     await site.write("a")
     with pytest.raises(ConcurrentWriter):
@@ -130,7 +130,7 @@ async def test_the_later_of_two_backups_stops(site: Site) -> None:
 
 
 @on_site()
-async def test_verification_names_the_last_point_before_a_damaged_object(site: Site) -> None:
+async def test_verification_reports_the_last_point_before_a_corrupt_object(site: Site) -> None:
     await back_up_twice(site)
     damage_last(site, "data")
     (result,) = await verify(await site.repository())
@@ -138,7 +138,7 @@ async def test_verification_names_the_last_point_before_a_damaged_object(site: S
 
 
 @on_site()
-async def test_a_point_before_a_damaged_manifest_is_restored(site: Site) -> None:
+async def test_a_point_before_a_corrupt_manifest_can_be_restored(site: Site) -> None:
     await back_up_twice(site)
     damage_last(site, "manifests")
     await site.lose_and_restore(site.point_times[0])
@@ -146,7 +146,7 @@ async def test_a_point_before_a_damaged_manifest_is_restored(site: Site) -> None
 
 
 @on_site()
-async def test_a_new_base_needs_no_damaged_object(site: Site) -> None:
+async def test_a_new_base_does_not_depend_on_corrupt_objects(site: Site) -> None:
     await back_up_twice(site)
     damage_last(site, "data")
     await site.back_up(needs_new_base=True)
@@ -167,14 +167,14 @@ async def test_an_interrupted_restore_can_be_repeated_but_not_formatted(site: Si
 
 
 @on_site()
-async def test_a_directory_with_data_is_refused(site: Site) -> None:
+async def test_restoring_into_a_non_empty_directory_is_rejected(site: Site) -> None:
     await site.back_up()
     with pytest.raises(BackupError, match="/data is not empty"):
         await site.restore()
 
 
 @on_site()
-async def test_a_directory_that_only_finder_has_written_to_counts_as_empty(site: Site) -> None:
+async def test_a_directory_with_only_macos_finder_files_counts_as_empty(site: Site) -> None:
     await site.write("a")
     await site.back_up()
     site.lose_disk()
@@ -186,7 +186,7 @@ async def test_a_directory_that_only_finder_has_written_to_counts_as_empty(site:
 
 
 @on_site()
-async def test_the_backup_of_another_cluster_is_refused(site: Site) -> None:
+async def test_a_backup_from_another_cluster_is_rejected(site: Site) -> None:
     await site.back_up()
     await site.lose_and_restore()
     with pytest.raises(BackupError, match="Choose a new URL"):
@@ -194,7 +194,7 @@ async def test_the_backup_of_another_cluster_is_refused(site: Site) -> None:
 
 
 @on_site()
-async def test_a_store_that_has_lost_the_backup_gets_no_restore_points(site: Site) -> None:
+async def test_no_restore_points_are_written_to_a_store_that_lost_the_backup(site: Site) -> None:
     await follow(site, 2)
     site.store.objects.clear()
     site.point_times.clear()
@@ -203,7 +203,7 @@ async def test_a_store_that_has_lost_the_backup_gets_no_restore_points(site: Sit
 
 
 @on_site()
-async def test_a_store_that_has_lost_its_newest_objects_gets_their_records_again(site: Site) -> None:
+async def test_records_are_backed_up_again_if_the_store_loses_its_newest_objects(site: Site) -> None:
     backup = await follow(site, 2)
     snapshot = dict(site.store.objects)
     await site.write("a")
@@ -225,21 +225,21 @@ async def test_a_series_that_has_lost_its_oldest_objects_is_replaced(site: Site)
 
 
 @on_site()
-async def test_expired_series_leave_a_full_store(site: Site) -> None:
+async def test_expired_series_are_deleted_even_if_the_store_is_full(site: Site) -> None:
     site.store = FullStore()
     await follow(site, 36, keep_ms=20_000)
     assert site.point_times[-1] - site.point_times[0] > 20_000
 
 
 @on_site()
-async def test_slow_and_refused_deletions_delay_no_restore_point(site: Site) -> None:
+async def test_slow_or_rejected_deletions_do_not_delay_restore_points(site: Site) -> None:
     site.store = AppendOnlyStore()
     await follow(site, 50, keep_ms=20_000)
     assert max(later - earlier for earlier, later in pairwise(site.point_times)) < 10_000
 
 
 @on_site()
-async def test_a_run_for_another_cluster_deletes_nothing(site: Site) -> None:
+async def test_backing_up_a_different_cluster_to_the_same_store_deletes_nothing(site: Site) -> None:
     await site.back_up()
     await site.back_up(needs_new_base=True)
     before = dict(site.store.objects)
@@ -250,7 +250,7 @@ async def test_a_run_for_another_cluster_deletes_nothing(site: Site) -> None:
 
 
 @on_site()
-async def test_an_excluded_topic_without_a_leader_holds_up_no_restore_point(site: Site) -> None:
+async def test_a_leaderless_excluded_topic_does_not_block_restore_points(site: Site) -> None:
     await site.write("kept")
     broker = await site.add_broker()
     await site.admin.create_topic("scratch", assignment={0: [broker.config.node_id]})
@@ -262,7 +262,7 @@ async def test_an_excluded_topic_without_a_leader_holds_up_no_restore_point(site
 
 
 @on_site()
-async def test_a_status_that_can_not_be_read_is_a_finding(site: Site) -> None:
+async def test_an_unreadable_backup_status_is_reported_as_a_finding(site: Site) -> None:
     async with Producer(**ADDRESS) as producer:
         await producer.send("_backup-status", "no status")
     [finding] = findings(await fetch_cluster(cluster_of(site.admin)))
@@ -270,7 +270,7 @@ async def test_a_status_that_can_not_be_read_is_a_finding(site: Site) -> None:
 
 
 @on_site()
-async def test_the_last_series_before_a_pause_outlasts_its_age_with_a_warning(site: Site) -> None:
+async def test_the_last_series_before_a_pause_is_kept_past_its_expiry_with_a_warning(site: Site) -> None:
     before_pause = await site.back_up()
     await asyncio.sleep(101)
     current = await site.back_up(keep_ms=100_000)
@@ -280,7 +280,7 @@ async def test_the_last_series_before_a_pause_outlasts_its_age_with_a_warning(si
 
 
 @on_site()
-async def test_a_following_backup_replaces_a_series_with_a_damaged_object(site: Site) -> None:
+async def test_a_continuous_backup_replaces_a_series_that_contains_a_corrupt_object(site: Site) -> None:
     await site.write("a")
     backup = await follow(site, 7)
     damage_last(site, "data")
@@ -301,7 +301,7 @@ class CountingStore(SimStore):
 
 
 @on_site()
-async def test_an_idle_cluster_costs_no_objects_and_its_status_stays_recent(site: Site) -> None:
+async def test_backing_up_an_idle_cluster_updates_the_status_without_writing_objects(site: Site) -> None:
     await site.write("a")
     await follow(site, 32)
     assert len([path for path in site.store.objects if "manifests" in path]) <= 3
@@ -309,7 +309,7 @@ async def test_an_idle_cluster_costs_no_objects_and_its_status_stays_recent(site
 
 
 @on_site()
-async def test_a_restore_of_a_topic_reads_only_the_points_that_concern_it(site: Site) -> None:
+async def test_a_topic_restore_reads_only_the_relevant_points(site: Site) -> None:
     site.store = store = CountingStore()
     await site.admin.create_topic("empty")
     for _ in range(5):
@@ -337,7 +337,7 @@ async def lose_leader_of_scratch(site: Site, write: Callable[[], Awaitable[None]
 
 
 @on_site()
-async def test_a_point_names_a_partition_without_a_leader_and_no_group_is_ahead_of_it(site: Site) -> None:
+async def test_a_leaderless_partition_is_reported_and_restored_in_line_with_group_offsets(site: Site) -> None:
     async def write() -> None:
         async with Producer(**ADDRESS) as producer:
             await producer.send("scratch", "lost")
@@ -354,7 +354,7 @@ async def test_a_point_names_a_partition_without_a_leader_and_no_group_is_ahead_
 
 
 @on_site()
-async def test_no_point_has_a_part_of_a_transaction_whose_partition_has_no_leader(site: Site) -> None:
+async def test_points_never_include_a_partial_transaction_when_a_partition_is_leaderless(site: Site) -> None:
     async def write() -> None:
         async with Producer(transactional_id="t", **ADDRESS) as producer, producer.transaction():
             for topic in ("vitals", "scratch"):
@@ -366,7 +366,7 @@ async def test_no_point_has_a_part_of_a_transaction_whose_partition_has_no_leade
 
 
 @on_site()
-async def test_a_point_during_a_reassignment_has_the_intended_replicas(site: Site) -> None:
+async def test_a_point_taken_during_a_reassignment_records_the_target_replicas(site: Site) -> None:
     await site.write("a")
     broker = await site.add_broker()
     await broker.stop()
@@ -377,7 +377,7 @@ async def test_a_point_during_a_reassignment_has_the_intended_replicas(site: Sit
 
 
 @on_site()
-async def test_a_restore_that_skips_damage_has_the_other_records(site: Site) -> None:
+async def test_a_restore_that_skips_corrupt_data_recovers_the_remaining_records(site: Site) -> None:
     await back_up_twice(site)
     damage_last(site, "data")
     repository = await site.repository()

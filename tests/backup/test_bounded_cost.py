@@ -1,4 +1,4 @@
-"""What a second site stores and reads follows the local logs, however much the cluster has ever written."""
+"""A second site's disk usage and reads depend on the local log size, not on the cluster's total history."""
 
 import asyncio
 
@@ -57,14 +57,14 @@ def costs_after(segments: int) -> dict[str, int]:
     return costs
 
 
-def test_the_disk_of_a_standby_and_the_reads_of_a_promotion_grow_only_by_the_list_of_segments() -> None:
+def test_standby_disk_usage_and_promotion_reads_grow_only_with_the_segment_list() -> None:
     short, long = costs_after(3), costs_after(9)
     assert long["disk"] - short["disk"] < 6 * _LIST_BYTES_PER_SEGMENT
     assert long["reads"] - short["reads"] < 6 * _LIST_BYTES_PER_SEGMENT
 
 
 @pytest.mark.parametrize("promotes", [False, True])
-def test_a_compacted_log_that_is_copied_again_has_only_the_last_value_of_each_key(promotes: bool) -> None:
+def test_a_recopied_compacted_log_contains_only_the_latest_value_per_key(promotes: bool) -> None:
     @on_site()
     async def check(site: Site) -> None:
         await site.admin.create_topic(

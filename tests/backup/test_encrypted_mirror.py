@@ -1,4 +1,4 @@
-"""The mirror of an encrypted tier is encrypted, so a second site needs the key pair as well as the store."""
+"""An encrypted tier's mirror is also encrypted, so a second site needs both the key pair and the store."""
 
 import asyncio
 from contextlib import suppress
@@ -107,7 +107,7 @@ def test_a_standby_with_the_key_pair_and_the_mirror_is_ready(stores: Stores, tmp
 
 
 @pytest.mark.parametrize("mistake", _MISTAKES)
-def test_a_restore_that_could_not_read_the_history_changes_nothing(
+def test_a_restore_that_cannot_read_the_history_changes_nothing(
     stores: Stores, tmp_path: Path, mistake: str
 ) -> None:
     new = stores.second_site(tmp_path, mistake)
@@ -128,7 +128,7 @@ def test_a_standby_that_cannot_read_the_history_is_not_ready_but_is_promoted_wit
     assert "Warning: Node 1 can't read the history" in result.output
 
 
-def test_a_drill_refuses_the_old_tier(stores: Stores, tmp_path: Path) -> None:
+def test_a_drill_rejects_a_node_configured_with_the_old_tier(stores: Stores, tmp_path: Path) -> None:
     original = stores.second_site(tmp_path, mistake=None)
     asyncio.run(stores.follow(original))
     new = stores.second_site(tmp_path / "drill", "the old tier")
@@ -137,7 +137,7 @@ def test_a_drill_refuses_the_old_tier(stores: Stores, tmp_path: Path) -> None:
     assert _MISTAKES["the old tier"] in result.output
 
 
-def test_a_restore_of_topics_refuses_the_old_tier(stores: Stores, tmp_path: Path) -> None:
+def test_a_topic_restore_rejects_the_old_tier(stores: Stores, tmp_path: Path) -> None:
     (file := tmp_path / "tier.properties").write_text(f"{URL}={stores.tier}")
     arguments = ["topics", str(stores.backup), "127.0.0.1:1", "--topic=vitals", f"--tier={file}"]
     result = CliRunner().invoke(restore.command, arguments)
@@ -145,7 +145,7 @@ def test_a_restore_of_topics_refuses_the_old_tier(stores: Stores, tmp_path: Path
     assert _MISTAKES["the old tier"] in result.output
 
 
-def test_verify_needs_no_key_pair_and_says_what_it_has_not_read(stores: Stores) -> None:
+def test_verify_works_without_the_key_pair_and_reports_unread_segments(stores: Stores) -> None:
     result = CliRunner().invoke(
         backup.command, ["verify", str(stores.backup), f"--mirror={stores.mirror}"], standalone_mode=False
     )
@@ -153,12 +153,12 @@ def test_verify_needs_no_key_pair_and_says_what_it_has_not_read(stores: Stores) 
     assert "segments were not read" in result.output
 
 
-def test_verify_prints_damages_as_a_list(stores: Stores) -> None:
+def test_verify_prints_the_damages_field_as_a_list(stores: Stores) -> None:
     result = CliRunner().invoke(backup.command, ["verify", str(stores.backup), "--json"])
     assert '"damages": []' in result.output
 
 
-def test_verify_without_the_mirror_asks_for_it_and_calls_nothing_intact(stores: Stores) -> None:
+def test_verify_asks_for_a_missing_mirror_and_does_not_report_the_backup_as_intact(stores: Stores) -> None:
     result = CliRunner().invoke(backup.command, ["verify", str(stores.backup)], standalone_mode=False)
     assert result.return_value == 3
     assert "Add --mirror" in result.output
@@ -166,7 +166,9 @@ def test_verify_without_the_mirror_asks_for_it_and_calls_nothing_intact(stores: 
 
 
 @pytest.mark.parametrize("is_added_later", [False, True])
-def test_without_a_key_pair_points_go_on_and_a_full_copy_waits(stores: Stores, is_added_later: bool) -> None:
+def test_without_a_key_pair_restore_points_continue_but_full_copies_wait(
+    stores: Stores, is_added_later: bool
+) -> None:
     async def check(site: TieredSite) -> None:
         await site.back_up()
         await site.admit("Rosa", "Juan")

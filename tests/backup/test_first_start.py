@@ -1,4 +1,4 @@
-"""A restored cluster keeps its records, whichever nodes missed the restore or fail in their first start."""
+"""A restored cluster keeps its records even if some nodes miss the restore or fail on first startup."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -125,7 +125,7 @@ def test_a_broker_that_missed_the_restore_does_not_lead_with_its_empty_log(
 
 
 @on_site()
-async def test_the_first_election_is_clean_although_unclean_elections_are_enabled(site: Site) -> None:
+async def test_the_first_election_is_clean_even_if_unclean_elections_are_enabled(site: Site) -> None:
     settings = {"unclean.leader.election.enable": "true", "unclean.leader.election.interval.ms": "1000"}
     members = add_machines(site.world, 1, 2, settings)
     empty, restored = members.brokers
@@ -137,7 +137,7 @@ async def test_the_first_election_is_clean_although_unclean_elections_are_enable
 
 
 @on_site()
-async def test_controllers_that_missed_the_restore_do_not_found_an_empty_cluster(site: Site) -> None:
+async def test_controllers_that_missed_the_restore_do_not_bootstrap_an_empty_cluster(site: Site) -> None:
     members = add_machines(site.world, 3, 2, {})
     *empty, restored = members.controllers
     members = await restore(site, members, without=empty)
@@ -149,7 +149,7 @@ async def test_controllers_that_missed_the_restore_do_not_found_an_empty_cluster
 
 
 @on_site()
-async def test_the_status_topic_gets_a_replica_on_a_broker_that_has_not_started_yet(site: Site) -> None:
+async def test_the_status_topic_is_assigned_to_a_broker_that_has_not_started_yet(site: Site) -> None:
     members = await restore(site, add_machines(site.world, 1, 2, {}), without=[])
     await start(*members.controllers, *members.brokers[1:])
     async with Producer(**members.settings("backup")) as producer:

@@ -1,4 +1,4 @@
-"""Whenever a backup reports no omission, a restore has everything, whatever has happened before.
+"""If a backup reports no omissions, a restore recovers everything, regardless of earlier failures.
 
 Repeat one seed with `make test ARGS='tests/backup/test_green_status.py -k seed-7'`.
 """

@@ -1,4 +1,4 @@
-"""History goes from store to store once, and a restored cluster serves it from the mirror."""
+"""Tiered history is copied to the mirror once, and a restored cluster serves it from there."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -98,7 +98,7 @@ def keys_with(name: str, files: dict[str, bytes]) -> list[str]:
 
 
 @with_history
-async def test_history_is_served_without_reaching_the_backup_or_a_disk(site: TieredSite) -> None:
+async def test_history_is_served_without_being_copied_to_the_backup_or_local_disk(site: TieredSite) -> None:
     await site.back_up()
     await site.lose_and_restore()
     assert await site.names() == _NAMES
@@ -113,7 +113,7 @@ async def test_without_a_mirror_a_tiered_topic_is_restored_like_any_other(site: 
 
 
 @with_history
-async def test_neither_a_new_base_nor_a_new_url_copies_history_again(site: TieredSite) -> None:
+async def test_history_is_not_mirrored_again_for_a_new_base_or_a_new_backup_url(site: TieredSite) -> None:
     await site.back_up()
     await site.back_up(needs_new_base=True)
     site.store = SimStore()
@@ -123,7 +123,7 @@ async def test_neither_a_new_base_nor_a_new_url_copies_history_again(site: Tiere
 
 
 @with_history
-async def test_a_deleted_topic_comes_back_with_its_history(site: TieredSite) -> None:
+async def test_a_deleted_topic_is_restored_with_its_history(site: TieredSite) -> None:
     point = await site.back_up()
     await site.admin.delete_topics([VITALS.topic])
     await asyncio.sleep(10)
@@ -137,14 +137,14 @@ async def test_a_deleted_topic_comes_back_with_its_history(site: TieredSite) -> 
 
 
 @with_history
-async def test_the_restore_of_a_topic_with_history_asks_for_the_mirror(site: TieredSite) -> None:
+async def test_restoring_a_topic_with_history_requires_the_mirror(site: TieredSite) -> None:
     point = await site.back_up()
     with pytest.raises(BackupError, match="--tier FILE"):
         await TopicRestore(await site.repository(), point, "vitals", "copy").prepare(site.admin)
 
 
 @with_history
-async def test_a_point_before_a_deletion_of_records_has_them(site: TieredSite) -> None:
+async def test_restoring_to_a_point_before_a_deletion_recovers_the_deleted_records(site: TieredSite) -> None:
     point = await site.back_up()
     await site.admin.delete_records({VITALS: 3})
     await asyncio.sleep(10)
@@ -154,7 +154,9 @@ async def test_a_point_before_a_deletion_of_records_has_them(site: TieredSite) -
 
 
 @with_history
-async def test_a_deleted_segment_leaves_the_mirror_with_its_last_series(site: TieredSite) -> None:
+async def test_a_deleted_segment_is_removed_from_the_mirror_when_its_last_series_expires(
+    site: TieredSite,
+) -> None:
     await site.back_up()
     await site.admin.delete_records({VITALS: 1})
     for _ in range(2):
@@ -179,7 +181,9 @@ async def test_a_topic_that_is_no_longer_tiered_is_restored_with_its_local_recor
 
 
 @with_history
-async def test_points_go_on_while_the_mirror_is_unavailable_and_a_base_waits(site: TieredSite) -> None:
+async def test_restore_points_continue_but_a_new_base_waits_while_the_mirror_is_unavailable(
+    site: TieredSite,
+) -> None:
     await site.back_up()
     site.mirror.is_available = False
     await site.admit("Rosa", "Juan")
@@ -194,7 +198,9 @@ async def test_points_go_on_while_the_mirror_is_unavailable_and_a_base_waits(sit
 
 
 @pytest.mark.parametrize(("lost", "offset"), [("Luis", 1), ("Ana", 2)])
-def test_a_segment_that_the_cluster_has_lost_is_named_and_holds_up_no_base(lost: str, offset: int) -> None:
+def test_a_segment_lost_by_the_cluster_is_reported_and_does_not_block_a_new_base(
+    lost: str, offset: int
+) -> None:
     @with_history
     async def check(site: TieredSite) -> None:
         await site.tier.delete(keys_with(lost, site.tier.objects))
@@ -208,7 +214,7 @@ def test_a_segment_that_the_cluster_has_lost_is_named_and_holds_up_no_base(lost:
 
 
 @pytest.mark.parametrize("remedy", [None, "the right store", "delete-records"])
-def test_a_full_copy_waits_while_the_store_of_the_tier_has_nothing_of_a_topic(remedy: str | None) -> None:
+def test_a_full_copy_waits_while_the_tier_store_has_no_segments_for_a_topic(remedy: str | None) -> None:
     @with_history
     async def check(site: TieredSite) -> None:
         await site.back_up()
@@ -235,7 +241,7 @@ def test_a_full_copy_waits_while_the_store_of_the_tier_has_nothing_of_a_topic(re
 
 
 @pytest.mark.parametrize("lost", [["Zacarias"], ["Zacarias", "Ana"], _NAMES])
-def test_history_that_a_point_lacks_is_not_taken_for_expired_after_its_restore(lost: list[str]) -> None:
+def test_history_missing_from_a_point_is_not_mistaken_for_expired_after_a_restore(lost: list[str]) -> None:
     @with_history
     async def check(site: TieredSite) -> None:
         await site.tier.delete([key for name in lost for key in keys_with(name, site.tier.objects)])
@@ -251,7 +257,7 @@ def test_history_that_a_point_lacks_is_not_taken_for_expired_after_its_restore(l
 
 
 @with_history
-async def test_a_run_without_the_mirror_still_names_the_history_that_its_series_lacks(
+async def test_a_run_without_the_mirror_still_reports_history_missing_from_its_series(
     site: TieredSite,
 ) -> None:
     await site.tier.delete(keys_with("Zacarias", site.tier.objects))
@@ -265,7 +271,7 @@ async def test_a_run_without_the_mirror_still_names_the_history_that_its_series_
 
 
 @with_history
-async def test_late_segments_of_any_epoch_count_although_the_newest_is_lost(site: TieredSite) -> None:
+async def test_late_mirrored_segments_of_any_epoch_count_even_if_the_newest_is_lost(site: TieredSite) -> None:
     await site.back_up(mirror=None)
     site.lose_disk()
     site.machine.object_store = site.tier = SimStore()
@@ -295,7 +301,7 @@ async def test_a_lost_segment_is_readable_once_its_three_objects_are_copied_back
 
 
 @pytest.mark.parametrize("restarts", [False, True])
-def test_a_restore_has_the_list_of_segments_that_the_cluster_lost_before_all_kept_series(
+def test_a_restore_recovers_segment_metadata_lost_before_the_oldest_retained_series(
     monkeypatch: pytest.MonkeyPatch, restarts: bool
 ) -> None:
     monkeypatch.setattr(topic_deletion, "_has_tiered_topic", lambda _: False)  # as in Apache Kafka
@@ -321,7 +327,7 @@ def test_a_restore_has_the_list_of_segments_that_the_cluster_lost_before_all_kep
 
 
 @with_history
-async def test_a_series_that_is_older_than_keep_is_reported_until_it_is_replaced(site: TieredSite) -> None:
+async def test_a_series_older_than_the_keep_period_is_reported_until_it_is_replaced(site: TieredSite) -> None:
     await site.back_up()
     site.mirror.is_available = False  # so a new base waits
     running = asyncio.create_task(site.back_up(follows=True, interval_s=2, keep_ms=12_000))
@@ -353,14 +359,14 @@ async def test_aborted_records_stay_hidden_if_their_segment_is_mirrored_late(sit
 
 
 @with_history
-async def test_a_run_that_leaves_out_the_mirror_is_in_doubt_until_a_new_base(site: TieredSite) -> None:
+async def test_a_run_without_the_mirror_reports_an_omission_until_the_next_base(site: TieredSite) -> None:
     await site.back_up()
     assert "--mirror" in "".join((await site.back_up(mirror=None)).restore_point.omissions)
     assert not (await site.back_up(mirror=None, needs_new_base=True)).restore_point.omissions
 
 
 @with_history
-async def test_a_verification_passes_only_with_the_mirror(site: TieredSite) -> None:
+async def test_verification_passes_only_with_the_mirror(site: TieredSite) -> None:
     await site.back_up()
     repository = await site.repository()
     for store in (site.mirror, None, SimStore(), site.tier):
@@ -368,7 +374,7 @@ async def test_a_verification_passes_only_with_the_mirror(site: TieredSite) -> N
 
 
 @with_history
-async def test_a_verification_names_history_that_never_reached_the_mirror(site: TieredSite) -> None:
+async def test_verification_reports_history_that_was_never_mirrored(site: TieredSite) -> None:
     await site.tier.delete(keys_with("Luis", site.tier.objects))
     await site.back_up()
     [series] = await verify(await site.repository(), mirror=site.mirror)
@@ -376,7 +382,7 @@ async def test_a_verification_names_history_that_never_reached_the_mirror(site: 
 
 
 @with_history
-async def test_an_earlier_point_that_lacks_history_is_named_and_not_called_intact(site: TieredSite) -> None:
+async def test_an_earlier_point_with_missing_history_is_not_reported_as_intact(site: TieredSite) -> None:
     early = await site.back_up(mirror=MirrorStores(site.settings, SimStore(), site.mirror))
     await site.back_up()
     [series] = await verify(await site.repository(), mirror=site.mirror)
@@ -386,7 +392,7 @@ async def test_an_earlier_point_that_lacks_history_is_named_and_not_called_intac
 
 
 @with_history
-async def test_a_verification_passes_once_the_records_of_a_lost_segment_are_deleted(site: TieredSite) -> None:
+async def test_verification_passes_once_the_records_in_a_lost_segment_are_deleted(site: TieredSite) -> None:
     await site.tier.delete(keys_with("Luis", site.tier.objects))
     await site.back_up()
     await site.admin.delete_records({VITALS: 2})
@@ -396,7 +402,7 @@ async def test_a_verification_passes_once_the_records_of_a_lost_segment_are_dele
 
 
 @with_history
-async def test_a_missing_and_a_damaged_object_of_the_mirror_are_copied_again(site: TieredSite) -> None:
+async def test_missing_and_corrupt_mirror_objects_are_copied_again(site: TieredSite) -> None:
     await site.back_up()
     intact = dict(site.mirror.objects)
     await site.mirror.delete(keys_with("Zacarias", intact))
@@ -413,7 +419,7 @@ async def test_a_backup_claims_only_an_empty_mirror(site: TieredSite) -> None:
 
 
 @pytest.mark.parametrize("store_name", ["mirror", "tier"])
-def test_a_drill_that_writes_and_deletes_changes_no_object(store_name: str) -> None:
+def test_writes_and_deletes_during_a_drill_do_not_modify_stored_objects(store_name: str) -> None:
     @with_history
     async def check(site: TieredSite) -> None:
         await site.back_up()
@@ -431,7 +437,7 @@ def test_a_drill_that_writes_and_deletes_changes_no_object(store_name: str) -> N
 
 
 @with_history
-async def test_after_the_hand_over_the_cluster_tiers_and_expires(site: TieredSite) -> None:
+async def test_the_cluster_tiers_and_expires_segments_after_the_handover(site: TieredSite) -> None:
     await site.back_up()
     await site.lose_and_restore()
     await site.admin.delete_records({VITALS: 1})
@@ -443,7 +449,7 @@ async def test_after_the_hand_over_the_cluster_tiers_and_expires(site: TieredSit
 
 
 @with_history
-async def test_the_store_of_the_first_site_is_not_handed_over(site: TieredSite) -> None:
+async def test_the_tier_store_of_the_first_site_cannot_be_handed_over(site: TieredSite) -> None:
     await site.back_up()
     await site.lose_and_restore()
     with pytest.raises(BackupError, match="neither empty nor the mirror"):
@@ -451,7 +457,7 @@ async def test_the_store_of_the_first_site_is_not_handed_over(site: TieredSite) 
 
 
 @pytest.mark.parametrize("has_backup", [True, False])
-def test_a_second_restore_is_told_how_to_take_the_stores_from_the_first(has_backup: bool) -> None:
+def test_a_second_restore_explains_how_to_take_over_the_stores_from_the_first(has_backup: bool) -> None:
     @with_history
     async def check(site: TieredSite) -> None:
         earlier = await site.back_up()
@@ -472,7 +478,9 @@ def test_a_second_restore_is_told_how_to_take_the_stores_from_the_first(has_back
 
 
 @with_history
-async def test_segments_from_after_the_point_stay_unread_until_they_are_erased(site: TieredSite) -> None:
+async def test_segments_newer_than_the_restore_point_are_never_read_and_eventually_erased(
+    site: TieredSite,
+) -> None:
     point = await site.back_up()
     await site.admit("Rosa", "Juan")
     await site.back_up()
@@ -485,7 +493,7 @@ async def test_segments_from_after_the_point_stay_unread_until_they_are_erased(s
 
 
 @with_history
-async def test_the_backup_of_a_site_that_returns_changes_nothing(site: TieredSite) -> None:
+async def test_a_backup_run_by_the_recovered_old_site_changes_nothing(site: TieredSite) -> None:
     await site.back_up()
     await (await site.repository()).name_successor("restored")
     before = site.store.objects | site.mirror.objects
@@ -508,7 +516,7 @@ async def test_a_standby_is_ready_only_while_it_can_read_the_mirror(site: Tiered
 
 
 @with_history
-async def test_a_standby_is_promoted_while_both_stores_are_unavailable(site: TieredSite) -> None:
+async def test_a_standby_can_be_promoted_while_both_stores_are_unavailable(site: TieredSite) -> None:
     await site.back_up()
     await (standby := SecondSite(site)).follow()
     site.store.is_available = site.mirror.is_available = False
@@ -553,7 +561,7 @@ async def problem_of_restore(site: TieredSite, store: SimStore) -> str:
 
 
 @with_history
-async def test_a_second_restore_accepts_the_mirror_after_its_hand_over(site: TieredSite) -> None:
+async def test_a_second_restore_accepts_the_mirror_after_its_handover(site: TieredSite) -> None:
     await site.back_up()
     await site.lose_and_restore()
     await site.hand_over(site.mirror)
@@ -561,7 +569,7 @@ async def test_a_second_restore_accepts_the_mirror_after_its_hand_over(site: Tie
 
 
 @with_history
-async def test_a_failback_refuses_both_earlier_stores_and_names_the_setting(site: TieredSite) -> None:
+async def test_a_failback_rejects_both_earlier_stores_and_names_the_setting(site: TieredSite) -> None:
     await site.back_up()
     await site.lose_and_restore()
     await site.hand_over(site.mirror)

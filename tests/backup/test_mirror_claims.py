@@ -1,4 +1,4 @@
-"""A mirror belongs to one backup, and a take-over leaves the previous backup restorable."""
+"""A mirror belongs to one backup, and a takeover leaves the previous backup restorable."""
 
 import asyncio
 
@@ -36,7 +36,7 @@ def claims_of(site: TieredSite) -> list[str]:
 
 
 @with_history
-async def test_a_second_backup_is_refused_and_changes_nothing_in_the_mirror(site: TieredSite) -> None:
+async def test_a_second_backup_is_rejected_and_leaves_the_mirror_unchanged(site: TieredSite) -> None:
     await site.back_up()
     before = dict(site.mirror.objects)
     site.store = SimStore()
@@ -46,7 +46,9 @@ async def test_a_second_backup_is_refused_and_changes_nothing_in_the_mirror(site
 
 
 @with_history
-async def test_take_overs_keep_the_history_for_the_last_keep_of_each_earlier_backup(site: TieredSite) -> None:
+async def test_takeovers_retain_history_for_the_latest_keep_period_of_each_earlier_backup(
+    site: TieredSite,
+) -> None:
     await site.back_up(keep_ms=_SHORT_MS)
     await site.back_up(keep_ms=25_000)
     await take_over(site)
@@ -58,7 +60,9 @@ async def test_take_overs_keep_the_history_for_the_last_keep_of_each_earlier_bac
 
 
 @with_history
-async def test_a_backup_without_keep_has_its_history_until_its_claim_is_deleted(site: TieredSite) -> None:
+async def test_a_backup_without_a_keep_period_retains_history_until_its_claim_is_deleted(
+    site: TieredSite,
+) -> None:
     await site.back_up()
     await take_over(site)
     assert await survives_pruning(site)
@@ -67,7 +71,9 @@ async def test_a_backup_without_keep_has_its_history_until_its_claim_is_deleted(
 
 
 @with_history
-async def test_a_running_backup_that_loses_its_mirror_says_so_and_stops_pruning(site: TieredSite) -> None:
+async def test_a_running_backup_that_loses_its_mirror_reports_the_loss_and_stops_pruning(
+    site: TieredSite,
+) -> None:
     old = await site.repository()
     stores = MirrorStores(site.settings, site.tier, site.mirror, takes_over=True)
     running = asyncio.create_task(site.back_up(follows=True, interval_s=1, keep_ms=_SHORT_MS, mirror=stores))
@@ -81,7 +87,7 @@ async def test_a_running_backup_that_loses_its_mirror_says_so_and_stops_pruning(
 
 
 @with_history
-async def test_a_mirror_without_a_claim_goes_to_the_backup_that_has_restore_points(site: TieredSite) -> None:
+async def test_an_unclaimed_mirror_is_claimed_by_the_backup_that_has_restore_points(site: TieredSite) -> None:
     await site.back_up()
     await site.mirror.delete(claims_of(site))
     existing = site.store

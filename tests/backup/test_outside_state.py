@@ -1,4 +1,4 @@
-"""State outside the cluster that is newer than the restore point, even after the log has grown again."""
+"""Tests for external state that is newer than the restore point, even after the log has grown again."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -59,7 +59,7 @@ async def cluster_id(site: Site) -> str:
 
 
 @on_site()
-async def test_an_offset_is_refused_after_a_restore_until_it_is_confirmed(site: Site) -> None:
+async def test_an_offset_is_rejected_after_a_restore_until_it_is_confirmed(site: Site) -> None:
     await write_past_backup(site)
     lost_id = await cluster_id(site)
     [end] = (await find_point(await site.repository())).restored_ends()["vitals"]
@@ -71,7 +71,9 @@ async def test_an_offset_is_refused_after_a_restore_until_it_is_confirmed(site: 
 
 
 @on_site()
-async def test_the_restored_end_skips_no_new_record_after_an_open_transaction(site: Site) -> None:
+async def test_the_restored_end_offset_does_not_skip_new_records_after_an_open_transaction(
+    site: Site,
+) -> None:
     await site.write("kept")
     async with Producer(transactional_id="t", **ADDRESS) as producer, producer.transaction():
         await producer.send("vitals", "committed after the restore point")
@@ -81,7 +83,7 @@ async def test_the_restored_end_skips_no_new_record_after_an_open_transaction(si
 
 
 @on_site()
-async def test_an_offset_of_another_cluster_is_refused_without_a_restore_too(site: Site) -> None:
+async def test_an_offset_from_another_cluster_is_rejected_even_without_a_restore(site: Site) -> None:
     await site.write("a", "b")
     with pytest.raises(ClusterRestored, match="Check the bootstrap servers"):
         await first_value((1, "other"))
@@ -89,7 +91,7 @@ async def test_an_offset_of_another_cluster_is_refused_without_a_restore_too(sit
 
 
 @on_site()
-async def test_the_offset_zero_needs_no_confirmation(site: Site) -> None:
+async def test_offset_zero_does_not_need_confirmation(site: Site) -> None:
     await write_past_backup(site)
     await site.lose_and_restore()
     assert await first_value(0) == b"kept"
@@ -123,7 +125,7 @@ async def test_a_producer_that_kept_running_writes_nothing_after_its_lost_record
 
 
 @on_site()
-async def test_a_transactional_producer_that_kept_running_fails_and_is_exact_after_its_restart(
+async def test_a_surviving_transactional_producer_fails_and_resumes_exactly_once_after_a_restart(
     site: Site,
 ) -> None:
     async def copy_next(producer: Producer) -> None:
@@ -195,7 +197,7 @@ async def test_a_sink_fails_after_a_restore_until_its_offsets_are_confirmed(site
 
 
 @on_site()
-async def test_a_sink_that_has_missed_two_restores_continues_at_the_ends_of_the_first(site: Site) -> None:
+async def test_a_sink_that_missed_two_restores_resumes_at_the_end_offsets_of_the_first(site: Site) -> None:
     await site.admin.create_topic("empty")
     await write_past_backup(site)
     await restore_and_grow(site)
@@ -225,7 +227,7 @@ async def test_a_worker_that_kept_running_exits(site: Site) -> None:
 
 
 @on_site()
-async def test_the_offset_file_of_a_standalone_worker_is_refused_until_it_is_confirmed(site: Site) -> None:
+async def test_a_standalone_worker_rejects_its_offset_file_until_it_is_confirmed(site: Site) -> None:
     async def start(file: Path) -> None:
         async with worker({"offset.storage.file.filename": str(file)}).running("http://worker:8083"):
             pass
@@ -299,7 +301,7 @@ async def test_a_registry_that_kept_running_exits(site: Site) -> None:
 
 
 @on_site()
-async def test_each_restore_of_a_backup_skips_the_schema_ids_of_all_earlier_clusters(site: Site) -> None:
+async def test_each_restore_skips_the_schema_ids_used_by_earlier_clusters(site: Site) -> None:
     async with (reader := registry()).reading():
         await site.back_up()
     for _ in range(2):

@@ -1,4 +1,4 @@
-"""Which commits a restore point rolls back. Producer 1 commits late, and producer 2 commits early."""
+"""Tests for which commits a restore point rolls back. Producer 1 commits late, and producer 2 early."""
 
 import pytest
 
@@ -32,7 +32,7 @@ def test_a_producer_that_commits_during_all_samples_prevents_a_restore_point() -
 
 
 @pytest.mark.parametrize(("offset", "is_rolled_back"), [(10, False), (11, True)])
-def test_a_transaction_is_rolled_back_with_the_records_that_it_has_read(
+def test_a_transaction_is_rolled_back_if_it_read_rolled_back_records(
     offset: int, is_rolled_back: bool
 ) -> None:
     reader = consuming(SECOND, offset)
@@ -40,7 +40,7 @@ def test_a_transaction_is_rolled_back_with_the_records_that_it_has_read(
     assert rolled_back == ({BILL, reader} if is_rolled_back else {BILL})
 
 
-def test_a_transaction_is_rolled_back_with_the_offsets_from_which_it_has_continued() -> None:
+def test_a_transaction_is_rolled_back_if_it_resumed_from_rolled_back_offsets() -> None:
     markers = [consuming(FIRST, 3), consuming(SECOND, 6)]
     assert markers_to_roll_back(markers, [UNFINISHED, FINISHED], [EARLY, LATE]) == set(markers)
 
@@ -48,7 +48,7 @@ def test_a_transaction_is_rolled_back_with_the_offsets_from_which_it_has_continu
 @pytest.mark.parametrize(
     "later", [ProducerIdAndEpoch(1, 8), ProducerIdAndEpoch(0, 1)], ids=["epoch", "new id"]
 )
-def test_epochs_separate_transactions_without_a_sample_between_them(later: ProducerIdAndEpoch) -> None:
+def test_epochs_distinguish_transactions_that_have_no_sample_between_them(later: ProducerIdAndEpoch) -> None:
     marker = Marker(later, BILLS, first_offset=13, offset=14, consumed={})
     commits = [
         Commit("first", FIRST, STATES, prepared_at=1, has_own_epoch=True, completed_at=2),

@@ -1,4 +1,4 @@
-"""Keys, and objects in a directory."""
+"""Tests for backup encryption keys and for storing backup objects in a directory."""
 
 import asyncio
 import tracemalloc
@@ -26,7 +26,7 @@ def write(directory: Path, key: bytes | None, series: int = 1) -> Repository:
     return asyncio.run(append())
 
 
-def test_an_encrypted_store_shows_neither_records_nor_the_key(tmp_path: Path) -> None:
+def test_an_encrypted_store_exposes_neither_records_nor_the_key(tmp_path: Path) -> None:
     write(tmp_path, KEY)
     stored = b"".join(path.read_bytes() for path in tmp_path.rglob("*") if path.is_file())
     assert (b"Zacarias" in stored, KEY in stored) == (False, False)
@@ -46,7 +46,7 @@ def test_only_the_right_key_opens_a_backup(
 
 
 @pytest.mark.parametrize("key", [KEY, None])
-def test_an_object_at_another_path_counts_as_damaged(key: bytes | None, tmp_path: Path) -> None:
+def test_an_object_moved_to_another_path_counts_as_corrupt(key: bytes | None, tmp_path: Path) -> None:
     repository = write(tmp_path, key)
     (tmp_path / "000001").rename(tmp_path / "000002")
     with pytest.raises(DamagedObject, match="is damaged"):
@@ -64,14 +64,14 @@ def test_a_deleted_series_leaves_nothing_behind(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["backup.json"]
 
 
-def test_a_directory_with_other_files_is_refused(tmp_path: Path) -> None:
+def test_a_directory_containing_unrelated_files_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "2025").mkdir()
     with pytest.raises(BackupError, match="Choose an empty directory"):
         write(tmp_path, None)
 
 
 @pytest.mark.parametrize("damaged", [1, 3])
-def test_a_damaged_manifest_hides_no_other_series_from_the_list(damaged: int, tmp_path: Path) -> None:
+def test_a_corrupt_manifest_does_not_hide_other_series_from_the_listing(damaged: int, tmp_path: Path) -> None:
     for series in (1, 2):
         writer = SeriesWriter(write(tmp_path, None, series), Manifest(series, series_began_ms=0))
         for broker in range(3):

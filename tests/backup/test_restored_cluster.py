@@ -1,4 +1,4 @@
-"""What a restored cluster has."""
+"""Tests for the records, offsets and metadata that a cluster restore recovers."""
 
 import asyncio
 
@@ -56,7 +56,7 @@ async def test_an_emptied_partition_continues_at_its_offset(site: Site) -> None:
 
 
 @on_site()
-async def test_an_earlier_point_has_the_records_and_positions_of_its_time(site: Site) -> None:
+async def test_an_earlier_point_restores_the_records_and_group_offsets_as_of_that_time(site: Site) -> None:
     for offset, value in enumerate("abc", 1):
         await site.write(value)
         await site.admin.alter_group_offsets("ward", {VITALS: offset})
@@ -109,7 +109,7 @@ async def test_a_restored_cluster_can_be_backed_up_with_the_users_in_its_snapsho
 
 
 @on_site(log_retention_hours="-1")
-async def test_a_retention_from_the_file_of_a_broker_becomes_that_of_the_topic(site: Site) -> None:
+async def test_retention_from_the_broker_properties_is_restored_as_a_topic_config(site: Site) -> None:
     await site.write("a")
     await site.back_up()
     await site.lose_and_restore()
@@ -120,7 +120,7 @@ async def test_a_retention_from_the_file_of_a_broker_becomes_that_of_the_topic(s
 
 
 @on_site(authorizer_class_name=AUTHORIZER, allow_everyone_if_no_acl_found="true")
-async def test_topics_that_the_backup_may_not_read_or_see_are_named(site: Site) -> None:
+async def test_topics_that_the_backup_cannot_read_or_describe_are_reported(site: Site) -> None:
     await site.write("a")
     await site.admin.create_acls(
         [
@@ -136,7 +136,7 @@ async def test_topics_that_the_backup_may_not_read_or_see_are_named(site: Site) 
 
 
 @on_site()
-async def test_a_restore_point_of_many_partitions_has_two_objects(site: Site) -> None:
+async def test_a_restore_point_with_many_partitions_needs_only_two_objects(site: Site) -> None:
     await site.admin.create_topic("vitals", 20)
     await site.back_up()
     before = len(site.store.objects)

@@ -1,4 +1,4 @@
-"""One topic is restored into a running cluster."""
+"""Tests for restoring a single topic into a running cluster."""
 
 import asyncio
 
@@ -22,7 +22,7 @@ async def restore(site: Site, name: str) -> RestoredTopic:
 
 
 @on_site()
-async def test_a_deleted_topic_gets_its_committed_records_and_translated_positions(site: Site) -> None:
+async def test_a_deleted_topic_is_restored_with_committed_records_and_translated_offsets(site: Site) -> None:
     async with Producer(transactional_id="t", **ADDRESS) as producer:
         for value in ("a", "aborted", "b", "c"):
             producer.begin_transaction()
@@ -40,7 +40,7 @@ async def test_a_deleted_topic_gets_its_committed_records_and_translated_positio
 
 
 @on_site()
-async def test_a_copy_keeps_the_configuration_and_the_timestamps_of_the_broker(site: Site) -> None:
+async def test_a_restored_copy_keeps_the_topic_config_and_the_broker_timestamps(site: Site) -> None:
     await site.admin.create_topic("vitals", configs={"message.timestamp.type": "LogAppendTime"})
     await site.write("a")
     await site.back_up()
@@ -51,7 +51,7 @@ async def test_a_copy_keeps_the_configuration_and_the_timestamps_of_the_broker(s
 
 
 @on_site()
-async def test_an_existing_topic_is_refused(site: Site) -> None:
+async def test_restoring_into_an_existing_topic_is_rejected(site: Site) -> None:
     await site.write("a")
     await site.back_up()
     with pytest.raises(BackupError, match="never overwrites data"):
@@ -70,7 +70,7 @@ async def test_a_deleted_topic_is_found_without_reading_all_later_manifests(site
 
 
 @on_site()
-async def test_the_last_point_of_a_topic_is_found_after_a_client_has_created_it_again(site: Site) -> None:
+async def test_the_last_point_of_a_topic_is_found_after_a_client_recreates_the_topic(site: Site) -> None:
     await site.write("a")
     old = await site.back_up()
     await site.admin.delete_topics(["vitals"])
@@ -79,7 +79,7 @@ async def test_the_last_point_of_a_topic_is_found_after_a_client_has_created_it_
 
 
 @on_site()
-async def test_a_value_that_was_erased_before_the_point_does_not_come_back(site: Site) -> None:
+async def test_a_value_erased_before_the_restore_point_is_not_restored(site: Site) -> None:
     await site.admin.create_topic("vitals", configs={"cleanup.policy": "compact"})
     await site.write("Ana", None, "again", key="erased")
     await site.write("Luis", key="kept")
@@ -91,7 +91,7 @@ async def test_a_value_that_was_erased_before_the_point_does_not_come_back(site:
 
 
 @on_site()
-async def test_a_restore_says_that_its_records_will_expire(site: Site) -> None:
+async def test_a_restore_warns_if_its_records_will_expire(site: Site) -> None:
     await site.admin.create_topic("vitals", configs={"retention.ms": "5000"})
     await site.write("a")
     await site.back_up()
@@ -100,7 +100,7 @@ async def test_a_restore_says_that_its_records_will_expire(site: Site) -> None:
 
 
 @on_site()
-async def test_a_running_group_of_a_deleted_topic_is_refused_before_the_topic_is_created(site: Site) -> None:
+async def test_an_active_group_fails_the_restore_before_the_topic_is_created(site: Site) -> None:
     await site.write("a")
     await site.admin.alter_group_offsets("ward", {VITALS: 1})
     await site.back_up()
@@ -121,7 +121,7 @@ async def test_a_running_group_of_a_deleted_topic_is_refused_before_the_topic_is
         (ResourceType.GROUP, "ward", Operation.READ, "Read on the group ward"),
     ],
 )
-def test_a_missing_acl_is_named_before_the_topic_is_created(
+def test_a_missing_acl_is_reported_before_the_topic_is_created(
     kind: ResourceType, name: str, operation: Operation, missing: str
 ) -> None:
     @on_site(

@@ -1,4 +1,4 @@
-"""A restored cluster has no sessions, so that a restarted consumer gets its partitions at once."""
+"""A restored cluster has no sessions, so a restarted consumer is assigned its partitions immediately."""
 
 import asyncio
 
@@ -77,7 +77,7 @@ async def empty_groups(site: Site) -> set[str]:
 
 
 @on_site()
-async def test_each_restore_ends_the_sessions_in_all_kinds_of_groups(site: Site) -> None:
+async def test_each_restore_clears_the_sessions_of_all_group_types(site: Site) -> None:
     for _ in range(2):
         await join_groups(site)
         site.store = SimStore()
@@ -87,7 +87,7 @@ async def test_each_restore_ends_the_sessions_in_all_kinds_of_groups(site: Site)
 
 
 @on_site()
-async def test_a_restart_of_a_restored_cluster_keeps_its_new_sessions(site: Site) -> None:
+async def test_restarting_a_restored_cluster_keeps_its_new_sessions(site: Site) -> None:
     await site.admin.fetch_group_offsets("classic")
     await site.back_up()
     await site.lose_and_restore()
@@ -98,7 +98,7 @@ async def test_a_restart_of_a_restored_cluster_keeps_its_new_sessions(site: Site
 
 
 @on_site()
-async def test_the_producer_id_of_a_transactional_id_is_invalid_after_a_restore(site: Site) -> None:
+async def test_a_transactional_producer_id_is_invalid_after_a_restore(site: Site) -> None:
     async def commit() -> None:
         async with Producer(transactional_id="t", **ADDRESS) as producer, producer.transaction():
             await producer.send("vitals", "a")

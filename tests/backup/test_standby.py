@@ -1,4 +1,4 @@
-"""A promoted standby has what a fresh restore has, and reads only what it lacks."""
+"""A promoted standby matches a fresh restore, and the promotion reads only the missing data."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator, Sequence
@@ -104,7 +104,7 @@ async def test_a_promotion_reads_only_the_objects_that_the_standby_lacks(site: S
 
 
 @on_site()
-async def test_a_promotion_to_an_earlier_moment_has_records_that_were_deleted_later(site: Site) -> None:
+async def test_promoting_to_an_earlier_time_recovers_records_that_were_deleted_later(site: Site) -> None:
     standby = await follow_after(
         site,
         lambda: site.write("a", "b"),
@@ -116,7 +116,7 @@ async def test_a_promotion_to_an_earlier_moment_has_records_that_were_deleted_la
 
 
 @on_site()
-async def test_a_standby_follows_a_topic_that_was_created_again(site: Site) -> None:
+async def test_a_standby_follows_a_recreated_topic(site: Site) -> None:
     standby = await follow_after(
         site,
         lambda: site.write("Zacarias"),
@@ -131,7 +131,7 @@ async def test_a_standby_follows_a_topic_that_was_created_again(site: Site) -> N
 
 
 @on_site()
-async def test_two_new_bases_remove_deleted_records_that_share_a_segment(site: Site) -> None:
+async def test_deleted_records_in_a_partly_live_segment_are_purged_after_two_new_bases(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("Zacarias", "Luis"))
     await site.admin.delete_records({VITALS: 1})
     for _ in range(2):
@@ -141,7 +141,7 @@ async def test_two_new_bases_remove_deleted_records_that_share_a_segment(site: S
 
 
 @on_site()
-async def test_a_transaction_whose_records_are_deleted_gets_no_marker_on_a_standby_either(site: Site) -> None:
+async def test_a_standby_writes_no_marker_for_a_transaction_whose_records_are_deleted(site: Site) -> None:
     async with Producer(transactional_id="t", **ADDRESS) as producer:
         producer.begin_transaction()
         standby = await follow_after(
@@ -156,14 +156,14 @@ async def test_a_transaction_whose_records_are_deleted_gets_no_marker_on_a_stand
 
 
 @on_site()
-async def test_no_node_starts_on_a_standby(site: Site) -> None:
+async def test_a_node_cannot_start_from_a_standby_directory(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     with pytest.raises(StorageError, match="is not complete"):
         standby.machine.format("other", standalone=True)
 
 
 @on_site()
-async def test_the_backup_of_another_cluster_does_not_replace_a_standby(site: Site) -> None:
+async def test_a_backup_from_another_cluster_does_not_overwrite_a_standby(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     await site.lose_and_restore()
     site.store = SimStore()
@@ -173,7 +173,7 @@ async def test_the_backup_of_another_cluster_does_not_replace_a_standby(site: Si
 
 
 @on_site()
-async def test_a_disk_that_is_too_small_is_refused_before_the_first_change(site: Site) -> None:
+async def test_an_undersized_disk_is_rejected_before_any_change_is_made(site: Site) -> None:
     await site.write("a" * 100_000)
     await site.back_up()
     standby = SecondSite(site)
@@ -184,14 +184,14 @@ async def test_a_disk_that_is_too_small_is_refused_before_the_first_change(site:
 
 
 @on_site()
-async def test_a_disk_that_reports_no_size_is_not_refused(site: Site) -> None:
+async def test_a_disk_that_does_not_report_its_size_is_accepted(site: Site) -> None:
     with instead(SimDisk, "usage", lambda *_: (0, 0)):
         standby = await follow_after(site, lambda: site.write("first"))
     assert standby.has(b"first")
 
 
 @on_site()
-async def test_records_that_are_deleted_or_present_need_no_space(site: Site) -> None:
+async def test_deleted_or_already_copied_records_need_no_free_space(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("present" * 20_000))
     async with Producer(**ADDRESS) as producer:
         await producer.send("other", "deleted" * 20_000)
@@ -205,7 +205,7 @@ async def test_records_that_are_deleted_or_present_need_no_space(site: Site) -> 
 
 
 @on_site()
-async def test_a_planned_switch_and_the_way_back_lose_no_record_and_no_position(site: Site) -> None:
+async def test_a_planned_switchover_and_failback_lose_no_records_or_offsets(site: Site) -> None:
     async def commit(value: str) -> None:
         async with Producer(transactional_id="t", **ADDRESS) as producer, producer.transaction():
             await producer.send("vitals", value)
@@ -224,7 +224,7 @@ async def test_a_planned_switch_and_the_way_back_lose_no_record_and_no_position(
 
 
 @on_site()
-async def test_a_new_base_needs_none_of_the_records_that_the_standby_has(site: Site) -> None:
+async def test_a_new_base_does_not_refetch_records_that_the_standby_already_has(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     await site.back_up(needs_new_base=True)
     await site.store.delete([path for path in site.store.objects if "data" in path])
@@ -234,7 +234,7 @@ async def test_a_new_base_needs_none_of_the_records_that_the_standby_has(site: S
 
 
 @on_site()
-async def test_a_standby_holds_the_points_that_it_has_missed(site: Site) -> None:
+async def test_a_standby_catches_up_on_missed_restore_points(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     for value in "bc":
         await site.write(value)
@@ -244,7 +244,9 @@ async def test_a_standby_holds_the_points_that_it_has_missed(site: Site) -> None
 
 
 @on_site()
-async def test_the_last_point_before_a_long_outage_of_the_backup_undoes_a_mistake_in_it(site: Site) -> None:
+async def test_a_mistake_during_a_long_backup_outage_is_undone_from_the_last_earlier_point(
+    site: Site,
+) -> None:
     standby = await follow_after(site, lambda: site.write("a"), lambda: site.write("b"))
     await asyncio.sleep(20)
     await site.admin.delete_topics(["vitals"])
@@ -256,7 +258,7 @@ async def test_the_last_point_before_a_long_outage_of_the_backup_undoes_a_mistak
 
 
 @on_site()
-async def test_a_standby_that_was_stopped_fetches_the_state_at_the_start_of_its_window(site: Site) -> None:
+async def test_a_restarted_standby_fetches_the_state_at_the_start_of_its_window(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     for value in "bcd":
         await asyncio.sleep(20)
@@ -267,7 +269,7 @@ async def test_a_standby_that_was_stopped_fetches_the_state_at_the_start_of_its_
 
 
 @on_site()
-async def test_a_point_before_the_window_comes_from_the_store(site: Site) -> None:
+async def test_a_point_older_than_the_window_is_read_from_the_store(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     await site.write("b")
     await site.back_up()
@@ -289,7 +291,7 @@ async def test_a_promotion_can_be_corrected_in_both_directions_without_the_store
 
 
 @on_site()
-async def test_a_promotion_that_a_full_disk_interrupts_at_any_write_can_be_repeated(site: Site) -> None:
+async def test_a_promotion_interrupted_by_a_full_disk_at_any_write_can_be_retried(site: Site) -> None:
     standby = await follow_after(site, *(partial(site.write, value) for value in "abc"))
     for free_bytes in range(0, 4_000, 50):
         standby.machine.disk.free_bytes = free_bytes
@@ -311,7 +313,7 @@ async def test_a_node_that_has_started_is_not_promoted_again(site: Site) -> None
 
 
 @on_site()
-async def test_a_broker_deletes_the_records_after_its_restore_point(site: Site) -> None:
+async def test_a_broker_deletes_records_newer_than_its_restore_point(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"), lambda: site.write("Zacarias"))
     await standby.promote_alone(site.point_times[0])
     await asyncio.sleep(70)
@@ -319,7 +321,7 @@ async def test_a_broker_deletes_the_records_after_its_restore_point(site: Site) 
 
 
 @on_site()
-async def test_a_standby_that_starts_again_undoes_no_promotion(site: Site) -> None:
+async def test_restarting_a_standby_does_not_undo_a_promotion(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     await standby.format_at(site.point_times[0])
     with pytest.raises(BackupError, match="never overwrites data"):
@@ -327,7 +329,7 @@ async def test_a_standby_that_starts_again_undoes_no_promotion(site: Site) -> No
 
 
 @on_site()
-async def test_a_store_that_goes_back_to_a_snapshot_leaves_no_hole(site: Site) -> None:
+async def test_reverting_the_store_to_a_snapshot_leaves_no_gap_in_the_standby(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     snapshot = dict(site.store.objects)
     await site.write("b")
@@ -345,7 +347,7 @@ async def test_a_store_that_goes_back_to_a_snapshot_leaves_no_hole(site: Site) -
 
 
 @on_site()
-async def test_a_standby_whose_clock_is_behind_does_not_follow_a_store_back(site: Site) -> None:
+async def test_a_standby_with_a_slow_clock_does_not_follow_a_reverted_store(site: Site) -> None:
     standby = await follow_after(site, lambda: site.write("a"))
     snapshot = dict(site.store.objects)
     await site.write("b")
@@ -358,7 +360,7 @@ async def test_a_standby_whose_clock_is_behind_does_not_follow_a_store_back(site
 
 
 @on_site()
-async def test_a_point_from_the_future_does_not_stop_a_standby(site: Site) -> None:
+async def test_a_point_dated_in_the_future_does_not_stall_a_standby(site: Site) -> None:
     site.machine.clock_error_s = 3_600
     with clock_off_by(3_600):
         standby = await follow_after(site, lambda: site.write("a"))
@@ -370,7 +372,7 @@ async def test_a_point_from_the_future_does_not_stop_a_standby(site: Site) -> No
 
 
 @on_site()
-async def test_a_standby_whose_directory_was_emptied_stops_and_fills_it_at_the_next_start(site: Site) -> None:
+async def test_a_standby_exits_if_its_directory_is_emptied_and_refills_it_on_restart(site: Site) -> None:
     second = await follow_after(site, lambda: site.write("a"))
     standby = second.process()
     await standby.catch_up()
@@ -383,7 +385,7 @@ async def test_a_standby_whose_directory_was_emptied_stops_and_fills_it_at_the_n
 
 
 @on_site()
-async def test_a_standby_starts_without_its_store_and_is_behind_after_15_minutes(site: Site) -> None:
+async def test_a_standby_starts_without_its_store_and_reports_lag_after_15_minutes(site: Site) -> None:
     standby = (await follow_after(site, lambda: site.write("a"))).process()
     site.store.objects.clear()
     site.machine.kill()
@@ -396,7 +398,7 @@ async def test_a_standby_starts_without_its_store_and_is_behind_after_15_minutes
 
 
 @pytest.mark.parametrize("is_missing", [True, False])
-def test_a_standby_is_not_ready_until_it_has_built_a_damaged_log_again(is_missing: bool) -> None:
+def test_a_standby_is_not_ready_until_it_has_rebuilt_a_corrupt_log(is_missing: bool) -> None:
     @on_site()
     async def check(site: Site) -> None:
         second = await follow_after(site, lambda: site.write("Luis"))

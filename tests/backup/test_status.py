@@ -1,4 +1,4 @@
-"""What a backup reports to the monitoring of its cluster."""
+"""Tests for the status that a backup reports to the cluster's monitoring."""
 
 import json
 
@@ -12,7 +12,7 @@ _YEAR_S = 365 * 86_400
 
 
 @on_site()
-async def test_a_backup_whose_clock_is_ahead_reports_that_its_point_is_in_doubt(site: Site) -> None:
+async def test_a_backup_whose_clock_is_ahead_reports_its_restore_point_as_unreliable(site: Site) -> None:
     ports = current_ports()
     token = PORTS.set(ports._replace(wall_s=lambda: ports.wall_s() + _YEAR_S))
     async with Producer(**ADDRESS) as producer:

@@ -1,4 +1,4 @@
-"""Write access to a backup's store gives no access to files outside the store."""
+"""Write access to a backup store must not grant access to files outside the store."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -23,7 +23,7 @@ def store(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("link", ["000001", "000001/data", "000001/manifests"])
-def test_nothing_behind_a_link_is_deleted(link: str, store: Path, tmp_path: Path) -> None:
+def test_deletion_does_not_follow_symlinks(link: str, store: Path, tmp_path: Path) -> None:
     repository = write(store, None)
     outside = (store / link).rename(tmp_path / "outside")
     (store / link).symlink_to(outside)
@@ -33,13 +33,13 @@ def test_nothing_behind_a_link_is_deleted(link: str, store: Path, tmp_path: Path
     assert set(outside.rglob("*")) == before
 
 
-def test_the_root_itself_may_be_a_link(store: Path, tmp_path: Path) -> None:
+def test_the_root_itself_may_be_a_symlink(store: Path, tmp_path: Path) -> None:
     (tmp_path / "link").symlink_to(store)
     asyncio.run(write(tmp_path / "link", None).delete(1))
     assert [path.name for path in store.iterdir()] == ["backup.json"]
 
 
-def test_the_target_of_a_link_is_not_overwritten(store: Path, tmp_path: Path) -> None:
+def test_a_symlink_target_is_not_overwritten(store: Path, tmp_path: Path) -> None:
     async def parts() -> AsyncIterator[bytes]:
         yield b"segment"
 
@@ -51,7 +51,7 @@ def test_the_target_of_a_link_is_not_overwritten(store: Path, tmp_path: Path) ->
 
 
 @pytest.mark.parametrize("key", ["../log", "a/../../log", "{outside}/log", "a\0"])
-def test_a_key_outside_the_root_is_refused(key: str, store: Path) -> None:
+def test_a_key_outside_the_root_is_rejected(key: str, store: Path) -> None:
     objects, key = DirectoryObjects(store), key.format(outside=store.parent)
     for use in (
         objects.get,
@@ -64,7 +64,7 @@ def test_a_key_outside_the_root_is_refused(key: str, store: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["../../x", "/x", "..", "", "a\\b", "__cluster_metadata"])
-def test_a_manifest_with_an_invalid_topic_name_is_damaged(name: str, store: Path) -> None:
+def test_a_manifest_with_an_invalid_topic_name_is_corrupt(name: str, store: Path) -> None:
     repository = write(store, None)
 
     async def write_and_read() -> None:

@@ -1,4 +1,4 @@
-"""What the console and an export hide of the configurations that Java's workers send."""
+"""Tests that the console and exports mask secrets in the configs that Java workers send."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Each key of a configuration is applied, ignored with a warning, or refused."""
+"""Each setting is either applied, ignored with a warning, or rejected."""
 
 import asyncio
 
@@ -25,7 +25,7 @@ from ottla.web.config import ServiceConfig
         (ConsoleConfig, "shows.lab.results", "show.lab.results"),
     ],
 )
-def test_a_typo_is_refused_with_the_right_spelling(
+def test_a_misspelled_setting_is_rejected_with_a_suggested_spelling(
     service: type[ServiceConfig], typo: str, meant: str
 ) -> None:
     with pytest.raises(ConfigException, match=f"Did you mean {meant}"):
@@ -33,24 +33,24 @@ def test_a_typo_is_refused_with_the_right_spelling(
 
 
 @pytest.mark.parametrize("typo", ["rest.pasword.file", "value.converter.schema.enable"])
-def test_a_worker_does_not_start_with_a_typo(typo: str) -> None:
+def test_a_misspelled_setting_prevents_worker_startup(typo: str) -> None:
     config = WorkerConfig.from_properties({typo: "x", "offset.storage.file.filename": "offsets"})
     with pytest.raises(ConfigException, match="Did you mean"):
         asyncio.run(run_worker(config, [], asyncio.Event(), print))
 
 
-def test_one_warning_names_the_harmless_keys_of_confluent(caplog: pytest.LogCaptureFixture) -> None:
+def test_harmless_confluent_settings_are_listed_in_a_single_warning(caplog: pytest.LogCaptureFixture) -> None:
     keys = ["debug", "host.name", "kafkastore.init.timeout.ms", "kafkastore.ssl.protocol", "ssl.provider"]
     RegistryConfig.of(dict.fromkeys([*keys, "kafkastore.client.id"], "x"))
     assert caplog.messages == [f"The schema registry ignores these settings: {keys}"]
 
 
-def test_the_console_refuses_a_key_that_could_be_meant_to_hide_data() -> None:
+def test_the_console_rejects_unknown_settings_that_may_be_meant_to_hide_data() -> None:
     with pytest.raises(ConfigException, match="does not apply the key hide"):
         ConsoleConfig.of({"hide.patients": "name"})
 
 
-def test_the_longest_pattern_decides() -> None:
+def test_the_longest_matching_pattern_wins() -> None:
     rules: KeyRules = {"*": "Remove it.", **ignored(["tuning.*"]), "tuning.drop.*": "Use a filter."}
     assert classify_keys("Lab", {"tuning.size": "1", "tuning.drop.nulls": "true"}, rules) == (
         {"tuning.drop.nulls": "Lab does not apply the key tuning.drop.nulls. Use a filter."},

@@ -1,4 +1,4 @@
-"""Properties files are read and written like by java.util.Properties."""
+"""Properties files are read and written the same way as in java.util.Properties."""
 
 import pytest
 from hypothesis import given
@@ -22,7 +22,7 @@ TEXT = st.text(st.characters(max_codepoint=0xFFFF, exclude_categories=["Cs"]), m
         ("a=b\\\\", "a", "b\\"),
     ],
 )
-def test_a_line_is_split_like_in_java(line: str, key: str, value: str) -> None:
+def test_lines_are_split_as_in_java(line: str, key: str, value: str) -> None:
     assert parse_properties(line.encode("latin-1")) == {key: value}
 
 
@@ -30,21 +30,21 @@ def test_comments_and_blank_lines_are_ignored() -> None:
     assert parse_properties(b"# a=b\n! c=d\n\n  \r\ne=f") == {"e": "f"}
 
 
-def test_the_last_value_of_a_repeated_key_applies() -> None:
+def test_the_last_value_of_a_repeated_key_wins() -> None:
     assert parse_properties(b"a=b\na=c") == {"a": "c"}
 
 
-def test_a_broken_escape_is_refused() -> None:
+def test_a_malformed_escape_is_rejected() -> None:
     with pytest.raises(ValueError, match="Malformed"):
         parse_properties(b"a=\\u12")
 
 
 @given(st.dictionaries(TEXT, TEXT))
-def test_written_data_can_be_read_again(properties: dict[str, str]) -> None:
+def test_properties_survive_a_round_trip(properties: dict[str, str]) -> None:
     assert parse_properties(properties_text(properties, 0)) == properties
 
 
-def test_the_file_starts_with_an_empty_comment_and_the_time() -> None:
+def test_the_file_starts_with_an_empty_comment_and_a_timestamp() -> None:
     assert properties_text({"b": "2", "a": "1"}, 1_772_668_800_000) == (
         b"#\n#Thu Mar 05 00:00:00 UTC 2026\na=1\nb=2\n"
     )

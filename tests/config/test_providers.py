@@ -1,4 +1,4 @@
-"""Variables in properties get their values from files, directories and the environment."""
+"""Tests for config providers, which resolve variables from files, directories and the environment."""
 
 import asyncio
 import logging
@@ -53,7 +53,7 @@ def resolved(text: str, parameters: dict[str, str] | None = None) -> str:
         ("a ${env:PASSWORD} b ${env:PASSWORD}", "a canary b canary"),
     ],
 )
-def test_a_variable_is_replaced_by_the_value_of_its_provider(text: str, value: str) -> None:
+def test_a_variable_is_resolved_by_its_provider(text: str, value: str) -> None:
     assert resolved(text) == value
 
 
@@ -61,7 +61,7 @@ def test_a_variable_is_replaced_by_the_value_of_its_provider(text: str, value: s
     "text",
     ["${vault:a:b}", "${env:MISSING}", "${file:secrets.properties:x}", "${dir:open:../secrets.properties}"],
 )
-def test_a_variable_without_a_value_stays(text: str) -> None:
+def test_an_unresolved_variable_is_left_unchanged(text: str) -> None:
     assert resolved(text) == text
 
 
@@ -81,17 +81,17 @@ def test_a_missing_file_is_an_error() -> None:
         resolved("${file:missing:password}")
 
 
-def test_other_java_classes_are_refused() -> None:
+def test_other_java_provider_classes_are_rejected() -> None:
     with pytest.raises(ConfigException, match="Java classes can't be loaded"):
         resolved("", {"config.providers.env.class": "com.example.Vault"})
 
 
-def test_a_node_neither_refuses_nor_ignores_the_keys_of_providers() -> None:
+def test_a_node_accepts_config_provider_settings_without_a_warning() -> None:
     check_supported(PROVIDERS)
     assert not list(ignored_keys(PROVIDERS))
 
 
-def test_a_node_uses_a_provided_password_and_shows_it_nowhere(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_node_uses_a_provided_password_without_exposing_it(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.DEBUG)
     jaas = {"listener.name.users.plain.sasl.jaas.config": f'{PLAIN_MODULE} user_ana="${{env:PASSWORD}}";'}
     broker = DescribeConfigsResource(resource_type=4, resource_name="1", configuration_keys=None)
@@ -105,7 +105,7 @@ def test_a_node_uses_a_provided_password_and_shows_it_nowhere(caplog: pytest.Log
     assert "canary" not in described + caplog.text
 
 
-def test_a_provided_password_that_breaks_the_login_module_is_not_in_the_error(
+def test_a_login_module_parse_error_does_not_leak_a_provided_password(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setenv("PASSWORD", 'a"canary')
@@ -113,9 +113,9 @@ def test_a_provided_password_that_breaks_the_login_module_is_not_in_the_error(
         ClientProperties(CLIENT)
 
 
-def test_tools_use_providers() -> None:
+def test_tools_resolve_config_providers() -> None:
     assert ClientProperties(CLIENT).settings("tool").sasl_password == "canary"
 
 
-def test_the_properties_of_python_clients_use_providers() -> None:
+def test_python_client_properties_resolve_config_providers() -> None:
     assert with_properties({}, CLIENT, {"security_protocol": str})["sasl_password"] == "canary"

@@ -1,4 +1,4 @@
-"""New directories for records are closed to other accounts."""
+"""New data directories are inaccessible to other user accounts."""
 
 import asyncio
 import os
@@ -47,6 +47,6 @@ def test_an_existing_directory_keeps_its_permissions(create: Create, tmp_path: P
 
 
 @pytest.mark.integration
-def test_a_started_node_has_no_open_directory(tmp_path: Path) -> None:
+def test_a_running_node_has_no_world_accessible_directories(tmp_path: Path) -> None:
     with started(["--port", "0"], tmp_path):
         assert set(map(mode_of, tmp_path.glob("data/**/"))) == {0o770}

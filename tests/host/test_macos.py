@@ -1,4 +1,4 @@
-"""Ottla needs nothing that only Linux has. These tests imitate macOS, unless they run on it."""
+"""Ottla doesn't depend on Linux-only features. On other systems, these tests emulate macOS."""
 
 import errno
 import fcntl
@@ -23,7 +23,7 @@ ONLY_LINUX = re.compile(
 )
 
 
-def test_a_node_a_client_and_streams_work_without_the_names_and_paths_of_linux(tmp_path: Path) -> None:
+def test_a_node_a_client_and_streams_run_without_linux_specific_apis_or_paths(tmp_path: Path) -> None:
     variables = {"PYTHONPATH": f"{LIKE_MACOS}:{ROOT / 'src'}", "OTTLA_CONTAINER": uuid4().hex[:8]}
 
     def python(*arguments: str | Path) -> str:
@@ -45,14 +45,14 @@ def test_a_node_a_client_and_streams_work_without_the_names_and_paths_of_linux(t
     assert "Traceback" not in node.output.read_text()
 
 
-def test_only_the_host_folder_has_the_names_and_paths_of_linux() -> None:
+def test_only_the_host_package_uses_linux_specific_apis_and_paths() -> None:
     files = (ROOT / "src/ottla").rglob("*.py")
     users = {file for file in files if ONLY_LINUX.search(file.read_text())}
     assert {file.parent for file in users} == {ROOT / "src/ottla/host"}, users
 
 
 @pytest.mark.parametrize(("platform", "unit_bytes"), [("linux", 1024), ("darwin", 1)])
-def test_memory_is_read_in_the_unit_of_the_system(
+def test_peak_memory_is_converted_from_the_platform_unit(
     platform: str, unit_bytes: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
@@ -74,13 +74,13 @@ def fail_full_syncs(code: int, monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return synced
 
 
-def test_a_file_system_without_full_syncs_gets_an_fsync(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_full_fsync_falls_back_to_fsync_where_it_is_unsupported(monkeypatch: pytest.MonkeyPatch) -> None:
     synced = fail_full_syncs(errno.ENOTSUP, monkeypatch)
     full_sync(7)
     assert synced == [7]
 
 
-def test_a_disk_error_in_a_full_sync_is_raised(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_disk_error_during_a_full_fsync_is_raised(monkeypatch: pytest.MonkeyPatch) -> None:
     fail_full_syncs(errno.EIO, monkeypatch)
     with pytest.raises(OSError, match="Input/output error"):
         full_sync(7)

@@ -1,4 +1,4 @@
-"""Reads that never wait for the disk work alike in all builds of Python."""
+"""Non-blocking disk reads behave the same in all Python builds."""
 
 import errno
 import importlib.util
@@ -24,7 +24,7 @@ def read(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> sys
     return found
 
 
-def test_written_bytes_are_read_at_any_position(read: system_calls.Read, tmp_path: Path) -> None:
+def test_written_bytes_can_be_read_at_any_position(read: system_calls.Read, tmp_path: Path) -> None:
     with (tmp_path / "log").open("w+b") as file:
         os.pwrite(file.fileno(), b"records", _POSITION)
         target = memoryview(bytearray(10))
@@ -38,6 +38,6 @@ def test_written_bytes_are_read_at_any_position(read: system_calls.Read, tmp_pat
         assert read(file.fileno(), target[:0], _POSITION) == 0
 
 
-def test_an_error_of_the_system_is_raised(read: system_calls.Read) -> None:
+def test_an_os_error_is_raised_to_the_caller(read: system_calls.Read) -> None:
     with pytest.raises(OSError, match=r"Bad file descriptor|not supported|not implemented"):
         read(-1, memoryview(bytearray(1)), 0)

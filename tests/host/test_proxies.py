@@ -1,4 +1,4 @@
-"""The proxy of the environment gets the requests for other machines, and none for this one."""
+"""Requests to remote hosts use the proxy from the environment, and local requests bypass it."""
 
 import asyncio
 import os
@@ -124,7 +124,7 @@ def test_localhost_is_called_directly(client: Client, proxy: WebServer, server: 
 
 
 @pytest.mark.parametrize("client", CLIENTS)
-def test_another_machine_is_called_through_the_proxy(client: Client, proxy: WebServer) -> None:
+def test_a_remote_host_is_called_through_the_proxy(client: Client, proxy: WebServer) -> None:
     os.environ["http_proxy"] = proxy.url
     client(REMOTE)
     assert proxy.calls[0].path.startswith(REMOTE)
@@ -132,7 +132,7 @@ def test_another_machine_is_called_through_the_proxy(client: Client, proxy: WebS
 
 @pytest.mark.parametrize("client", ONE_PER_LIBRARY)
 @pytest.mark.parametrize("host", [*NAMES, *IPV4, *IPV6])
-def test_no_spelling_of_this_machine_reaches_the_proxy(
+def test_every_spelling_of_localhost_bypasses_the_proxy(
     client: Client, host: str, proxy: WebServer, server: WebServer
 ) -> None:
     os.environ["http_proxy"] = proxy.url
@@ -142,7 +142,9 @@ def test_no_spelling_of_this_machine_reaches_the_proxy(
 
 @pytest.mark.parametrize("client", ONE_PER_LIBRARY)
 @pytest.mark.parametrize("host", ["localhost.invalid", "notlocalhost", "127.0.0.1.invalid", "192.0.2.1"])
-def test_a_similar_host_is_called_through_the_proxy(client: Client, host: str, proxy: WebServer) -> None:
+def test_a_host_that_only_resembles_localhost_is_called_through_the_proxy(
+    client: Client, host: str, proxy: WebServer
+) -> None:
     os.environ["https_proxy"] = proxy.url
     client(f"https://{host}")
     assert proxy.connections
@@ -150,7 +152,9 @@ def test_a_similar_host_is_called_through_the_proxy(client: Client, host: str, p
 
 @pytest.mark.parametrize("client", ONE_PER_LIBRARY)
 @pytest.mark.parametrize("variable", ["HTTP_PROXY", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"])
-def test_no_variable_sends_localhost_to_the_proxy(client: Client, variable: str, proxy: WebServer) -> None:
+def test_localhost_bypasses_the_proxy_whichever_variable_sets_it(
+    client: Client, variable: str, proxy: WebServer
+) -> None:
     os.environ[variable] = proxy.url
     client("http://localhost:1")
     client("https://localhost:1")
@@ -160,7 +164,7 @@ def test_no_variable_sends_localhost_to_the_proxy(client: Client, variable: str,
 @pytest.mark.parametrize("client", ONE_PER_LIBRARY)
 @pytest.mark.parametrize("variable", ["no_proxy", "NO_PROXY"])
 @pytest.mark.parametrize("hosts", ["", "lab.invalid", "*"])
-def test_loopback_is_called_directly_whatever_the_user_excludes(
+def test_loopback_bypasses_the_proxy_regardless_of_user_exclusions(
     client: Client, variable: str, hosts: str, proxy: WebServer, server: WebServer
 ) -> None:
     os.environ.update({"http_proxy": proxy.url, variable: hosts})
@@ -170,7 +174,7 @@ def test_loopback_is_called_directly_whatever_the_user_excludes(
 
 @pytest.mark.parametrize("variable", ["no_proxy", "NO_PROXY"])
 @pytest.mark.parametrize("hosts", ["lab.invalid", "*"])
-def test_the_hosts_that_the_user_excludes_stay_excluded(variable: str, hosts: str) -> None:
+def test_existing_proxy_exclusions_are_preserved(variable: str, hosts: str) -> None:
     os.environ.update({"http_proxy": "http://proxy.invalid", variable: hosts})
     add_this_machine_to_no_proxy()
     assert proxy_bypass("lab.invalid")

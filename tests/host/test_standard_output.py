@@ -1,4 +1,4 @@
-"""The output of servers."""
+"""Tests for how servers write to standard output."""
 
 import signal
 import subprocess
@@ -14,7 +14,7 @@ unbuffered_output().write("x" * 5_000_000)
 """
 
 
-def test_a_signal_cuts_no_line_that_waits_for_a_slow_pipe() -> None:
+def test_a_signal_does_not_truncate_a_line_blocked_on_a_slow_pipe() -> None:
     command = [sys.executable, "-c", WRITE_A_LONG_LINE]
     with subprocess.Popen(command, stdout=subprocess.PIPE, env=environment()) as process:
         assert process.stdout is not None

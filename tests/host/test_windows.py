@@ -1,4 +1,4 @@
-"""Applications need nothing that only Unix has. `tests/system/windows` runs them in Windows' Python."""
+"""Applications don't depend on Unix-only features. `tests/system/windows` runs them on Windows Python."""
 
 import re
 import subprocess
@@ -37,16 +37,16 @@ import ottla.client.blocking, ottla.client.schemas, ottla.streams, ottla.testing
 """
 
 
-def test_applications_and_commands_call_unix_only_through_the_host_folder() -> None:
+def test_applications_and_commands_use_unix_apis_only_through_the_host_package() -> None:
     users = [file for file in PACKAGE.rglob("*.py") if ONLY_UNIX.search(file.read_text())]
     assert [file for file in users if not str(file.relative_to(PACKAGE)).startswith(MAY_USE_UNIX)] == []
 
 
-def test_applications_can_be_imported_without_the_modules_of_unix() -> None:
+def test_applications_can_be_imported_without_unix_only_modules() -> None:
     subprocess.run([sys.executable, "-c", IMPORT_WITHOUT_UNIX], env=environment(), check=True)
 
 
-def test_windows_can_check_out_each_file() -> None:
+def test_every_file_name_is_valid_on_windows() -> None:
     forbidden = re.compile(r'[<>:"|?*\\]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)', re.IGNORECASE)
     folders = ("bin", "deploy", "docs", "src", "tests", "tools")
     files = [file for folder in folders for file in (ROOT / folder).rglob("*")]

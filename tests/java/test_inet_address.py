@@ -1,4 +1,4 @@
-"""Addresses have the text that Java gives them, because ACLs contain it."""
+"""Addresses are formatted as in Java, because ACLs store them in that form."""
 
 import pytest
 
@@ -21,6 +21,6 @@ def test_ipv6_addresses_are_not_abbreviated(address: str, text: str) -> None:
     assert java_text(address) == text
 
 
-def test_limits_of_connections_are_found_for_any_spelling_of_an_address() -> None:
+def test_connection_limits_match_any_spelling_of_an_address() -> None:
     values = BrokerValues({"max.connections.per.ip.overrides": "::1:5,10.0.0.1:7"})
     assert connections_per_ip(values) == {"0:0:0:0:0:0:0:1": 5, "10.0.0.1": 7}

@@ -1,4 +1,4 @@
-"""Regular expressions in a configuration match the same texts as in Java."""
+"""Regular expressions in a configuration match the same strings as in Java."""
 
 import subprocess
 
@@ -39,7 +39,7 @@ TEXTS = (
 
 
 @pytest.mark.needs("kafka")
-def test_expressions_match_the_same_texts_as_in_java() -> None:
+def test_expressions_match_the_same_strings_as_in_java() -> None:
     lines = [" ".join(each.encode().hex() for each in (expression, *TEXTS)) for expression in EXPRESSIONS]
     command = java(str(ROOT / "tests/support/java/Matches.java"), flags=("-Xmx64m",))
     done = subprocess.run(command, input="\n".join(lines), capture_output=True, text=True, check=True)
@@ -52,12 +52,12 @@ def test_expressions_match_the_same_texts_as_in_java() -> None:
 @pytest.mark.parametrize(
     "expression", ["(", ")", "[a", "[b-a]", "*", "a{,2}", "\\", "(?P<a>x)", r"\p{Nonsense}"]
 )
-def test_expressions_that_java_refuses_are_refused(expression: str) -> None:
+def test_expressions_that_are_invalid_in_java_are_rejected(expression: str) -> None:
     with pytest.raises(ValueError, match=r"\w"):
         compile_java(expression)
 
 
 @pytest.mark.parametrize("expression", ["(?c)a", r"\G", r"\X", r"\b{g}", r"\p{InGreek}", r"(?U)\p{Alpha}"])
-def test_syntax_without_a_translation_is_refused(expression: str) -> None:
+def test_untranslatable_syntax_is_rejected(expression: str) -> None:
     with pytest.raises(ValueError, match="supported"):
         compile_java(expression)

@@ -1,10 +1,10 @@
-"""A client measures itself and reports the values of each period."""
+"""Tests for collecting client metrics and reporting them per interval."""
 
 from ottla.metrics.collector import Collector, Metric
 from ottla.metrics.sensors import Rates
 
 
-def test_average_and_maximum_are_those_of_one_period() -> None:
+def test_average_and_maximum_reset_after_each_period() -> None:
     metrics = Collector(float)
     for latency_ms in (1, 2, 6):
         metrics.measure("node.request.latency", latency_ms, node=1)
@@ -15,7 +15,7 @@ def test_average_and_maximum_are_those_of_one_period() -> None:
     assert metrics.report(1, deltas=True) == []
 
 
-def test_totals_grow_or_are_those_of_one_period() -> None:
+def test_totals_are_reported_as_cumulative_values_or_deltas() -> None:
     metrics = Collector(float)
     metrics.count("connection.creation", 4)
     assert metrics.report(2, deltas=False)[0] == Metric("connection.creation.rate", 2)
@@ -25,7 +25,7 @@ def test_totals_grow_or_are_those_of_one_period() -> None:
     assert metrics.report(1, deltas=True)[1] == Metric("connection.creation.total", 2, is_total=True)
 
 
-def test_a_share_is_the_part_of_the_period() -> None:
+def test_a_ratio_is_a_fraction_of_the_reporting_period() -> None:
     metrics = Collector(float)
     metrics.spend("poll.idle.ratio.avg", 0.5)
     assert metrics.report(2, deltas=True) == [Metric("poll.idle.ratio.avg", 0.25)]

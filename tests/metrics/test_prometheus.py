@@ -6,7 +6,7 @@ import pytest
 from ottla.metrics.prometheus import Histogram, Labels, counter, gauge, histogram, lines
 
 
-def test_a_family_has_its_help_its_type_and_a_line_for_each_sample() -> None:
+def test_a_metric_family_renders_help_type_and_one_line_per_sample() -> None:
     family = counter("in_total", "Bytes\nin.", [({"topic": "a", "partition": 0}, 3), ({}, 4.5)])
     assert list(lines([family])) == [
         "# HELP in_total Bytes\\nin.\n",
@@ -16,7 +16,7 @@ def test_a_family_has_its_help_its_type_and_a_line_for_each_sample() -> None:
     ]
 
 
-def test_a_label_cannot_end_its_line_or_its_quotes() -> None:
+def test_newlines_and_quotes_in_labels_are_escaped() -> None:
     *_, line = lines([gauge("lag", "", [({"group": 'a"} 1\n\\ñ\ud800'}, 1)])])
     assert line == 'lag{group="a\\"} 1\\n\\\\ñ?"} 1\n'
 
@@ -24,11 +24,11 @@ def test_a_label_cannot_end_its_line_or_its_quotes() -> None:
 @pytest.mark.parametrize(
     ("value", "text"), [(True, "1"), (2**63, str(2**63)), (inf, "+Inf"), (-inf, "-Inf"), (nan, "NaN")]
 )
-def test_numbers_are_written_as_prometheus_reads_them(value: float, text: str) -> None:
+def test_numbers_are_written_in_prometheus_format(value: float, text: str) -> None:
     assert list(lines([gauge("x", "", value)]))[-1] == f"x {text}\n"
 
 
-def test_each_bucket_of_a_histogram_includes_the_smaller_ones() -> None:
+def test_histogram_buckets_are_cumulative() -> None:
     family = histogram("t", "", [({"api": "A"}, Histogram((0.1, 1.0), (1, 2, 3, 4), 50.0))])
     assert list(lines([family]))[2:] == [
         't_bucket{api="A",le="0.1"} 1\n',
@@ -39,7 +39,7 @@ def test_each_bucket_of_a_histogram_includes_the_smaller_ones() -> None:
     ]
 
 
-def test_samples_are_read_only_when_their_line_is() -> None:
+def test_samples_are_read_lazily() -> None:
     def endless() -> Iterator[tuple[Labels, float]]:
         while True:
             yield {}, 1

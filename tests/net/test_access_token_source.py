@@ -1,4 +1,4 @@
-"""Clients get access tokens from an identity provider."""
+"""Tests for fetching access tokens from an identity provider."""
 
 import threading
 import time
@@ -47,14 +47,16 @@ def endpoint() -> Iterator[tuple[str, type[TokenEndpoint]]]:
         thread.join()
 
 
-def test_a_client_asks_with_its_id_secret_and_scope(endpoint: tuple[str, type[TokenEndpoint]]) -> None:
+def test_the_token_request_includes_the_client_id_secret_and_scope(
+    endpoint: tuple[str, type[TokenEndpoint]],
+) -> None:
     url, handler = endpoint
     assert AccessTokenSource(ProviderEndpoint(url), "orders", "secret", "kafka write")().count(".") == 2
     credentials = b64encode(b"orders:secret").decode()
     assert handler.requests == [(f"Basic {credentials}", "grant_type=client_credentials&scope=kafka+write")]
 
 
-def test_a_token_is_used_until_it_expires_soon(endpoint: tuple[str, type[TokenEndpoint]]) -> None:
+def test_a_token_is_reused_until_it_is_about_to_expire(endpoint: tuple[str, type[TokenEndpoint]]) -> None:
     url, handler = endpoint
     source = AccessTokenSource(ProviderEndpoint(url), "orders", "secret", None)
     assert source() == source()
@@ -63,7 +65,7 @@ def test_a_token_is_used_until_it_expires_soon(endpoint: tuple[str, type[TokenEn
     assert expired() != expired()
 
 
-def test_a_refusal_of_the_provider_is_an_error(endpoint: tuple[str, type[TokenEndpoint]]) -> None:
+def test_a_rejection_by_the_provider_raises_an_error(endpoint: tuple[str, type[TokenEndpoint]]) -> None:
     url, handler = endpoint
     handler.status = 401
     with pytest.raises(OSError, match="401"):
@@ -77,7 +79,7 @@ def test_redirects_are_not_followed(endpoint: tuple[str, type[TokenEndpoint]]) -
         AccessTokenSource(ProviderEndpoint(url), "orders", "secret", None)()
 
 
-def test_a_file_can_contain_the_token(tmp_path: Path) -> None:
+def test_the_token_can_be_read_from_a_file(tmp_path: Path) -> None:
     file = tmp_path / "token"
     file.write_text(PROVIDER.new_token() + "\n")
     assert AccessTokenSource(ProviderEndpoint(file.as_uri()), "", "", None)() == file.read_text().strip()

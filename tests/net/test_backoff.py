@@ -17,12 +17,12 @@ from tests.support.fixed_jitter import FixedJitter
         (1, [120, 240, 480, 960, 1000, 1000]),
     ],
 )
-def test_delays_double_and_vary_by_a_fifth(jitter: float, delays_ms: list[int]) -> None:
+def test_delays_double_with_20_percent_jitter(jitter: float, delays_ms: list[int]) -> None:
     backoff = Backoff(100, 1000)
     assert [backoff.delay_ms(failures, FixedJitter(jitter)) for failures in range(1, 7)] == delays_ms
 
 
-def test_a_delay_in_seconds() -> None:
+def test_a_delay_can_be_returned_in_seconds() -> None:
     assert Backoff(100, 1000).delay_s(2, FixedJitter(1)) == 0.24
 
 

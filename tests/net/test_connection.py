@@ -1,4 +1,4 @@
-"""The client side of a connection: API versions, and responses in the order of the requests."""
+"""Tests for client connections: API version negotiation and matching responses to requests."""
 
 import pytest
 from hypothesis import given
@@ -48,7 +48,7 @@ def test_the_first_request_is_api_versions() -> None:
     assert (source.int16(), source.int16(), source.int32()) == (API_VERSIONS, 4, 0)
 
 
-def test_api_versions_is_sent_again_in_a_version_that_the_node_supports() -> None:
+def test_api_versions_is_retried_with_a_version_that_the_node_supports() -> None:
     connection = ClientConnection("me")
     connection.encode_api_versions_request()
     response = serves(api_versions=(0, 2))
@@ -76,9 +76,7 @@ def test_an_api_that_the_node_does_not_support_is_an_error() -> None:
 
 
 @given(st.integers(1, 200), st.sampled_from([3, 4]))
-def test_responses_have_the_token_of_their_request_for_any_split_of_the_data(
-    piece: int, version: int
-) -> None:
+def test_responses_are_matched_to_request_tokens_however_the_data_is_split(piece: int, version: int) -> None:
     connection = opened()
     for token in ("a", "b", "c"):
         connection.request(HeartbeatRequest(group_id="g"), token, version)
@@ -104,7 +102,7 @@ def test_the_rest_of_a_response_can_be_received_into_its_own_buffer(first: int, 
     assert [(token, response.error_code) for token, response in received] == [("a", 27)]
 
 
-def test_a_request_without_a_response_is_not_matched_to_one() -> None:
+def test_a_request_that_expects_no_response_is_not_matched_to_one() -> None:
     connection = opened()
     connection.request(HeartbeatRequest(group_id="g"), "first")
     connection.request(HeartbeatRequest(group_id="g"), None)

@@ -1,4 +1,4 @@
-"""A node's connections to other nodes: what the log says when a node can't be reached."""
+"""Tests for what a node logs when it cannot connect to another node."""
 
 import asyncio
 import contextlib
@@ -69,7 +69,7 @@ def test_a_name_lookup_that_fails_after_a_timeout_is_not_reported_as_an_error() 
     assert faults == []
 
 
-def test_an_address_that_never_responds_does_not_hide_the_next_one(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unresponsive_address_falls_through_to_the_next_one(monkeypatch: pytest.MonkeyPatch) -> None:
     async def story() -> None:
         loop = asyncio.get_running_loop()
         connect = loop.sock_connect

@@ -1,4 +1,4 @@
-"""The login module in `sasl.jaas.config`."""
+"""Tests for parsing the login module in `sasl.jaas.config`."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from ottla.config.config_exception import ConfigException
 from ottla.net.sasl.jaas import parse_jaas
 
 
-def test_a_module_has_a_class_and_options() -> None:
+def test_the_module_class_and_options_are_parsed() -> None:
     module = parse_jaas("org.apache.PlainLoginModule required username=\"ana\" user_ana='a;b' debug=true;")
     assert module.name == "org.apache.PlainLoginModule"
     assert module.options == {"username": "ana", "user_ana": "a;b", "debug": "true"}
@@ -32,11 +32,11 @@ def test_comments_are_ignored() -> None:
         ("A required; B required;", "JAAS config property contains 2 login modules, should be 1 module"),
     ],
 )
-def test_an_invalid_text_is_refused_with_the_message_of_kafka(text: str, message: str) -> None:
+def test_invalid_jaas_syntax_is_rejected_with_the_kafka_error_message(text: str, message: str) -> None:
     with pytest.raises(ConfigException) as raised:
         parse_jaas(text)
     assert str(raised.value) == message
 
 
-def test_the_text_of_a_module_hides_its_passwords() -> None:
+def test_the_repr_of_a_module_hides_its_passwords() -> None:
     assert "secret" not in repr(parse_jaas("Module required password=secret;"))

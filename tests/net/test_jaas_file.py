@@ -1,4 +1,4 @@
-"""Login modules in a JAAS file that KAFKA_OPTS names."""
+"""Tests for loading login modules from the JAAS file named in KAFKA_OPTS."""
 
 from pathlib import Path
 
@@ -24,7 +24,7 @@ def properties(tmp_path: Path, text: str = FILE, **given: str) -> dict[str, str]
     return with_jaas_file(given, {"KAFKA_OPTS": f"-Xmx1g -Djava.security.auth.login.config={file}"})
 
 
-def test_each_module_is_for_its_mechanisms(tmp_path: Path) -> None:
+def test_each_module_is_mapped_to_its_sasl_mechanisms(tmp_path: Path) -> None:
     found = properties(tmp_path)
     assert set(found) == {
         "plain.sasl.jaas.config",
@@ -35,7 +35,7 @@ def test_each_module_is_for_its_mechanisms(tmp_path: Path) -> None:
     assert parse_jaas(found["plain.sasl.jaas.config"]).options == {"user_ana": 'a"b'}
 
 
-def test_properties_have_priority_over_the_file(tmp_path: Path) -> None:
+def test_properties_take_precedence_over_the_file(tmp_path: Path) -> None:
     given = {"plain.sasl.jaas.config": "Module required;"}
     assert properties(tmp_path, **given)["plain.sasl.jaas.config"] == "Module required;"
 
@@ -45,17 +45,17 @@ def test_without_the_option_nothing_is_added() -> None:
 
 
 @pytest.mark.parametrize("text", ["KafkaServer", "KafkaServer {", "KafkaServer { Module required;"])
-def test_an_incomplete_file_is_refused(tmp_path: Path, text: str) -> None:
+def test_an_incomplete_file_is_rejected(tmp_path: Path, text: str) -> None:
     with pytest.raises(ConfigException, match="The section KafkaServer of the JAAS file does not"):
         properties(tmp_path, text)
 
 
-def test_a_missing_file_is_refused() -> None:
+def test_a_missing_file_is_rejected() -> None:
     with pytest.raises(ConfigException, match="Can't read the JAAS file /missing in KAFKA_OPTS"):
         with_jaas_file({}, {"KAFKA_OPTS": "-Djava.security.auth.login.config=/missing"})
 
 
-def test_tools_use_the_module_for_clients(tmp_path: Path) -> None:
+def test_tools_use_the_client_login_module(tmp_path: Path) -> None:
     file = tmp_path / "jaas.conf"
     file.write_text(FILE)
     module = client_login_module({"KAFKA_OPTS": f"-Djava.security.auth.login.config={file}"})

@@ -1,4 +1,4 @@
-"""Which URLs of identity providers are used, and which certificates are trusted for them."""
+"""Tests for which identity provider URLs are allowed and which certificates are trusted for them."""
 
 import asyncio
 import threading
@@ -65,41 +65,41 @@ def trusting(directory: Path) -> str:
     return f'ssl.truststore.type="PEM" ssl.truststore.location="{directory / AUTHORITY}"'
 
 
-def test_a_node_gets_keys_with_the_trust_store_of_its_login_module(provider_url: str, tmp_path: Path) -> None:
+def test_a_node_fetches_keys_using_its_login_module_trust_store(provider_url: str, tmp_path: Path) -> None:
     start_node(tmp_path / "keys.json", f"{provider_url}/keys.json", trusting(tmp_path))
 
 
-def test_a_client_gets_tokens_with_the_trust_store_of_its_login_module(
+def test_a_client_fetches_tokens_using_its_login_module_trust_store(
     provider_url: str, tmp_path: Path
 ) -> None:
     (tmp_path / "token").write_text('{"access_token": "a.b.c"}')
     assert token(f"{provider_url}/token", trusting(tmp_path)) == "a.b.c"
 
 
-def test_a_private_authority_is_not_trusted_by_default(provider_url: str) -> None:
+def test_a_private_ca_is_not_trusted_by_default(provider_url: str) -> None:
     with pytest.raises(OSError, match="CERTIFICATE_VERIFY_FAILED"):
         token(f"{provider_url}/token")
 
 
 @pytest.mark.parametrize("url", ["file:///etc/passwd", " FILE:/etc/passwd"])
-def test_a_file_is_not_read_as_a_token_without_a_list_of_allowed_urls(url: str) -> None:
+def test_a_token_file_is_not_read_without_a_url_allowlist(url: str) -> None:
     with pytest.raises(ConfigException, match=r"allowed\.urls"):
         token(url)
 
 
-def test_a_listed_file_is_read_as_a_token(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_allowlisted_token_file_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     file = tmp_path / "token"
     file.write_text("a.b.c")
     monkeypatch.setenv("KAFKA_OPTS", f"-Xmx1g {allowing(file)},https://login.example")
     assert token(file.as_uri()) == "a.b.c"
 
 
-def test_a_list_of_allowed_urls_refuses_all_others(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_urls_outside_the_allowlist_are_rejected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("KAFKA_OPTS", allowing(tmp_path / "token"))
     with pytest.raises(ConfigException, match=r"allowed\.urls"):
         token("https://127.0.0.1:1/token")
 
 
-def test_a_node_does_not_start_with_keys_in_a_file_that_is_not_listed(tmp_path: Path) -> None:
+def test_a_node_does_not_start_if_its_key_file_is_not_allowlisted(tmp_path: Path) -> None:
     with pytest.raises(ConfigException, match=r"allowed\.urls"):
         start_node(tmp_path / "keys.json", (tmp_path / "keys.json").as_uri())

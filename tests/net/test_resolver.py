@@ -47,7 +47,7 @@ def test_retries_share_one_lookup(lookups: Counter[str]) -> None:
 
 
 @pytest.mark.usefixtures("lookups")
-def test_hanging_lookups_delay_no_other_name() -> None:
+def test_hanging_lookups_do_not_delay_other_names() -> None:
     async def connect() -> None:
         await asyncio.gather(*(time_out(f"stopped-{number}") for number in range(40)))
         with pytest.raises(Unreachable):
@@ -56,7 +56,7 @@ def test_hanging_lookups_delay_no_other_name() -> None:
     asyncio.run(connect())
 
 
-def test_a_process_exits_during_a_lookup() -> None:
+def test_a_process_can_exit_during_a_lookup() -> None:
     program = """
 import asyncio, contextlib, socket, threading
 from ottla.net.channel import Channel, Disconnected

@@ -1,4 +1,4 @@
-"""SASL mechanisms of clients."""
+"""Tests for the client side of the SASL mechanisms."""
 
 import pytest
 
@@ -18,7 +18,7 @@ def first_challenge(nonce: str = SERVER_NONCE, iterations: int = 4_096) -> bytes
     return f"r={nonce},s=W22ZaJ0SNY7soEsUEjb6gQ==,i={iterations}".encode()
 
 
-def test_scram_has_the_messages_of_the_example_in_rfc_7677() -> None:
+def test_scram_messages_match_the_example_in_rfc_7677() -> None:
     scram = a_scram()
     assert scram.first() == f"n,,n=user,r={NONCE}".encode()
     proof = b"dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
@@ -58,7 +58,7 @@ def test_plain_sends_user_name_and_password() -> None:
     assert Plain("ana", "secret").first() == b"\0ana\0secret"
 
 
-def test_a_refused_token_is_acknowledged() -> None:
+def test_a_token_rejection_is_acknowledged() -> None:
     bearer = OauthBearer("abc")
     assert bearer.first() == b"n,,\x01auth=Bearer abc\x01\x01"
     assert bearer.respond(b'{"status":"invalid_token"}') == b"\x01"

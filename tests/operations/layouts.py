@@ -1,4 +1,4 @@
-"""Layouts for the planner's tests and its benchmark."""
+"""Cluster layouts for the planner's tests and benchmark."""
 
 from collections import Counter
 from collections.abc import Sequence

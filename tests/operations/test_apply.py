@@ -1,4 +1,4 @@
-"""`ottla apply` and `ottla export`, with a real broker and registry."""
+"""Tests for `ottla apply` and `ottla export` against a real broker and registry."""
 
 import json
 import re
@@ -80,7 +80,7 @@ def example(monkeypatch: pytest.MonkeyPatch) -> str:
     )
 
 
-def test_a_second_run_only_sets_the_passwords_that_it_cannot_try(operator: Operator, example: str) -> None:
+def test_a_second_run_only_resets_passwords_that_it_cannot_verify(operator: Operator, example: str) -> None:
     assert "swordfish" not in operator.apply(example)
     assert [change["resource"] for change in operator.plan(example, "--prune")["changes"]] == [
         "user billing",
@@ -88,13 +88,15 @@ def test_a_second_run_only_sets_the_passwords_that_it_cannot_try(operator: Opera
     ]
 
 
-def test_an_export_equals_its_cluster(operator: Operator, example: str, tmp_path: Path) -> None:
+def test_applying_an_export_to_the_same_cluster_changes_nothing(
+    operator: Operator, example: str, tmp_path: Path
+) -> None:
     operator.apply(example)
     assert operator.run("export", tmp_path / "out").count(".yaml") == 6
     assert operator.run("apply", tmp_path / "out", "--prune") == "The cluster already matches the files.\n"
 
 
-def test_only_prune_deletes_and_it_spares_kept_and_internal_topics(operator: Operator) -> None:
+def test_deletion_requires_prune_and_skips_kept_and_internal_topics(operator: Operator) -> None:
     operator.apply(
         "topics:\n  a:\n  lab-1:\n  ward-counts-changelog:\n  connect-offsets:\n"
         "quotas: [{user: a, request_percentage: 1}]"
@@ -117,12 +119,12 @@ def test_only_prune_deletes_and_it_spares_kept_and_internal_topics(operator: Ope
         ("config: {retention.ms: -1, cleanup.policy: compact}", "Loses data"),
     ],
 )
-def test_a_harmful_change_has_a_warning(operator: Operator, changed: str, warning: str) -> None:
+def test_a_harmful_change_prints_a_warning(operator: Operator, changed: str, warning: str) -> None:
     operator.apply("topics: {a: {config: {retention.ms: -1}}}")
     assert f"! {warning}" in operator.apply(f"topics: {{a: {{{changed}}}}}")
 
 
-def test_other_spellings_of_a_value_are_no_difference(operator: Operator) -> None:
+def test_equivalent_spellings_of_a_value_do_not_count_as_changes(operator: Operator) -> None:
     config = "{preallocate: False, cleanup.policy: 'compact, delete', min.cleanable.dirty.ratio: .50}"
     files = "topics:\n  no:\n    config: " + config
     operator.apply(files)
@@ -152,7 +154,7 @@ def test_an_invalid_file_changes_nothing(operator: Operator, invalid: str, messa
     assert not operator.plan("topics:")["undeclared"]
 
 
-def test_an_incompatible_schema_is_refused_unless_the_file_allows_it(
+def test_an_incompatible_schema_is_rejected_unless_the_file_allows_it(
     operator: Operator, tmp_path: Path
 ) -> None:
     operator.apply("schemas: {c: {file: schemas/address.avsc}}")
@@ -169,7 +171,7 @@ def test_a_permanent_throttle_is_a_setting_like_any_other(operator: Operator) ->
     assert not operator.plan(files)["changes"]
 
 
-def test_a_user_that_may_be_that_of_the_brokers_is_deleted_only_by_name(operator: Operator) -> None:
+def test_a_possible_broker_user_is_deleted_only_when_named_explicitly(operator: Operator) -> None:
     operator.apply(
         "users: {app: &user {password: a, mechanisms: [SCRAM-SHA-256]}, broker: *user}\n"
         "acls: {app: [{allow: read, topic: a}]}"
@@ -178,12 +180,12 @@ def test_a_user_that_may_be_that_of_the_brokers_is_deleted_only_by_name(operator
     assert operator.apply("users: {broker: {mechanisms: []}}", "--prune").count("Deleted user") == 2
 
 
-def test_prune_refuses_an_empty_list_of_topics(operator: Operator) -> None:
+def test_prune_rejects_an_empty_topic_list(operator: Operator) -> None:
     operator.apply("topics: {a: {}}")
     assert "topic a: The list of topics is empty" in operator.apply("topics:", "--prune", code=1)
 
 
-def test_an_export_names_the_topics_that_it_leaves_out(operator: Operator, tmp_path: Path) -> None:
+def test_an_export_lists_the_topics_that_it_skips(operator: Operator, tmp_path: Path) -> None:
     operator.apply("topics: {ward-changelog: {}}")
     assert run(["export", str(tmp_path / "out"), *operator.options]) == 0
     assert re.search("were skipped.*ward-changelog", operator.output.readouterr().err)
@@ -212,7 +214,7 @@ def with_certificates(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Ite
         }
 
 
-def test_prune_spares_the_acls_of_its_own_certificate(with_certificates: dict[str, Operator]) -> None:
+def test_prune_keeps_the_acls_for_its_own_certificate(with_certificates: dict[str, Operator]) -> None:
     with_certificates["node"].apply("acls: {CN=ana: [{allow: alter, cluster: true}]}")
     assert with_certificates["ana"].plan("acls:", "--prune")["changes"] == []
 
@@ -226,7 +228,7 @@ def test_prune_refuses_to_delete_acls_that_may_be_its_own(with_certificates: dic
 @pytest.mark.parametrize(
     ("section", "permission"), [("acls: {cy: [{allow: read, topic: a}]}", "Alter"), ("", "Delete")]
 )
-def test_a_missing_permission_is_found_before_the_first_change(
+def test_a_missing_permission_is_detected_before_any_change_is_made(
     with_certificates: dict[str, Operator], section: str, permission: str
 ) -> None:
     rules = "[{allow: describe, cluster: true}, {allow: [create, describe], topic: '*'}]"
@@ -237,7 +239,7 @@ def test_a_missing_permission_is_found_before_the_first_change(
     assert "Nothing was changed" in refusal
 
 
-def test_alter_on_the_cluster_does_not_pass_for_the_permission_to_delete_topics(
+def test_cluster_alter_permission_is_not_enough_to_delete_topics(
     with_certificates: dict[str, Operator],
 ) -> None:
     rules = "[{allow: alter, cluster: true}, {allow: [create, describe], topic: '*'}]"
@@ -245,7 +247,9 @@ def test_alter_on_the_cluster_does_not_pass_for_the_permission_to_delete_topics(
     assert "Nothing was changed" in with_certificates["ana"].apply("topics: {new: }", "--prune", code=1)
 
 
-def test_all_on_the_cluster_allows_prune_to_delete_topics(with_certificates: dict[str, Operator]) -> None:
+def test_the_all_permission_on_the_cluster_lets_prune_delete_topics(
+    with_certificates: dict[str, Operator],
+) -> None:
     rules = "[{allow: all, cluster: true}, {allow: describe, topic: '*'}]"
     with_certificates["node"].apply(f"topics: {{old: }}\nacls: {{CN=ana: {rules}}}")
     assert "Deleted topic old" in with_certificates["ana"].apply("topics: {new: }", "--prune")

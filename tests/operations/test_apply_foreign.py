@@ -1,4 +1,4 @@
-"""`ottla apply` with a registry and a worker that can't report the user's permissions."""
+"""Tests for `ottla apply` with a registry and a worker that can't report the user's permissions."""
 
 import json
 from collections.abc import Iterator
@@ -36,7 +36,7 @@ def url(request: pytest.FixtureRequest) -> Iterator[str]:
         server.shutdown()
 
 
-def test_unknown_permissions_refuse_nothing(
+def test_unknown_permissions_do_not_block_changes(
     url: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "cluster.yaml").write_text("schemas:\nconnectors:")

@@ -1,4 +1,4 @@
-"""`ottla apply` and `ottla export` with replication factors, in a simulated cluster."""
+"""Tests for replication factors in `ottla apply` and `ottla export`, using a simulated cluster."""
 
 import asyncio
 from functools import partial
@@ -32,7 +32,7 @@ async def plan(cluster: SmallCluster, topics: dict[str, TopicDeclaration]) -> li
     return [change async for change in plan_topics(cluster.client, topics, partial(move, cluster))]
 
 
-def test_a_running_move_is_no_other_replication_factor() -> None:
+def test_an_ongoing_reassignment_does_not_count_as_a_replication_factor_change() -> None:
     async def check(cluster: SmallCluster) -> None:
         await cluster.client.call(alter_reassignments({ORDERS: [2, 3]}))
         await cluster.members.brokers[2].stop()  # so that the next move can't finish
@@ -44,7 +44,7 @@ def test_a_running_move_is_no_other_replication_factor() -> None:
     in_a_cluster(check)
 
 
-def test_the_replication_factor_and_min_isr_fall_and_rise_together() -> None:
+def test_replication_factor_and_min_isr_can_be_lowered_and_raised_together() -> None:
     async def check(cluster: SmallCluster) -> None:
         for topics in (orders(factor=1, min_isr=1), orders(factor=3, min_isr=2)):
             for change in await plan(cluster, topics):
@@ -56,7 +56,7 @@ def test_the_replication_factor_and_min_isr_fall_and_rise_together() -> None:
     in_a_cluster(check)
 
 
-def test_fewer_replicas_than_the_declared_min_isr_are_refused() -> None:
+def test_a_replication_factor_below_the_declared_min_isr_is_rejected() -> None:
     async def check(cluster: SmallCluster) -> None:
         with pytest.raises(ApplyRefused, match="replicas=3"):
             await plan(cluster, orders(factor=2, min_isr=3))

@@ -1,4 +1,4 @@
-"""The mover in a simulated cluster, in situations that the random simulation does not create."""
+"""Tests for the mover in scenarios that the random simulation doesn't generate."""
 
 import asyncio
 
@@ -25,7 +25,7 @@ async def reach(cluster: SmallCluster, goal: Goal) -> Layout:
     return await fetch_layout(cluster.client)
 
 
-def test_a_lost_broker_is_decommissioned_from_the_other_replicas() -> None:
+def test_a_lost_broker_is_decommissioned_using_the_surviving_replicas() -> None:
     async def check(cluster: SmallCluster) -> None:
         await cluster.produce(10)
         lost = cluster.brokers[0]
@@ -39,7 +39,7 @@ def test_a_lost_broker_is_decommissioned_from_the_other_replicas() -> None:
     in_a_cluster(check)
 
 
-def test_the_only_replica_of_a_topic_that_is_newer_than_the_plan_moves_too() -> None:
+def test_a_single_replica_topic_created_after_planning_is_also_moved() -> None:
     async def check(cluster: SmallCluster) -> None:
         goal = Goal(leaving=frozenset({2}))
         moves = plan_moves(await reach(cluster, Goal(replication_factor=2)), goal)
@@ -50,7 +50,7 @@ def test_the_only_replica_of_a_topic_that_is_newer_than_the_plan_moves_too() -> 
     in_a_cluster(check)
 
 
-def test_the_layout_is_current_although_the_first_broker_has_old_metadata() -> None:
+def test_the_layout_is_current_even_if_the_first_broker_has_stale_metadata() -> None:
     async def check(cluster: SmallCluster) -> None:
         stale = cluster.members.brokers[0].running.replica
         assert stale is not None
@@ -62,7 +62,7 @@ def test_the_layout_is_current_although_the_first_broker_has_old_metadata() -> N
     in_a_cluster(check)
 
 
-def test_the_permanent_throttle_of_an_operator_stays() -> None:
+def test_a_permanent_throttle_set_by_an_operator_is_preserved() -> None:
     permanent = {
         ConfigResource(ConfigResourceType.BROKER, ""): {"leader.replication.throttled.rate": "7000000"},
         ConfigResource(ConfigResourceType.TOPIC, "orders"): {"leader.replication.throttled.replicas": "*"},

@@ -1,4 +1,4 @@
-"""The planner keeps its promises for generated clusters, and refuses what is impossible."""
+"""The planner meets its guarantees on generated clusters and rejects impossible goals."""
 
 from collections import Counter
 from random import Random
@@ -56,7 +56,7 @@ def test_a_rebalance_evens_out_the_replicas(seed: int) -> None:
 
 
 @seeds
-def test_a_rebalance_keeps_each_factor_and_uses_as_many_racks_as_possible(seed: int) -> None:
+def test_a_rebalance_preserves_replication_factors_and_maximizes_rack_spread(seed: int) -> None:
     layout = generated(seed)
     racks = {broker.rack for broker in layout.brokers.values()}
     for name, found in applied(layout, plan_moves(layout, BALANCE)).partitions.items():
@@ -73,7 +73,7 @@ def test_a_second_rebalance_moves_nothing(seed: int) -> None:
 
 
 @seeds
-def test_no_broker_gets_more_than_its_free_space(seed: int) -> None:
+def test_no_broker_is_assigned_more_data_than_it_has_space_for(seed: int) -> None:
     layout = generated(seed, free_bytes=GB)
     moves = plan_moves(layout, BALANCE)
     assert all(
@@ -82,7 +82,7 @@ def test_no_broker_gets_more_than_its_free_space(seed: int) -> None:
 
 
 @seeds
-def test_a_decommission_copies_only_the_replicas_of_its_broker(seed: int) -> None:
+def test_decommissioning_copies_only_the_replicas_on_that_broker(seed: int) -> None:
     layout = generated(seed)
     moves = plan_moves(layout, WITHOUT_1)
     assert replica_counts(applied(layout, moves))[0] == 0
@@ -98,7 +98,7 @@ def test_a_new_replication_factor_only_adds_or_only_removes_replicas(seed: int) 
 
 
 @pytest.mark.parametrize("racks", [1, 3])
-def test_new_brokers_get_their_share_of_bytes_and_leaders_with_few_copies(racks: int) -> None:
+def test_new_brokers_receive_a_fair_share_of_bytes_and_leaders_with_minimal_copying(racks: int) -> None:
     layout = grown_cluster(old=6, new=3, replicas=1_500, racks=racks)
     moves = plan_moves(layout, BALANCE)
     after = applied(layout, moves)
@@ -113,7 +113,7 @@ def test_brokers_with_equal_counts_exchange_large_replicas_for_small_ones() -> N
     assert bytes_of(applied(layout, plan_moves(layout, BALANCE))) == [2 * GB, 2 * GB]
 
 
-def test_an_added_replica_avoids_a_broker_that_other_topics_load() -> None:
+def test_a_new_replica_avoids_a_broker_loaded_by_other_topics() -> None:
     partitions = {TopicPartition("orders", 0): partition(1), TopicPartition("other", 0): partition(2)}
     goal = Goal(topics=frozenset({"orders"}), replication_factor=2)
     [move] = plan_moves(Layout({1: UP, 2: UP, 3: UP}, partitions), goal)
@@ -143,11 +143,11 @@ def test_a_move_to_a_lost_broker_is_redirected() -> None:
         (cluster([UP, UP], partition(1, 2)._replace(min_isr=2)), Goal(replication_factor=1), "min.insync"),
     ],
 )
-def test_an_impossible_goal_is_refused_with_the_reason(layout: Layout, goal: Goal, reason: str) -> None:
+def test_an_impossible_goal_is_rejected_with_a_reason(layout: Layout, goal: Goal, reason: str) -> None:
     with pytest.raises(PlanningError, match=reason):
         plan_moves(layout, goal)
 
 
-def test_a_batch_limits_the_bytes_for_each_broker() -> None:
+def test_a_batch_limits_the_bytes_moved_per_broker() -> None:
     moves = [Move(TopicPartition("orders", index), (1,), (2 + index % 2,), GB) for index in range(4)]
     assert list(batches(moves, bytes_per_broker=1)) == [moves[:2], moves[2:]]

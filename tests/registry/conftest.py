@@ -1,4 +1,4 @@
-"""One broker, and a new registry for each test."""
+"""Fixtures that provide a shared broker and a fresh registry for each test."""
 
 from collections.abc import Iterator
 

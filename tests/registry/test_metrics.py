@@ -1,4 +1,4 @@
-"""`GET /metrics` of the registry."""
+"""Tests for the registry's `GET /metrics` endpoint."""
 
 from tests.support.http_calls import call
 from tests.support.scraping import Scrape

@@ -1,4 +1,4 @@
-"""Which topic decides about a subject."""
+"""Tests for mapping a subject to the topic that controls access to it."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from ottla.registry.permissions import topic_of
 
 
 @pytest.mark.parametrize("name", ["key", "value", "ward.Bed", "Admisión", "Page[Bed, int]", "Bed change"])
-def test_the_subject_of_any_record_has_its_topic(name: str) -> None:
+def test_a_subject_maps_to_its_topic_for_any_record_name(name: str) -> None:
     assert topic_of(f"ward-stays-{name}") == "ward-stays"
 
 

@@ -1,4 +1,4 @@
-"""The REST interface, as Confluent's client and other programs use it."""
+"""Tests for the REST API, as used by Confluent's client and other programs."""
 
 import json
 from collections.abc import Iterator
@@ -42,7 +42,7 @@ def register(url: str, subject: str, schema: Any) -> Any:
     return call(f"{url}/subjects/{subject}/versions", "POST", {"schema": json.dumps(schema)}).body
 
 
-def test_confluents_client_finds_what_it_has_registered(client: SchemaRegistryClient) -> None:
+def test_the_confluent_client_can_look_up_the_schemas_it_registered(client: SchemaRegistryClient) -> None:
     subject = "ward/é-value"
     assert client.register_schema(subject, FIRST) == 1
     guid = client.register_schema_full_response(subject, SECOND).guid
@@ -61,7 +61,9 @@ def test_confluents_client_finds_what_it_has_registered(client: SchemaRegistryCl
     assert client.get_associations_by_resource_name("ward", "-") == []
 
 
-def test_confluents_client_learns_why_a_schema_is_incompatible(client: SchemaRegistryClient) -> None:
+def test_the_confluent_client_receives_the_reason_for_an_incompatibility(
+    client: SchemaRegistryClient,
+) -> None:
     assert client.test_compatibility("s", FIRST)
     client.register_schema("s", FIRST)
     assert [client.test_compatibility("s", SECOND), client.test_compatibility_all_versions("s", WRONG)] == [
@@ -73,7 +75,7 @@ def test_confluents_client_learns_why_a_schema_is_incompatible(client: SchemaReg
     assert (refused.value.http_status_code, refused.value.error_code) == (409, 409)
 
 
-def test_confluents_client_uses_references_and_metadata(client: SchemaRegistryClient) -> None:
+def test_the_confluent_client_can_use_references_and_metadata(client: SchemaRegistryClient) -> None:
     client.register_schema("r", FIRST)
     metadata = Metadata(None, MetadataProperties({"owner": "lab"}), None)
     id_ = client.register_schema(
@@ -83,7 +85,7 @@ def test_confluents_client_uses_references_and_metadata(client: SchemaRegistryCl
     assert client.get_latest_with_metadata("s", {"owner": "lab"}).schema_id == id_
 
 
-def test_confluents_client_deletes_softly_and_then_for_good(client: SchemaRegistryClient) -> None:
+def test_the_confluent_client_can_soft_delete_and_then_hard_delete(client: SchemaRegistryClient) -> None:
     for each in (FIRST, SECOND):
         client.register_schema("s", each)
     assert [client.delete_version("s", 1), client.delete_version("s", 1, permanent=True)] == [1, 1]
@@ -93,7 +95,7 @@ def test_confluents_client_deletes_softly_and_then_for_good(client: SchemaRegist
     assert client.get_subjects(deleted=True) == []
 
 
-def test_confluents_client_changes_configurations_and_modes(client: SchemaRegistryClient) -> None:
+def test_the_confluent_client_can_change_configs_and_modes(client: SchemaRegistryClient) -> None:
     client.set_compatibility(level="full")
     client.set_config("s", ServerConfig(compatibility=ConfigCompatibilityLevel.NONE))
     assert [client.get_compatibility(), client.get_compatibility("s")] == ["FULL", "NONE"]
@@ -104,7 +106,7 @@ def test_confluents_client_changes_configurations_and_modes(client: SchemaRegist
     assert [client.update_global_mode("READONLY"), client.get_global_mode()] == ["READONLY"] * 2
 
 
-def test_mistakes_have_confluents_error_codes(url: str) -> None:
+def test_errors_use_confluent_error_codes(url: str) -> None:
     register(url, "s", "int")
     expected: list[tuple[str, str, Any, int]] = [
         ("GET", "/subjects/t/versions", None, 40401),
@@ -133,7 +135,7 @@ def test_mistakes_have_confluents_error_codes(url: str) -> None:
     assert register(url, "s", "long")["id"] == 2
 
 
-def test_instances_give_no_id_twice_and_show_each_others_schemas_at_once(kafka: Kafka) -> None:
+def test_instances_assign_unique_ids_and_see_new_schemas_immediately(kafka: Kafka) -> None:
     topic = kafka.topic(cleanup_policy="compact")
     with (
         schema_registry(kafka, topic) as one,
@@ -160,12 +162,12 @@ def test_nothing_is_registered_after_the_topic_was_deleted(kafka: Kafka) -> None
         assert call(f"{url}/schemas/ids/1").status == 200
 
 
-def test_a_topic_whose_records_expire_is_refused(kafka: Kafka) -> None:
+def test_a_topic_whose_records_expire_is_rejected(kafka: Kafka) -> None:
     with pytest.raises(ConfigException, match=r"cleanup\.policy"), schema_registry(kafka, kafka.topic()):
         pass
 
 
-def test_an_id_of_two_schemas_returns_that_of_the_named_subject(kafka: Kafka) -> None:
+def test_an_id_shared_by_two_schemas_is_resolved_by_subject(kafka: Kafka) -> None:
     topic = kafka.topic(cleanup_policy="compact")
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:
         for key, value in (foreign("a", 7, "long"), foreign("b", 7, "string")):
@@ -185,7 +187,7 @@ def test_a_reference_may_name_the_default_context(client: SchemaRegistryClient) 
 
 
 @pytest.mark.parametrize("word", ["NaN", "Infinity", "-Infinity"])
-def test_an_avro_default_that_is_not_finite_needs_no_quotes(url: str, word: str) -> None:
+def test_a_non_finite_avro_default_does_not_need_quotes(url: str, word: str) -> None:
     def schema(default: object) -> object:
         field = {"name": "a", "type": "double", "doc": f'" {word} \\', "default": default}
         return {"type": "record", "name": "R", "fields": [field]}

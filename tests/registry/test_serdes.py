@@ -1,4 +1,4 @@
-"""Our serdes with a real registry, and with the serializers of Confluent."""
+"""Tests for our serdes against a real registry and Confluent's serializers."""
 
 import json
 from dataclasses import dataclass, make_dataclass
@@ -50,7 +50,7 @@ def type_of(kind: str, **defaults: Any) -> Any:
 
 
 @pytest.mark.parametrize("kind", ["dataclass", "msgspec", "pydantic"])
-def test_a_type_can_gain_an_optional_field_but_no_required_one(kind: str) -> None:
+def test_a_type_can_add_an_optional_field_but_not_a_required_one(kind: str) -> None:
     registry = SchemaRegistry(f"mock://gain-{kind}")
     old, new = (JsonSchema(registry, each) for each in (type_of(kind), type_of(kind, oxygen=0)))
     for each in (old, new):
@@ -60,7 +60,7 @@ def test_a_type_can_gain_an_optional_field_but_no_required_one(kind: str) -> Non
         JsonSchema(registry, type_of(kind, bed=..., oxygen=0)).register_blocking("vitals-value")
 
 
-def test_each_strategy_has_its_subject_and_references_have_theirs(url: str) -> None:
+def test_each_naming_strategy_and_each_reference_uses_the_expected_subject(url: str) -> None:
     stay = json.dumps(record("ward.Stay", vital="Vital"))
     for strategy in ("topic", "record", "topic_record"):
         serde = Avro(SchemaRegistry(url), stay, dict, references=[VITAL], subject_strategy=strategy)
@@ -87,7 +87,7 @@ def test_a_topic_can_have_several_types(kafka: Kafka, url: str) -> None:
     assert [each.value for each in kafka.read(Topic(name, value=serde()), 2)] == [Vital(72), Moved("7")]
 
 
-def test_ids_in_headers_are_exchanged_with_confluent(kafka: Kafka, url: str) -> None:
+def test_schema_ids_in_headers_interoperate_with_confluent(kafka: Kafka, url: str) -> None:
     name, headers = kafka.topic(), list[Any]()
     with (
         SchemaRegistryClient({"url": url}) as client,
@@ -109,7 +109,7 @@ def test_ids_in_headers_are_exchanged_with_confluent(kafka: Kafka, url: str) -> 
     assert [(each.value, each.headers) for each in read] == [(Moved("north 1"), ()), (Moved("north 2"), ())]
 
 
-def test_streams_moves_ids_from_and_to_headers() -> None:
+def test_streams_reads_and_writes_schema_ids_in_headers() -> None:
     registry, app = SchemaRegistry("mock://streams-headers"), App("app")
     vitals = Topic("in", value=Avro(registry, VITAL, Vital, id_in_header=True, subject_strategy="record"))
     moves = Topic(
@@ -123,13 +123,13 @@ def test_streams_moves_ids_from_and_to_headers() -> None:
     assert driver.read(moves) == [(None, Moved("72"))]
 
 
-def test_the_next_address_is_used_if_one_is_away_and_no_password_is_shown(url: str) -> None:
+def test_the_client_fails_over_to_the_next_address_without_exposing_passwords(url: str) -> None:
     Topic("t", value=JsonSchema(SchemaRegistry(f"http://127.0.0.1:9,{url}"), Vital)).register_blocking()
     with pytest.raises(RegistryError, match=r"^The schema registry http://127\.0\.0\.1:9 can't"):
         SchemaRegistry("http://ana:tiger@127.0.0.1:9", timeout_ms=0).find_blocking(1)
 
 
-def test_a_serde_refuses_a_subject_that_has_another_id_for_its_schema(url: str) -> None:
+def test_a_serde_rejects_a_subject_that_maps_its_schema_to_a_different_id(url: str) -> None:
     with_owner = {"schema": VITAL, "metadata": {"properties": {"owner": "ward"}}}
     for subject in ("owned-value", "app-top-changelog-value", "app-top-repartition-value"):
         call(f"{url}/subjects/{subject}/versions", "POST", with_owner)
@@ -142,9 +142,7 @@ def test_a_serde_refuses_a_subject_that_has_another_id_for_its_schema(url: str) 
         Topic("owned", value=serde).register_blocking()
 
 
-def test_options_of_the_command_can_come_before_its_name(
-    url: str, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_options_can_precede_the_subcommand_name(url: str, capsys: pytest.CaptureFixture[str]) -> None:
     Topic("t", value=Avro(SchemaRegistry(url), VITAL, Vital)).register_blocking()
     assert main.run(["schemas", "--registry", url, "show", "t-value"]) == 0
     assert '"pulse"' in capsys.readouterr().out

@@ -1,4 +1,4 @@
-"""How the client of a registry gets its bearer token."""
+"""Tests for how the registry client obtains its bearer token."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -37,7 +37,7 @@ def serving(handler: type[BaseHTTPRequestHandler]) -> Iterator[str]:
             server.shutdown()
 
 
-def test_a_token_of_an_identity_provider_is_renewed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_identity_provider_token_is_renewed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     file = tmp_path / "token"
     monkeypatch.setenv("KAFKA_OPTS", allowing(file))
     login = Login(token=configured_token(OAUTH | {"bearer.auth.issuer.endpoint.url": file.as_uri()}))
@@ -46,7 +46,7 @@ def test_a_token_of_an_identity_provider_is_renewed(tmp_path: Path, monkeypatch:
         assert login.headers() == {"Authorization": f"Bearer {token}"}
 
 
-def test_an_identity_provider_that_is_away_is_a_temporary_failure_with_its_reason() -> None:
+def test_an_unavailable_identity_provider_causes_a_temporary_error_with_a_reason() -> None:
     with pytest.raises(RegistryError, match=r"did not issue a token.*refused") as raised:
         SchemaRegistry.from_properties(OAUTH).find_blocking(1)
     assert raised.value.is_temporary
@@ -61,13 +61,13 @@ def test_an_identity_provider_that_is_away_is_a_temporary_failure_with_its_reaso
         ("credentials.source", "CUSTOM", "must be STATIC_TOKEN, OAUTHBEARER or SASL_OAUTHBEARER_INHERIT"),
     ],
 )
-def test_keys_that_give_no_token_are_refused(key: str, text: str, error: str) -> None:
+def test_settings_that_cannot_produce_a_token_are_rejected(key: str, text: str, error: str) -> None:
     with pytest.raises(ValueError, match=error):
         SchemaRegistry.from_properties(OAUTH | {f"bearer.auth.{key}": text})
 
 
 @pytest.mark.parametrize(("source", "token"), [("STATIC_TOKEN", "fixed"), ("OAUTHBEARER", "issued")])
-def test_a_converter_sends_the_token_of_its_source(
+def test_a_converter_sends_the_token_from_its_credentials_source(
     source: str, token: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     class Registry(BaseHTTPRequestHandler):
@@ -91,12 +91,14 @@ def test_a_converter_sends_the_token_of_its_source(
 
 
 @pytest.mark.parametrize("token", [b"tiger", lambda: ("tiger", 60), lambda: None])
-def test_a_token_that_is_no_text_is_refused(token: Any) -> None:
+def test_a_token_that_is_not_a_string_is_rejected(token: Any) -> None:
     with pytest.raises(RegistryError, match="A token must be a string"):
         SchemaRegistry(AWAY, token=token).find_blocking(1)
 
 
-def test_a_client_waits_while_the_registry_has_too_many_logins(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_client_waits_while_the_registry_has_too_many_pending_logins(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     responses = [(429, b'{"error_code": 429}')] * 4 + [(200, rb'{"schema": "\"int\""}')]
 
     class Busy(BaseHTTPRequestHandler):

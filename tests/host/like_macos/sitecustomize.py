@@ -1,4 +1,4 @@
-"""Hides what only Linux has from each Python process that has this folder in its PYTHONPATH."""
+"""Hides Linux-only features from any Python process with this directory on its PYTHONPATH."""
 
 import errno
 import fcntl

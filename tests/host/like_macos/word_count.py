@@ -1,4 +1,4 @@
-"""Counts words with a producer, Streams and a consumer. Arguments: the broker, and a directory for state."""
+"""Counts words with a producer, Streams and a consumer. Takes a broker address and a state directory."""
 
 import asyncio
 import sys

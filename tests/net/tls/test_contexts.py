@@ -1,4 +1,4 @@
-"""Certificates and keys from the files that Kafka's users have."""
+"""Tests for loading certificates and keys from the file formats that Kafka supports."""
 
 import os
 import ssl
@@ -55,7 +55,7 @@ def test_pem_files_are_read(files: Certificates) -> None:
     assert connect(server, TlsSettings(truststore_location=str(files.authority)))
 
 
-def test_pem_texts_are_read(files: Certificates) -> None:
+def test_pem_strings_are_read(files: Certificates) -> None:
     key, certificate = files.server.with_suffix(".key"), files.server.with_suffix(".crt")
     server = TlsSettings(keystore_key=key.read_text(), keystore_certificate_chain=certificate.read_text())
     assert connect(server, TlsSettings(truststore_certificates=files.authority.read_text()))
@@ -68,7 +68,7 @@ def test_pkcs12_files_are_read(files: Certificates) -> None:
 
 @pytest.mark.needs("java")
 @pytest.mark.parametrize("kind", ["JKS", "PKCS12"])
-def test_stores_of_keytool_are_read(files: Certificates, tmp_path: Path, kind: str) -> None:
+def test_keytool_stores_are_read(files: Certificates, tmp_path: Path, kind: str) -> None:
     key_password = "secret3" if kind == "JKS" else "secret2"  # PKCS12 files of Java have one password
     keys, trusted = tmp_path / "keys", tmp_path / "trusted"
     stored = ("-storetype", kind, "-storepass", "secret2")
@@ -82,7 +82,7 @@ def test_stores_of_keytool_are_read(files: Certificates, tmp_path: Path, kind: s
     )
 
 
-def test_a_certificate_for_another_host_is_refused(files: Certificates) -> None:
+def test_a_certificate_for_another_host_is_rejected(files: Certificates) -> None:
     trust = TlsSettings(truststore_location=str(files.authority))
     with pytest.raises(ssl.SSLCertVerificationError, match="IP address mismatch"):
         connect(TlsSettings(keystore_location=str(files.client)), trust)
@@ -100,7 +100,7 @@ def asks_for_certificates(files: Certificates, client_auth: str) -> TlsSettings:
     )
 
 
-def test_ssl_client_auth_required_refuses_clients_without_a_certificate(files: Certificates) -> None:
+def test_ssl_client_auth_required_rejects_clients_without_a_certificate(files: Certificates) -> None:
     trust = TlsSettings(truststore_location=str(files.authority))
     with pytest.raises(ssl.SSLError, match="PEER_DID_NOT_RETURN_A_CERTIFICATE"):
         connect(asks_for_certificates(files, "required"), trust)
@@ -111,7 +111,7 @@ def test_ssl_client_auth_requested_accepts_clients_without_a_certificate(files: 
     connect(asks_for_certificates(files, "requested"), TlsSettings(truststore_location=str(files.authority)))
 
 
-def test_cipher_suites_have_the_names_of_java(files: Certificates) -> None:
+def test_cipher_suites_use_their_java_names(files: Certificates) -> None:
     suites = ("TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256")
     context = server_context(TlsSettings(keystore_location=str(files.server), cipher_suites=suites))
     names = [cipher["name"] for cipher in context.get_ciphers() if not cipher["name"].startswith("TLS_")]
@@ -126,7 +126,7 @@ def test_ssl_enabled_protocols_limits_the_versions(files: Certificates) -> None:
         connect(newest, older)
 
 
-def test_wrong_stores_are_refused_with_the_reason(files: Certificates, tmp_path: Path) -> None:
+def test_invalid_stores_are_rejected_with_a_reason(files: Certificates, tmp_path: Path) -> None:
     def reason(**settings: str) -> str:
         with pytest.raises(TlsError) as raised:
             server_context(TlsSettings(**settings))  # type: ignore[arg-type]
@@ -145,7 +145,7 @@ def test_wrong_stores_are_refused_with_the_reason(files: Certificates, tmp_path:
     assert reason(**keys, truststore_location="/dev/null").endswith("it is not a regular file")
 
 
-def test_unknown_cipher_suites_are_refused(files: Certificates) -> None:
+def test_unknown_cipher_suites_are_rejected(files: Certificates) -> None:
     settings = TlsSettings(keystore_location=str(files.server), cipher_suites=("TLS_RSA_NONSENSE",))
     with pytest.raises(TlsError, match=r"ssl\.cipher\.suites has no suite .*: TLS_RSA_NONSENSE"):
         server_context(settings)
@@ -164,7 +164,7 @@ def test_an_encrypted_key_needs_its_password(files: Certificates, tmp_path: Path
 
 
 @pytest.mark.skipif(not hasattr(os, "memfd_create"), reason="this Python has no files in memory")
-def test_keys_are_never_written_to_a_directory_for_temporary_files(
+def test_keys_are_never_written_to_a_temporary_directory(
     files: Certificates, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tempfile, "tempdir", "/missing")
@@ -182,7 +182,7 @@ def test_renewed_certificates_are_used_for_new_connections(files: Certificates, 
     assert current() is not first
 
 
-def test_a_damaged_new_certificate_is_not_used(
+def test_a_corrupt_replacement_certificate_is_not_used(
     files: Certificates, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     used = tmp_path / "used.pem"

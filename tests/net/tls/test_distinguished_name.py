@@ -1,4 +1,4 @@
-"""Subjects of certificates. The expected texts are those of Java's `X500Principal.getName`."""
+"""Tests for certificate subjects. The expected strings come from Java's `X500Principal.getName`."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -50,5 +50,5 @@ def certificate(parts: Parts) -> bytes:
         ),
     ],
 )
-def test_a_subject_has_the_form_of_rfc_2253(parts: Parts, subject: str) -> None:
+def test_subjects_are_formatted_according_to_rfc_2253(parts: Parts, subject: str) -> None:
     assert subject_of(certificate(parts)) == subject

@@ -1,4 +1,4 @@
-"""A node keeps its certificate if the new one is useless."""
+"""A node keeps its current certificate if the replacement is unusable."""
 
 import os
 import ssl
@@ -51,9 +51,7 @@ def node(tmp_path: Path) -> Node:
     return Node(tmp_path)
 
 
-def test_a_renewed_certificate_is_used_and_named_in_the_log(
-    node: Node, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_a_renewed_certificate_is_used_and_logged(node: Node, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("INFO")
     assert node.accepts(OURS.issue("node-1", HOSTS, NOW_MS))
     assert caplog.messages[-1].endswith("/node-1.pem")
@@ -69,14 +67,14 @@ def test_a_renewed_certificate_is_used_and_named_in_the_log(
     ],
     ids=["expired", "another node", "missing host", "foreign authority"],
 )
-def test_a_useless_certificate_is_not_used(
+def test_an_unusable_certificate_is_ignored(
     node: Node, certificate: bytes, reason: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     assert not node.accepts(certificate)
     assert reason in caplog.text
 
 
-def test_a_listener_without_other_nodes_refuses_expired_certificates_too(tmp_path: Path) -> None:
+def test_a_listener_without_peer_nodes_also_rejects_expired_certificates(tmp_path: Path) -> None:
     path = tmp_path / "node.pem"
     path.write_bytes(OURS.issue("node", HOSTS, NOW_MS))
     current = CurrentContext(server_context, lambda: TlsSettings(keystore_location=str(path)))
@@ -85,7 +83,7 @@ def test_a_listener_without_other_nodes_refuses_expired_certificates_too(tmp_pat
     assert current() is before
 
 
-def test_nodes_that_do_not_trust_their_own_authority_are_refused() -> None:
+def test_nodes_that_do_not_trust_their_own_ca_are_rejected() -> None:
     pem = FOREIGN.issue("node", HOSTS, NOW_MS).decode()
     key, end, certificate = pem.partition("-----END PRIVATE KEY-----\n")
     settings = TlsSettings(
@@ -113,7 +111,7 @@ def secret_settings(directory: Path) -> TlsSettings:
     )
 
 
-def test_a_renewed_secret_of_kubernetes_is_used(tmp_path: Path) -> None:
+def test_a_renewed_kubernetes_secret_is_used(tmp_path: Path) -> None:
     write_secret(tmp_path, OURS, OURS)
     current = CurrentContext(server_context, lambda: secret_settings(tmp_path))
     before = current()
@@ -122,14 +120,14 @@ def test_a_renewed_secret_of_kubernetes_is_used(tmp_path: Path) -> None:
     assert current() is not before
 
 
-def test_nodes_of_the_old_and_the_new_authority_connect_while_both_are_trusted(tmp_path: Path) -> None:
+def test_nodes_signed_by_the_old_and_new_ca_connect_while_both_are_trusted(tmp_path: Path) -> None:
     write_secret(tmp_path, OURS, OURS, FOREIGN)
     old = server_context(secret_settings(tmp_path))
     write_secret(tmp_path, FOREIGN, OURS, FOREIGN)
     check_nodes_can_connect(old, secret_settings(tmp_path))
 
 
-def test_a_directory_may_have_the_key_and_the_certificate_in_one_file(tmp_path: Path) -> None:
+def test_a_directory_may_hold_the_key_and_certificate_in_one_file(tmp_path: Path) -> None:
     (tmp_path / "tls-combined.pem").write_bytes(OURS.issue("node", HOSTS, NOW_MS))
     (tmp_path / "ca.crt").write_bytes(OURS.certificate)
     check_nodes_can_connect(server_context(secret_settings(tmp_path)), secret_settings(tmp_path))

@@ -1,4 +1,4 @@
-"""A trust store lets in the same clients as in Java."""
+"""A trust store admits the same clients as it does in Java."""
 
 import os
 import ssl
@@ -57,14 +57,14 @@ def write_store(path: Path, own: Holder, *chain: Holder, encryption: object = AE
     return path
 
 
-def test_a_key_store_as_trust_store_admits_its_own_key_but_no_other_client_of_its_authority(
+def test_a_key_store_used_as_trust_store_admits_only_its_own_certificate(
     tmp_path: Path,
 ) -> None:
     server = trusting_file(write_store(tmp_path / "store", NODE, AUTHORITY))
     assert (admits(server, NODE), admits(server, EVE)) == (True, False)
 
 
-def test_a_key_store_with_old_encryption_is_refused_as_trust_store_with_advice(tmp_path: Path) -> None:
+def test_a_key_store_with_legacy_encryption_is_rejected_as_trust_store_with_a_hint(tmp_path: Path) -> None:
     builder = PrivateFormat.PKCS12.encryption_builder()
     old = builder.key_cert_algorithm(pkcs12.PBES.PBESv1SHA1And3KeyTripleDESCBC).build(b"secret")
     server = trusting_file(write_store(tmp_path / "store", NODE, AUTHORITY, encryption=old))
@@ -83,7 +83,7 @@ def java_stores(tmp_path_factory: pytest.TempPathFactory) -> dict[Path, list[str
 
 
 @pytest.mark.needs("kafka")
-def test_the_authority_in_a_store_is_trusted_if_java_trusts_it(java_stores: dict[Path, list[str]]) -> None:
+def test_a_ca_in_a_store_is_trusted_only_if_java_trusts_it(java_stores: dict[Path, list[str]]) -> None:
     ours = {path.name: admits(trusting_file(path), EVE) for path in java_stores}
     assert ours == {path.name: "CN=authority" in subjects for path, subjects in java_stores.items()}
 
@@ -94,47 +94,47 @@ def test_a_jks_trust_store_needs_no_password(java_stores: dict[Path, list[str]])
     assert admits(trusting_file(path, password=None), ANA)
 
 
-def test_a_trust_store_with_only_the_issuing_authority_admits_only_its_clients() -> None:
+def test_trusting_only_the_issuing_ca_admits_only_its_clients() -> None:
     issuing = Holder(common_name(b"issuing"), AUTHORITY, is_authority=True)
     client = Holder(common_name(b"lab"), issuing)
     assert (admits(trusting(issuing), client), admits(trusting(issuing), EVE)) == (True, False)
 
 
-def test_a_trust_store_with_only_the_certificate_of_a_client_admits_only_this_client() -> None:
+def test_trusting_a_single_client_certificate_admits_only_that_client() -> None:
     namesake = Holder(ANA.subject, AUTHORITY)
     assert [admits(trusting(ANA), client) for client in (ANA, EVE, namesake)] == [True, False, False]
 
 
-def test_a_trusted_client_can_not_sign_certificates_for_other_users() -> None:
+def test_a_trusted_client_cannot_sign_certificates_for_other_users() -> None:
     assert not admits(trusting(ANA), Holder(common_name(b"admin"), ANA))
 
 
-def test_several_trusted_certificates_may_have_one_subject() -> None:
+def test_several_trusted_certificates_may_share_a_subject() -> None:
     *trusted, stranger = (Holder(common_name(b"localhost")) for _ in range(4))
     assert [admits(trusting(*trusted), client) for client in (*trusted, stranger)] == [True] * 3 + [False]
 
 
-def test_a_node_starts_with_a_certificate_that_has_the_subject_of_its_authority() -> None:
+def test_a_node_starts_if_its_certificate_and_ca_share_a_subject() -> None:
     own = Holder(AUTHORITY.subject, AUTHORITY)
     check_start(keys_of(own)._replace(truststore_certificates=AUTHORITY.certificate))
 
 
-def test_a_node_starts_if_another_trusted_authority_has_the_subject_of_its_own() -> None:
+def test_a_node_starts_if_another_trusted_ca_shares_a_subject_with_its_own_ca() -> None:
     check_start(trusting(Holder(AUTHORITY.subject, is_authority=True), AUTHORITY))
 
 
-def test_a_node_does_not_trust_its_certificate_because_of_the_name_of_the_issuer_alone() -> None:
+def test_a_matching_issuer_name_is_not_enough_for_a_node_to_trust_its_certificate() -> None:
     with pytest.raises(TlsError, match="can't connect to each other"):
         check_start(trusting(*(Holder(AUTHORITY.subject, is_authority=True) for _ in range(2))))
 
 
-def test_one_self_signed_store_serves_for_key_and_trust(tmp_path: Path) -> None:
+def test_one_self_signed_store_can_be_both_key_store_and_trust_store(tmp_path: Path) -> None:
     path = str(write_store(tmp_path / "store", Holder(common_name(b"node"))))
     check_start(TlsSettings(path, "secret", truststore_location=path, truststore_password="secret"))
 
 
 @pytest.mark.parametrize("continuation", ["\\\n", " \\\n    "])
-def test_pem_in_properties_may_have_lines_that_are_joined_by_backslashes(continuation: str) -> None:
+def test_pem_in_properties_may_use_backslash_line_continuations(continuation: str) -> None:
     texts = {
         "keystore_key": NODE.key_pem,
         "keystore_certificate_chain": NODE.certificate + AUTHORITY.certificate,
@@ -144,7 +144,7 @@ def test_pem_in_properties_may_have_lines_that_are_joined_by_backslashes(continu
     check_start(TlsSettings(**parse_properties(file.encode())))  # type: ignore[arg-type]
 
 
-def test_a_key_store_is_read_by_a_python_without_files_in_memory(
+def test_a_key_store_can_be_read_on_a_python_without_in_memory_files(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delattr(os, "memfd_create", raising=False)

@@ -1,4 +1,4 @@
-"""Reading, validating and updating the header of a batch."""
+"""Tests for reading, validating and updating record batch headers."""
 
 import pytest
 from hypothesis import given, settings
@@ -33,7 +33,7 @@ def a_batch(count: int = 3, base_offset: int = 0) -> bytearray:
     )
 
 
-def test_the_header_has_the_values_of_the_built_batch() -> None:
+def test_the_header_matches_the_batch_that_was_built() -> None:
     header = read_header(a_batch(base_offset=5))
     assert (header.base_offset, header.last_offset, header.record_count) == (5, 7, 3)
     assert (header.producer_id, header.producer_epoch, header.base_sequence) == (7, 2, 10)
@@ -94,7 +94,7 @@ def test_a_batch_smaller_than_its_header_is_corrupt() -> None:
         list(batches(batch))
 
 
-def test_an_unknown_magic_is_corrupt_and_so_is_a_batch_that_only_looks_old() -> None:
+def test_an_unknown_magic_or_a_falsely_legacy_magic_marks_a_batch_as_corrupt() -> None:
     batch = a_batch()
     batch[16] = 3
     with pytest.raises(CorruptBatch, match="Invalid magic found in record: 3"):
@@ -104,7 +104,7 @@ def test_an_unknown_magic_is_corrupt_and_so_is_a_batch_that_only_looks_old() -> 
         list(batches(batch))
 
 
-def test_sequence_numbers_wrap_after_the_largest() -> None:
+def test_sequence_numbers_wrap_around_at_the_maximum() -> None:
     assert add_to_sequence(0x7FFFFFFF, 1) == 0
     assert add_to_sequence(0x7FFFFFFE, 3) == 1
     assert add_to_sequence(5, 0) == 5

@@ -1,4 +1,4 @@
-"""Control batches: transaction markers and control records of the quorum."""
+"""Tests for control batches: transaction markers and quorum control records."""
 
 import pytest
 
@@ -38,7 +38,7 @@ def test_an_empty_control_batch_has_no_marker() -> None:
     assert end_transaction(emptied, 0, read_header(emptied)) is None
 
 
-def test_a_marker_of_a_newer_version_can_be_decoded() -> None:
+def test_a_marker_with_a_newer_version_can_be_decoded() -> None:
     value = (3).to_bytes(2, "big") + (12).to_bytes(4, "big") + b"more"
     batch = a_control_batch(control_key(ControlType.ABORT), value)
     assert end_transaction(batch, 0, read_header(batch)) == EndTransactionMarker(False, 12)
@@ -58,11 +58,11 @@ def test_a_marker_of_a_newer_version_can_be_decoded() -> None:
         ),
     ],
 )
-def test_an_invalid_marker_is_refused(key: bytes, value: bytes, message: str) -> None:
+def test_an_invalid_marker_is_rejected(key: bytes, value: bytes, message: str) -> None:
     batch = a_control_batch(key, value)
     with pytest.raises(InvalidRecord, match=message):
         end_transaction(batch, 0, read_header(batch))
 
 
-def test_unknown_control_types_are_unknown() -> None:
+def test_an_unrecognized_control_type_decodes_as_unknown() -> None:
     assert control_type(Record(0, 0, b"\0\0\0\x63", b"")) is ControlType.UNKNOWN

@@ -1,4 +1,4 @@
-"""The checksum, and its quick import."""
+"""Tests for the CRC32C checksum and its fast import."""
 
 import subprocess
 import sys
@@ -14,7 +14,7 @@ def test_the_checksum_accepts_any_buffer() -> None:
     assert crc32c(memoryview(bytearray(b"0123456789"))[1:]) == crc32c(b"123456789")
 
 
-def test_the_package_around_the_extension_is_not_imported() -> None:
+def test_the_extension_is_imported_without_its_parent_package() -> None:
     found = subprocess.run(
         [
             sys.executable,

@@ -1,4 +1,4 @@
-"""The scan of records, in its compiled and its interpreted form."""
+"""Tests for the compiled and interpreted forms of the record scanner."""
 
 from typing import Any
 
@@ -70,7 +70,7 @@ def test_both_forms_find_the_timestamps_and_null_keys_of_valid_records(content: 
 @given(
     _RECORDS, st.lists(_DAMAGE, max_size=2), st.sampled_from([0, 0, 0, 1, -1]), st.sampled_from([40, 2**31])
 )
-def test_both_forms_have_the_same_result_for_damaged_records(
+def test_both_forms_agree_on_corrupt_records(
     content: list[Any], damages: list[Any], count_error: int, size_max: int
 ) -> None:
     assert record_scan.RecordScan is not _INTERPRETED.RecordScan
@@ -114,7 +114,7 @@ def found_spans(form: Any, data: bytes, count: int) -> list[tuple[object, ...]] 
 @needs_compiled
 @settings(max_examples=200, deadline=None)
 @given(_RECORDS, st.lists(_DAMAGE, max_size=2))
-def test_both_forms_find_the_same_parts_of_damaged_records(content: list[Any], damages: list[Any]) -> None:
+def test_both_forms_find_the_same_spans_in_corrupt_records(content: list[Any], damages: list[Any]) -> None:
     arguments = damaged(content, damages), len(content)
     assert found_spans(record_spans, *arguments) == found_spans(
         interpreted(record_spans.__name__), *arguments

@@ -1,4 +1,4 @@
-"""Encoding and decoding the records of a batch. Inconsistent data is refused."""
+"""Tests for encoding and decoding the records in a batch, and for rejecting inconsistent data."""
 
 import pytest
 from hypothesis import given, settings
@@ -70,7 +70,7 @@ def test_offsets_may_have_gaps_and_the_last_offset_may_be_kept() -> None:
     assert read_header(batch).last_offset == 20
 
 
-def test_with_log_append_time_all_records_have_the_timestamp_of_the_batch() -> None:
+def test_with_log_append_time_all_records_use_the_batch_timestamp() -> None:
     batch = build_batch(
         [Record(0, 5, None, b"a"), Record(1, 6, None, b"b")],
         timestamp_type=LOG_APPEND_TIME,
@@ -102,21 +102,21 @@ def test_an_empty_batch_keeps_offsets_producer_and_sequence() -> None:
     assert read(empty_batch(header)) == []
 
 
-def test_data_after_the_last_record_is_refused() -> None:
+def test_data_after_the_last_record_is_rejected() -> None:
     batch = build_batch([Record(0, 0, None, b"v")])
     batch, header = with_section(bytes(batch[HEADER_SIZE:]) + b"\0")
     with pytest.raises(InvalidRecord, match="records still remaining in file"):
         list(records(batch, 0, header))
 
 
-def test_a_batch_with_missing_records_is_refused() -> None:
+def test_a_batch_with_missing_records_is_rejected() -> None:
     batch = build_batch([Record(0, 0, None, b"v")])
     batch, header = with_section(bytes(batch[HEADER_SIZE:]), count=2)
     with pytest.raises(InvalidRecord, match="premature EOF reached"):
         list(records(batch, 0, header))
 
 
-def test_a_negative_count_is_refused() -> None:
+def test_a_negative_record_count_is_rejected() -> None:
     batch, header = with_section(b"", count=-1)
     with pytest.raises(InvalidRecord, match="Found invalid record count -1 in magic v2 batch"):
         list(records(batch, 0, header))
@@ -143,7 +143,7 @@ def test_a_negative_count_is_refused() -> None:
         (bytes([2 * 10, 0, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 1, 1, 0]), "EOF|structure"),
     ],
 )
-def test_an_inconsistent_record_is_refused(section: bytes, message: str) -> None:
+def test_an_inconsistent_record_is_rejected(section: bytes, message: str) -> None:
     batch, header = with_section(section)
     with pytest.raises(InvalidRecord, match=message):
         list(records(batch, 0, header))
@@ -151,7 +151,7 @@ def test_an_inconsistent_record_is_refused(section: bytes, message: str) -> None
 
 @settings(deadline=None)
 @given(some_records, st.data())
-def test_damaged_data_gives_records_or_an_invalid_record_error(
+def test_corrupt_data_either_decodes_or_raises_an_invalid_record_error(
     content: list[Record], data: st.DataObject
 ) -> None:
     batch = build_batch(content)
@@ -166,7 +166,7 @@ def test_damaged_data_gives_records_or_an_invalid_record_error(
     assert len(found) == len(content)
 
 
-def test_the_error_for_an_unknown_codec_names_it() -> None:
+def test_an_unknown_codec_is_named_in_the_error() -> None:
     batch = build_batch([Record(0, 0, None, b"v")])
     batch[22] |= 5
     seal(batch, 0, len(batch))

@@ -1,1 +1,1 @@
-"""Tests of all messages in all versions, also against kio and Apache Kafka's classes."""
+"""Tests for every message version, including comparisons with kio and Apache Kafka's classes."""

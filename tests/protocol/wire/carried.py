@@ -1,4 +1,4 @@
-"""The fields that exist in a version of a request."""
+"""Determines which fields exist in a given request version."""
 
 from collections.abc import Iterator, Mapping
 from functools import cache

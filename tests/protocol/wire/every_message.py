@@ -1,4 +1,4 @@
-"""All message classes with their names in Kafka."""
+"""Lists every message class with its name in Kafka."""
 
 import re
 import sys

@@ -29,7 +29,7 @@ def test_kafka_has_the_same_defaults(message: type[Message], kafka: Ask) -> None
 
 
 @each_message
-def test_kafka_refuses_the_same_fields(message: type[Message], kafka: Ask) -> None:
+def test_kafka_rejects_the_same_fields(message: type[Message], kafka: Ask) -> None:
     """Encode messages of the newest version with few fields set in every older version."""
     newest = message.VERSIONS[1]
     for version in versions(message):

@@ -1,6 +1,6 @@
-"""kio, an independent codec, reads what ours write and writes the same bytes.
+"""The independent codec kio reads what our codec writes, and writes the same bytes.
 
-It has the schemas of Kafka 4.3. Only `test_against_kafka` compares newer versions.
+kio ships the Kafka 4.3 schemas, so only `test_against_kafka` compares newer versions.
 """
 
 import io

@@ -1,4 +1,4 @@
-"""The index of messages and their classes."""
+"""Tests for the index of messages and their classes."""
 
 import subprocess
 import sys
@@ -19,7 +19,7 @@ from ottla.protocol.wire.index import BY_KEY, CONTROL_RECORDS, COORDINATOR_RECOR
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 
-def test_every_api_has_its_classes() -> None:
+def test_every_api_maps_to_its_message_classes() -> None:
     for name, api in REQUESTS.items():
         request, response = request_class(api.key), response_class(api.key)
         assert request.__name__.lower() == name.replace("_", "") + "request"
@@ -28,7 +28,7 @@ def test_every_api_has_its_classes() -> None:
         assert BY_KEY[api.key] is api
 
 
-def test_every_record_type_has_its_class() -> None:
+def test_every_record_type_maps_to_its_class() -> None:
     assert [metadata_record_class(type_).KEY for type_ in METADATA_RECORDS] == list(METADATA_RECORDS)
     assert control_record_class(6).__name__ == "VotersRecord"
     assert all(control_record_class(type_) for type_ in CONTROL_RECORDS)
@@ -37,17 +37,17 @@ def test_every_record_type_has_its_class() -> None:
         assert [coordinator_value_class(family, type_).KEY for type_ in records] == list(records)
 
 
-def test_an_unstable_version_is_known_but_not_offered() -> None:
+def test_an_unstable_version_is_known_but_not_advertised() -> None:
     assert REQUESTS["init_producer_id"].versions == (0, 5)
     assert request_class(22).VERSIONS[1] == 6
 
 
-def test_the_error_for_an_unknown_number_names_it() -> None:
+def test_an_unknown_number_is_named_in_the_error() -> None:
     with pytest.raises(UnsupportedVersion, match="api key 4711"):
         request_class(4711)
 
 
-def test_the_index_imports_no_message() -> None:
+def test_the_index_does_not_import_any_message_modules() -> None:
     source = Path(ottla.protocol.wire.catalogue.__file__).parents[3]
     program = "import sys, ottla.protocol.wire.catalogue; print(*sys.modules)"
     command = [sys.executable, "-c", program]

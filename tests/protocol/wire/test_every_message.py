@@ -1,4 +1,4 @@
-"""All messages in all versions can be encoded and decoded, and invalid data is refused."""
+"""Every version of every message can be encoded and decoded, and invalid data is rejected."""
 
 import random
 from contextlib import suppress
@@ -15,7 +15,7 @@ each_message = pytest.mark.parametrize("message", EVERY_MESSAGE, ids=lambda mess
 
 
 @each_message
-def test_written_data_can_be_read_again(message: type[Message]) -> None:
+def test_every_message_survives_a_round_trip(message: type[Message]) -> None:
     for version in versions(message):
         for seed in range(4):
             sent = invented(message, version, seed)
@@ -27,7 +27,7 @@ def test_written_data_can_be_read_again(message: type[Message]) -> None:
 
 @each_message
 @pytest.mark.parametrize("sizes", [60, pytest.param(10**9, marks=pytest.mark.slow)])
-def test_an_incomplete_message_is_refused(message: type[Message], sizes: int) -> None:
+def test_an_incomplete_message_is_rejected(message: type[Message], sizes: int) -> None:
     for version in versions(message):
         data = written(invented(message, version, 0), version)
         for size in random.Random(version).sample(range(len(data)), min(len(data), sizes)):
@@ -36,7 +36,7 @@ def test_an_incomplete_message_is_refused(message: type[Message], sizes: int) ->
 
 
 @each_message
-def test_damaged_data_gives_a_message_or_a_protocol_error(message: type[Message]) -> None:
+def test_corrupt_data_either_decodes_or_raises_a_protocol_error(message: type[Message]) -> None:
     chance = random.Random(message.__name__)
     for version in versions(message):
         data = bytearray(written(invented(message, version, 1), version))
@@ -59,7 +59,7 @@ def test_unknown_tags_are_skipped(message: type[Message]) -> None:
 
 
 @each_message
-def test_a_version_that_does_not_exist_is_refused(message: type[Message]) -> None:
+def test_a_nonexistent_version_is_rejected(message: type[Message]) -> None:
     low, high = message.VERSIONS
     for version in (low - 1, high + 1):
         with pytest.raises(UnsupportedVersion, match=f"Can't read version {version} of {message.__name__}"):

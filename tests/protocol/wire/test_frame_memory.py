@@ -1,4 +1,4 @@
-"""Buffers of large frames are reused, but never while a view of them exists."""
+"""Large frame buffers are reused, but never while a view of them exists."""
 
 from ottla.protocol.wire.frame_memory import FrameMemory
 

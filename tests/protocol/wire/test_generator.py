@@ -1,4 +1,4 @@
-"""The generator of message classes."""
+"""Tests for the message class generator."""
 
 import pytest
 from tools.messages.__main__ import differences, output
@@ -44,14 +44,14 @@ def test_versions_with_the_same_lines_share_a_branch() -> None:
     assert code(branches) == ["if version >= 3:", "    new", "else:", "    old"]
 
 
-def test_a_branch_without_lines_is_left_out() -> None:
+def test_an_empty_branch_is_omitted() -> None:
     middle = by_version(Versions(0, 9), lambda version: ["only"] * (3 <= version <= 5))
     assert code(middle) == ["if 3 <= version <= 5:", "    only"]
     oldest = by_version(Versions(0, 9), lambda version: ["only"] * (version <= 5))
     assert code(oldest) == ["if version <= 5:", "    only"]
 
 
-def test_branches_at_the_same_versions_are_joined() -> None:
+def test_branches_for_the_same_versions_are_merged() -> None:
     def flexible(version: int) -> list[str]:
         return ["compact"] if version >= 4 else ["plain"]
 
@@ -73,7 +73,7 @@ def test_branches_at_the_same_versions_are_joined() -> None:
     ]
 
 
-def test_a_line_that_is_too_long_is_broken() -> None:
+def test_an_overlong_line_is_wrapped() -> None:
     name = "a_field_with_quite_a_long_name_that_goes_on_and_on"
     assert wrapped(f"it.{name} = source.int32()") == [f"it.{name} = source.int32()"]
     assert wrapped(f"it.{name} = [{name}.read(source, version) for _ in range(source.array(1))]") == [

@@ -34,7 +34,7 @@ def test_a_request_header_survives_encoding_and_decoding(
 
 
 @pytest.mark.parametrize("version", [3, 4])
-def test_a_request_header_matches_the_definition_of_kafka(version: int) -> None:
+def test_a_request_header_matches_the_kafka_definition(version: int) -> None:
     ours, generated = bytearray(), bytearray()
     put_request_header(ours, HEARTBEAT, version, 7, "me")
     header = RequestHeader(
@@ -45,13 +45,13 @@ def test_a_request_header_matches_the_definition_of_kafka(version: int) -> None:
 
 
 @pytest.mark.parametrize("version", [0, 1])
-def test_a_response_header_matches_the_definition_of_kafka(version: int) -> None:
+def test_a_response_header_matches_the_kafka_definition(version: int) -> None:
     generated = bytearray()
     ResponseHeader(correlation_id=7).write(generated, version)
     assert read_response_header(bytes(generated), version) == (7, len(generated))
 
 
-def test_header_versions_follow_the_flexibility_of_the_api() -> None:
+def test_the_header_version_depends_on_whether_the_api_version_is_flexible() -> None:
     assert request_header_version(HEARTBEAT, 3) == 1
     assert request_header_version(HEARTBEAT, 4) == 2
     assert response_header_version(HEARTBEAT, 3) == 0
@@ -70,7 +70,7 @@ def test_unknown_tags_in_a_request_header_are_skipped() -> None:
     assert read_header(tagged + b"body").body_at == len(tagged)
 
 
-def test_the_error_for_an_unknown_api_key_names_it() -> None:
+def test_an_unknown_api_key_is_named_in_the_error() -> None:
     with pytest.raises(UnsupportedVersion, match="4711"):
         read_header(b"\x12\x67\x00\x00\x00\x00\x00\x01\xff\xff")
     with pytest.raises(UnsupportedVersion, match="4711"):
@@ -78,7 +78,7 @@ def test_the_error_for_an_unknown_api_key_names_it() -> None:
 
 
 @pytest.mark.parametrize("client_id", ["me", None])
-def test_an_incomplete_header_is_refused(client_id: str | None) -> None:
+def test_an_incomplete_header_is_rejected(client_id: str | None) -> None:
     out = bytearray()
     put_request_header(out, HEARTBEAT, 4, 7, client_id)
     for size in range(len(out)):

@@ -1,4 +1,4 @@
-"""Comparison, text, defaults and errors of messages."""
+"""Tests for message equality, repr, defaults and errors."""
 
 import pytest
 
@@ -16,12 +16,12 @@ def test_messages_with_equal_fields_are_equal() -> None:
     assert HeartbeatRequest() != MetadataRequest()
 
 
-def test_a_message_shows_its_fields() -> None:
+def test_a_message_repr_shows_its_fields() -> None:
     text = repr(OffsetCommitRequestTopic(name="a"))
     assert text.startswith("OffsetCommitRequestTopic(name='a', topic_id=")
 
 
-def test_a_message_has_no_hash() -> None:
+def test_messages_are_unhashable() -> None:
     with pytest.raises(TypeError):
         hash(HeartbeatRequest())
 
@@ -31,14 +31,14 @@ def test_messages_do_not_share_lists_and_structs() -> None:
     assert FetchRequest().replica_state is not FetchRequest().replica_state
 
 
-def test_the_error_for_a_field_that_the_version_does_not_have_names_it() -> None:
+def test_a_field_missing_from_the_version_is_named_in_the_error() -> None:
     with pytest.raises(UnsupportedVersion, match="non-default groupInstanceId at version 2"):
         HeartbeatRequest(group_instance_id="static").write(bytearray(), 2)
     with pytest.raises(UnsupportedVersion, match="non-default replicaState at version 14"):
         FetchRequest(replica_state=ReplicaState(replica_id=1)).write(bytearray(), 14)
 
 
-def test_the_error_for_a_null_that_the_version_does_not_allow_names_the_field() -> None:
+def test_a_null_in_a_non_nullable_field_is_reported_with_the_field_name() -> None:
     with pytest.raises(UnsupportedVersion, match="null topics at version 0"):
         MetadataRequest(topics=None).write(bytearray(), 0)
 

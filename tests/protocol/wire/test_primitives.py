@@ -1,4 +1,4 @@
-"""Encoding and decoding of primitive types. Data that exceeds its frame is refused."""
+"""Tests for encoding and decoding primitive types, and for rejecting data that overruns its frame."""
 
 from collections.abc import Callable
 from struct import Struct
@@ -66,12 +66,12 @@ def test_varints_match_the_protocol_guide() -> None:
 
 
 @pytest.mark.parametrize("data", [b"\x80" * 5 + b"\x01", b"\xff\xff\xff\xff\x1f", b"\x80", b""])
-def test_a_varint_of_more_than_32_bits_or_without_an_end_is_refused(data: bytes) -> None:
+def test_an_oversized_or_unterminated_varint_is_rejected(data: bytes) -> None:
     with pytest.raises(ProtocolError):
         Reader(data).unsigned_varint()
 
 
-def test_a_varlong_of_more_than_64_bits_is_refused() -> None:
+def test_a_varlong_longer_than_64_bits_is_rejected() -> None:
     with pytest.raises(InvalidRecord):
         read_varlong(b"\xff" * 10 + b"\x01", 0)
 
@@ -122,13 +122,13 @@ def test_records_are_a_view_of_the_frame() -> None:
         Reader.compact_records,
     ],
 )
-def test_null_is_refused_for_required_fields(read: Callable[[Reader], object]) -> None:
+def test_null_is_rejected_for_required_fields(read: Callable[[Reader], object]) -> None:
     null = b"\0" if "compact" in read.__name__ else b"\xff" * 4
     with pytest.raises(ProtocolError, match="null"):
         read(Reader(null))
 
 
-def test_an_array_that_may_not_be_null_is_refused() -> None:
+def test_null_is_rejected_for_a_non_nullable_array() -> None:
     with pytest.raises(ProtocolError, match="null"):
         Reader(b"\xff" * 4).array(1)
     with pytest.raises(ProtocolError, match="null"):
@@ -157,17 +157,19 @@ def test_an_array_that_may_not_be_null_is_refused() -> None:
         (Reader.skip_tags, b"\x01\x00\x03ab"),
     ],
 )
-def test_a_length_past_the_end_of_the_frame_is_refused(read: Callable[[Reader], object], data: bytes) -> None:
+def test_a_length_past_the_end_of_the_frame_is_rejected(
+    read: Callable[[Reader], object], data: bytes
+) -> None:
     with pytest.raises(ProtocolError, match="bytes announced"):
         read(Reader(data))
 
 
-def test_fields_of_fixed_size_past_the_end_are_refused() -> None:
+def test_fixed_size_fields_past_the_end_of_the_frame_are_rejected() -> None:
     with pytest.raises(ProtocolError, match="12 bytes announced, 8 left"):
         Reader(bytes(8)).unpack(Struct(">iq"))
 
 
-def test_an_array_that_is_longer_than_the_frame_is_refused_before_it_is_created() -> None:
+def test_an_array_longer_than_the_frame_is_rejected_before_allocation() -> None:
     with pytest.raises(ProtocolError, match="bytes announced"):
         Reader(b"\x7f\xff\xff\xff" + bytes(100)).array(1)
     with pytest.raises(ProtocolError, match="bytes announced"):
@@ -175,7 +177,7 @@ def test_an_array_that_is_longer_than_the_frame_is_refused_before_it_is_created(
     assert Reader(put(put_compact_array, 25) + bytes(100)).compact_array(4) == 25
 
 
-def test_the_arrays_of_a_frame_share_one_limit() -> None:
+def test_all_arrays_in_a_frame_share_one_limit() -> None:
     source = Reader(bytes(8) + bytes(100), elements_max=5)
     source.frame = memoryview(put(put_compact_array, 3) * 2 + bytes(100))
     assert source.compact_array(1) == 3
@@ -183,12 +185,12 @@ def test_the_arrays_of_a_frame_share_one_limit() -> None:
         source.compact_array(1)
 
 
-def test_a_frame_with_many_unknown_tags_is_refused_before_they_are_read() -> None:
+def test_a_frame_with_too_many_unknown_tags_is_rejected_before_they_are_read() -> None:
     with pytest.raises(ProtocolError, match="too many elements"):
         Reader(put(put_unsigned_varint, 10_001)).skip_tags()
 
 
-def test_a_string_longer_than_16_bits_is_refused_in_the_compact_form_too() -> None:
+def test_the_16_bit_length_limit_also_applies_to_compact_strings() -> None:
     with pytest.raises(ProtocolError):
         Reader(put(put_unsigned_varint, 0x8001) + b"x" * 0x8000).compact_string()
     assert Reader(put(put_unsigned_varint, 0x8000) + b"x" * 0x7FFF).compact_string() == "x" * 0x7FFF
@@ -198,12 +200,12 @@ def test_invalid_utf8_in_a_string_is_replaced() -> None:
     assert Reader(b"\x05caf\xe9").compact_string() == "caf\ufffd"
 
 
-def test_a_string_that_is_too_long_after_replacing_invalid_utf8_is_refused() -> None:
+def test_a_string_that_is_too_long_after_replacing_invalid_utf8_is_rejected() -> None:
     with pytest.raises(ProtocolError, match="too long"):
         Reader(put(put_unsigned_varint, 11_001) + b"\xff" * 11_000).compact_string()
 
 
-def test_increasing_tags_are_skipped() -> None:
+def test_tags_in_ascending_order_are_skipped() -> None:
     data = put(put_tags, [(0, bytearray(b"a")), (7, bytearray()), (300, bytearray(b"long" * 50))])
     source = Reader(data + b"rest")
     source.skip_tags()
@@ -217,7 +219,7 @@ def test_tags_are_accepted_in_any_order(tags: list[int]) -> None:
     assert not source.remaining
 
 
-def test_a_tagged_field_longer_than_its_content_is_refused() -> None:
+def test_a_tagged_field_longer_than_its_content_is_rejected() -> None:
     source = Reader(b"\x05\x02ab")
     _, end = source.next_tag()
     with pytest.raises(ProtocolError, match="2 bytes longer"):

@@ -1,4 +1,4 @@
-"""Encoding and decoding of metadata records and coordinator records."""
+"""Tests for encoding and decoding metadata records and coordinator records."""
 
 import pytest
 
@@ -41,7 +41,7 @@ def test_a_record_without_fields_is_four_bytes() -> None:
         (b"", ProtocolError, "bytes announced"),
     ],
 )
-def test_the_error_for_an_invalid_metadata_record_has_the_reason(
+def test_an_invalid_metadata_record_is_rejected_with_a_reason(
     value: bytes, error: type[Exception], text: str
 ) -> None:
     with pytest.raises(error, match=text):
@@ -70,13 +70,13 @@ def test_a_coordinator_value_starts_with_its_version(version: int) -> None:
         (b"\x00", ProtocolError, "bytes announced"),
     ],
 )
-def test_the_error_for_an_invalid_coordinator_key_has_the_reason(
+def test_an_invalid_coordinator_key_is_rejected_with_a_reason(
     key: bytes, error: type[Exception], text: str
 ) -> None:
     with pytest.raises(error, match=text):
         decode_coordinator_key("group", key)
 
 
-def test_the_error_for_an_unknown_value_version_names_it() -> None:
+def test_an_unknown_value_version_is_named_in_the_error() -> None:
     with pytest.raises(UnsupportedVersion, match="version 9 of OffsetCommitValue"):
         decode_coordinator_value("group", OffsetCommitKey.KEY, b"\x00\x09")

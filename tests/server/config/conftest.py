@@ -1,4 +1,4 @@
-"""Kafka's own configuration classes, in one Java process for all tests of a worker."""
+"""Runs Kafka's own configuration classes in one Java process per test worker."""
 
 import json
 import subprocess

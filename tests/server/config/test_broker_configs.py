@@ -1,4 +1,4 @@
-"""The layers of a broker's configuration, and the validation of changes."""
+"""Tests for broker configuration precedence and for validating changes."""
 
 from collections.abc import Mapping
 
@@ -53,7 +53,7 @@ def test_a_dynamic_configuration_overrides_its_synonyms_in_other_units() -> None
     assert not configs.values.is_given("log.retention.minutes")
 
 
-def test_callbacks_get_the_current_values_and_each_change() -> None:
+def test_callbacks_receive_the_current_values_and_each_change() -> None:
     told: list[int] = []
     configs = broker()
 
@@ -122,7 +122,7 @@ def test_configuration_providers_of_a_listener_are_validated() -> None:
         check_dynamic({"listener.name.internal.config.providers": "a,,b"}, per_broker=True)
 
 
-def test_a_dynamic_list_with_duplicates_is_refused() -> None:
+def test_a_dynamic_list_with_duplicates_is_rejected() -> None:
     with pytest.raises(ConfigException, match=r"^Configuration 'listeners' values must not be duplicated\.$"):
         check_dynamic({"listeners": "a,a"}, per_broker=True)
 

@@ -29,19 +29,19 @@ def test_the_generated_table_is_up_to_date() -> None:
     assert TABLE.read_text() == output(KAFKA_LIB)[TABLE]
 
 
-def test_all_keys_of_kafka_are_defined() -> None:
+def test_all_kafka_settings_are_defined() -> None:
     assert [len(each) for each in (BROKER, TOPIC, GROUP, CLIENT_METRICS)] == [379, 38, 27, 3]
 
 
 @every
-def test_a_default_is_a_valid_value_that_prints_as_it_was(definitions: Definitions) -> None:
+def test_every_default_is_valid_and_survives_a_parse_and_format_round_trip(definitions: Definitions) -> None:
     for key in definitions:
         if key.default is not None:
             assert value_text(key.parse(key.default)) == key.default
 
 
 @every
-def test_keys_are_found_by_name(definitions: Definitions) -> None:
+def test_settings_can_be_looked_up_by_name(definitions: Definitions) -> None:
     assert [definitions[name].name for name in definitions.names()] == [key.name for key in definitions]
 
 
@@ -50,7 +50,7 @@ def test_a_password_is_sensitive() -> None:
     assert not BROKER["num.partitions"].is_sensitive
 
 
-def test_the_error_is_about_the_first_invalid_key_in_the_order_of_definition() -> None:
+def test_the_error_names_the_first_invalid_setting_in_definition_order() -> None:
     given = {"log.flush.interval.messages": "0", "message.max.bytes": "-1", "node.id": "x"}
     with pytest.raises(ConfigException, match=r"message\.max\.bytes"):
         BROKER.check(given)
@@ -61,19 +61,19 @@ def test_duplicates_in_a_list_of_choices_are_dropped() -> None:
 
 
 @pytest.mark.parametrize("topic_name", TOPIC_SYNONYMS)
-def test_the_default_of_a_topic_is_that_of_the_broker(topic_name: str) -> None:
+def test_topic_defaults_match_broker_defaults(topic_name: str) -> None:
     topic, (broker_name, factor) = TOPIC[topic_name], TOPIC_SYNONYMS[topic_name][-1]
     assert _in_units(BROKER[broker_name], factor) == topic.default
 
 
 @pytest.mark.parametrize("group_name", OF_BROKERS)
-def test_the_default_of_a_group_is_that_of_the_broker(group_name: str) -> None:
+def test_group_defaults_match_broker_defaults(group_name: str) -> None:
     broker_name = GROUP_SYNONYMS[group_name]
     assert broker_name is not None
     assert BROKER[broker_name].default == GROUP[group_name].default
 
 
-def test_a_given_value_overrides_the_default() -> None:
+def test_an_explicit_value_overrides_the_default() -> None:
     values = BrokerValues({"num.partitions": " 7 "})
     assert (values.number("num.partitions"), values.number("default.replication.factor")) == (7, 1)
 

@@ -1,4 +1,4 @@
-"""Configurations in responses to DescribeConfigs."""
+"""Tests for the configs in DescribeConfigs responses."""
 
 from ottla.server.config.broker_configs import BrokerConfigs
 from ottla.server.config.describing import describe_topic
@@ -41,6 +41,6 @@ LISTED_BY_KAFKA = [
 """What DescribeConfigs of a topic returned from Apache Kafka 4.3.1, in this order."""
 
 
-def test_the_configurations_of_a_topic_have_the_order_of_kafka() -> None:
+def test_topic_configs_are_listed_in_the_same_order_as_in_kafka() -> None:
     listed = [config.name for config in describe_topic(BrokerConfigs({}), {})]
     assert [name for name in listed if name in LISTED_BY_KAFKA] == LISTED_BY_KAFKA

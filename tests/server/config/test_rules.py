@@ -49,17 +49,17 @@ def outcome(check: Callable[[], None]) -> str:
     return "ok"
 
 
-def test_an_unknown_name_is_refused() -> None:
+def test_an_unknown_config_name_is_rejected() -> None:
     with pytest.raises(ApiError, match=r"^Unknown topic config name: retention\.hours$"):
         check_topic({"retention.hours": "1"}, {}, {})
 
 
-def test_tiered_storage_is_refused() -> None:
+def test_tiered_storage_is_rejected() -> None:
     with pytest.raises(ConfigException, match="Tiered Storage functionality is disabled in the broker"):
         check_topic({"remote.storage.enable": "true"}, {}, {})
 
 
-def test_a_maximum_lag_below_the_brokers_minimum_is_refused() -> None:
+def test_a_maximum_lag_below_the_broker_minimum_is_rejected() -> None:
     with pytest.raises(ApiError, match=r"min.compaction.lag.ms \(9\) > max.compaction.lag.ms \(5\)"):
         check_topic({"max.compaction.lag.ms": "5"}, {}, {"min.compaction.lag.ms": "9"})
 
@@ -79,7 +79,7 @@ def test_kafka_accepts_the_same_topic_configurations(
 
 @pytest.mark.needs("kafka")
 @pytest.mark.parametrize("broker", BROKERS)
-def test_kafka_gives_topics_the_same_defaults(kafka: Ask, broker: dict[str, str]) -> None:
+def test_topic_defaults_match_kafka(kafka: Ask, broker: dict[str, str]) -> None:
     told: Mapping[str, str] = kafka("topic defaults", broker=MINIMAL | broker)
     ours = topic_defaults(BrokerValues(broker))
     assert told == {name: ours.get(name, TOPIC[name].default) for name in told}

@@ -1,4 +1,4 @@
-"""Each of Kafka's keys is in one table: supported, unsupported or ignored."""
+"""Each Kafka setting is listed in exactly one table: supported, unsupported or ignored."""
 
 from collections import Counter
 from itertools import chain
@@ -22,18 +22,18 @@ KINDS = {
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_every_key_is_in_exactly_one_table(kind: str) -> None:
+def test_every_setting_is_in_exactly_one_table(kind: str) -> None:
     definitions, supported, unsupported, ignored = KINDS[kind]
     placed = Counter(chain(supported, *unsupported.values(), *ignored.values()))
     assert placed == Counter(definitions.names())
 
 
-def test_every_dynamic_only_key_is_in_a_table() -> None:
+def test_every_dynamic_only_setting_is_in_a_table() -> None:
     only_altered = {name for name in DYNAMIC_BROKER.names() if name not in BROKER}
     assert only_altered == set(support.DYNAMIC_SUPPORTED)
 
 
-def test_a_key_of_an_unsupported_feature_is_refused_with_the_reason() -> None:
+def test_a_setting_for_an_unsupported_feature_is_rejected_with_a_reason() -> None:
     with pytest.raises(
         ConfigException, match=r"^transaction\.two\.phase\.commit\.enable can't be set: two-phase commit"
     ):
@@ -44,18 +44,18 @@ def test_the_default_of_an_unsupported_feature_is_accepted() -> None:
     check_supported({"ssl.protocol": "TLSv1.3", "sasl.kerberos.kinit.cmd": "/usr/bin/kinit"})
 
 
-def test_some_keys_can_not_be_set_for_single_listeners() -> None:
+def test_some_settings_cannot_be_set_per_listener() -> None:
     with pytest.raises(ConfigException, match=r"single listeners can't have their own max\.connections yet"):
         check_supported({"listener.name.internal.max.connections": "5"})
 
 
-def test_keys_of_encryption_and_logins_can_be_set_for_single_listeners() -> None:
+def test_tls_and_sasl_settings_can_be_set_per_listener() -> None:
     check_supported({"listener.name.internal.ssl.keystore.location": "/x"})
 
 
 @pytest.mark.parametrize("prefix", ["listener.name.x.", "listener.name.x.plain.", "scram-sha-256."])
 @pytest.mark.parametrize("key", [key.name for key in BROKER if key.type == "CLASS" and "sasl." in key.name])
-def test_a_java_class_for_logins_is_refused_with_any_prefix(prefix: str, key: str) -> None:
+def test_a_java_authentication_class_is_rejected_under_any_prefix(prefix: str, key: str) -> None:
     with pytest.raises(ConfigException, match=f"^{prefix}{key} can't be set: Java classes can't be loaded"):
         check_supported({prefix + key: "com.acme.Ldap"})
 
@@ -67,14 +67,16 @@ def test_a_java_class_for_logins_is_refused_with_any_prefix(prefix: str, key: st
         ("oauthbearer", "OAuthBearerValidatorCallbackHandler"),
     ],
 )
-def test_a_handler_of_kafka_is_accepted_only_for_its_own_mechanism(mechanism: str, handler: str) -> None:
+def test_a_built_in_kafka_handler_is_accepted_only_for_its_own_mechanism(
+    mechanism: str, handler: str
+) -> None:
     name = f"org.apache.kafka.common.security.{mechanism}.{handler}"
     check_supported({f"listener.name.x.{mechanism}.sasl.server.callback.handler.class": name})
     with pytest.raises(ConfigException):
         check_supported({"listener.name.x.gssapi.sasl.server.callback.handler.class": name})
 
 
-def test_ignored_keys_are_returned_with_the_reason() -> None:
+def test_ignored_settings_are_returned_with_a_reason() -> None:
     given = {"num.io.threads": "8", "num.network.threads": "3", "num.partitions": "1", "made.up": "x"}
     assert list(ignored_keys(given)) == [
         (["num.io.threads", "num.network.threads"], "Ottla uses one event loop instead of thread pools"),
@@ -90,7 +92,7 @@ def test_super_users_without_an_authorizer_are_ignored_with_the_reason() -> None
     assert not list(ignored_keys(given | {"authorizer.class.name": STANDARD_AUTHORIZER}))
 
 
-def test_the_right_name_is_suggested_for_a_misspelt_key() -> None:
+def test_a_misspelled_setting_produces_a_suggestion() -> None:
     assert list(ignored_keys({"log.retenton.hours": "1"})) == [
         (
             ["log.retenton.hours"],

@@ -1,4 +1,4 @@
-"""Defaults for topics in a broker's configuration."""
+"""Tests for topic defaults in the broker configuration."""
 
 import pytest
 
@@ -13,7 +13,7 @@ def defaults(**given: str) -> dict[str, str]:
     return topic_defaults(BrokerValues({name.replace("_", "."): value for name, value in given.items()}))
 
 
-def test_keys_without_a_broker_value_have_no_broker_default() -> None:
+def test_settings_not_set_on_the_broker_have_no_broker_default() -> None:
     assert defaults() == {}
 
 
@@ -30,7 +30,7 @@ def test_hours_and_minutes_become_milliseconds(given: dict[str, str], name: str,
     assert defaults(**given) == {name: str(value)}
 
 
-def test_the_finer_unit_has_priority() -> None:
+def test_the_finer_unit_takes_precedence() -> None:
     given = {"log_retention_ms": "1", "log_retention_minutes": "2", "log_retention_hours": "3"}
     assert defaults(**given) == {"retention.ms": "1"}
     given.pop("log_retention_ms")
@@ -42,7 +42,7 @@ def test_an_unlimited_retention_is_minus_one_in_every_unit(key: str) -> None:
     assert defaults(**{key: "-1"}) == {"retention.ms": "-1"}
 
 
-def test_logs_use_the_brokers_defaults() -> None:
+def test_logs_use_the_broker_defaults() -> None:
     given = defaults(log_segment_bytes="2000000", message_max_bytes="77", log_cleanup_policy="compact,delete")
     config = LogConfig.of(given)
     assert (config.segment_bytes, config.max_message_bytes) == (2_000_000, 77)

@@ -1,4 +1,4 @@
-"""Values are parsed and formatted like in Kafka."""
+"""Values are parsed and formatted as in Kafka."""
 
 import pytest
 from hypothesis import example, given, settings
@@ -13,20 +13,20 @@ from tests.server.config.strategies import WORDS
 TYPES = ("BOOLEAN", "STRING", "INT", "SHORT", "LONG", "DOUBLE", "LIST")
 
 
-def test_a_number_may_have_blanks_around_it_and_a_plus_before_it() -> None:
+def test_a_number_may_have_surrounding_whitespace_and_a_leading_plus_sign() -> None:
     assert parse_type("k", " +5\t", "INT") == 5
 
 
-def test_thousands_of_digits_are_not_a_number() -> None:
+def test_a_number_with_thousands_of_digits_is_rejected() -> None:
     with pytest.raises(ConfigException, match="Not a number of type LONG"):
         parse_type("k", "1" * 5000, "LONG")
 
 
-def test_an_empty_text_is_an_empty_list() -> None:
+def test_an_empty_string_parses_as_an_empty_list() -> None:
     assert parse_type("k", " ", "LIST") == ()
 
 
-def test_blanks_around_commas_are_removed() -> None:
+def test_whitespace_around_commas_is_stripped() -> None:
     assert parse_type("k", "a , b,c ", "LIST") == ("a", "b", "c")
 
 
@@ -45,7 +45,7 @@ def test_the_error_names_key_and_value() -> None:
 @example("DOUBLE", ".5f")
 @example("DOUBLE", "1d ")
 @example("LIST", "a\u00a0,b")
-def test_kafka_parses_every_text_to_the_same_value(kafka: Ask, type_: str, text: str) -> None:
+def test_kafka_parses_every_string_to_the_same_value(kafka: Ask, type_: str, text: str) -> None:
     response = kafka("parse", type=type_, value=text)
     try:
         ours = f"ok: {value_text(parse_type('some.key', text, type_))}"
@@ -57,6 +57,6 @@ def test_kafka_parses_every_text_to_the_same_value(kafka: Ask, type_: str, text:
 @pytest.mark.needs("kafka")
 @settings(max_examples=100, deadline=None)
 @given(st.integers(-(10**6), 10**6), st.integers(-12, 8))
-def test_kafka_formats_every_double_the_same(kafka: Ask, mantissa: int, exponent: int) -> None:
+def test_doubles_are_formatted_as_in_kafka(kafka: Ask, mantissa: int, exponent: int) -> None:
     value = float(f"{mantissa}e{exponent}")
     assert kafka("parse", type="DOUBLE", value=repr(value)) == f"ok: {double_text(value)}"

@@ -1,4 +1,4 @@
-"""An active controller with its log in memory, for tests of its decisions."""
+"""An active controller with an in-memory log, for testing its decisions."""
 
 from collections.abc import Mapping, Sequence
 from random import Random

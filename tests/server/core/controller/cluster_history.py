@@ -1,4 +1,4 @@
-"""Random histories of a cluster: faults and changes, then a time without faults, in which it must recover."""
+"""Generates random cluster histories: faults and changes, then a fault-free period for recovery."""
 
 from collections.abc import Callable
 from random import Random

@@ -1,4 +1,4 @@
-"""Apache Kafka's controller classes in one Java process, which all tests of a worker share."""
+"""Runs Apache Kafka's controller classes in one Java process per test worker."""
 
 import json
 import subprocess

@@ -1,4 +1,4 @@
-"""Short functions for requests, which return the important parts of the responses."""
+"""Helpers that send controller requests and return the relevant response fields."""
 
 from typing import Any
 

@@ -1,6 +1,6 @@
-"""A simulated broker with a replica of one partition. The controllers are real.
+"""A simulated broker that hosts one partition replica and talks to real controllers.
 
-It gets the metadata with a delay, but sees the logs of other brokers immediately.
+It receives metadata with a delay, but sees other brokers' logs immediately.
 """
 
 from typing import TYPE_CHECKING, Any

@@ -1,4 +1,4 @@
-"""The active controller and its log in simulated time. The next one has all committed records."""
+"""The active controller and its log, in simulated time. A successor inherits all committed records."""
 
 from collections.abc import Callable, Hashable
 from functools import partial

@@ -1,4 +1,4 @@
-"""CreateAcls and DeleteAcls."""
+"""Tests for CreateAcls and DeleteAcls."""
 
 from typing import Any
 
@@ -86,13 +86,13 @@ def test_an_acl_is_stored_once() -> None:
         ),
     ],
 )
-def test_an_invalid_acl_is_refused_without_affecting_others(changes: dict[str, Any], reason: str) -> None:
+def test_an_invalid_acl_is_rejected_without_affecting_others(changes: dict[str, Any], reason: str) -> None:
     cluster = Cluster(metadata_version.CIDR_ACLS)
     assert create(cluster, ALICE._replace(**changes), ALICE) == [(ErrorCode.INVALID_REQUEST, reason), OK]
     assert stored(cluster) == [ALICE]
 
 
-def test_ranges_of_addresses_need_a_new_metadata_version() -> None:
+def test_address_ranges_require_a_newer_metadata_version() -> None:
     refusal = "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher."
     office = ALICE._replace(host="10.0.0.0/8")
     assert create(Cluster(31), office) == [(ErrorCode.UNSUPPORTED_VERSION, refusal)]
@@ -114,7 +114,7 @@ def test_filters_may_overlap() -> None:
     assert stored(cluster) == []
 
 
-def test_match_finds_all_patterns_that_apply_to_a_name() -> None:
+def test_a_match_filter_finds_all_patterns_that_apply_to_a_name() -> None:
     cluster = Cluster()
     prefixed = ALICE._replace(resource_name="ord", pattern_type=PatternType.PREFIXED)
     others = [ALICE._replace(resource_name="ord"), prefixed._replace(resource_name="orders.")]
@@ -130,6 +130,6 @@ def test_match_finds_all_patterns_that_apply_to_a_name() -> None:
         ({"permission_type": 99}, "Unknown entryFilter."),
     ],
 )
-def test_a_filter_with_an_unknown_number_is_refused(filter_: dict[str, Any], reason: str) -> None:
+def test_a_filter_with_an_unknown_enum_value_is_rejected(filter_: dict[str, Any], reason: str) -> None:
     (result,) = delete(Cluster(), filter_)
     assert (result.error_code, result.error_message) == (ErrorCode.INVALID_REQUEST, reason)

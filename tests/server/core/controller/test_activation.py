@@ -1,4 +1,4 @@
-"""Activation, and the periodic tasks of the active controller."""
+"""Tests for controller activation and the active controller's periodic tasks."""
 
 from typing import Any
 
@@ -49,17 +49,17 @@ def test_an_empty_log_starts_with_the_bootstrap_records_in_one_transaction() -> 
     ]
 
 
-def test_bootstrap_records_have_no_transaction_below_the_level_for_transactions() -> None:
+def test_bootstrap_does_not_use_a_transaction_at_older_metadata_versions() -> None:
     assert kinds(Cluster(12).log) == ["FeatureLevelRecord"]
 
 
-def test_with_eligible_leader_replicas_min_insync_replicas_is_copied_into_the_log() -> None:
+def test_min_isr_is_copied_into_the_log_when_elr_is_enabled() -> None:
     log = Cluster(elr=True, min_insync_replicas=2).log
     expected = ConfigRecord(resource_type=4, resource_name="", name="min.insync.replicas", value="2")
     assert log[-2].message == expected
 
 
-def test_a_log_that_is_not_empty_gets_no_bootstrap_records() -> None:
+def test_a_non_empty_log_is_not_bootstrapped() -> None:
     state = replayed(FeatureLevelRecord(name="metadata.version", feature_level=25))
     assert activated(state) == []
 
@@ -87,7 +87,7 @@ def test_an_unfinished_bootstrap_is_aborted_and_written_again(level_was_written:
     ]
 
 
-def test_unfenced_brokers_get_a_new_session_and_fenced_ones_none() -> None:
+def test_only_unfenced_brokers_start_a_new_session() -> None:
     cluster = Cluster().start_brokers(1)
     cluster.register(2)
     cluster.soft, cluster.timers = SoftState(), {}
@@ -106,14 +106,14 @@ def test_a_killed_node_can_register_its_broker_immediately() -> None:
     assert cluster.register(1, incarnation_id=bytes(range(16))).error_code == 0
 
 
-def test_an_idle_log_gets_two_records_per_second() -> None:
+def test_two_no_op_records_per_second_are_appended_to_an_idle_log() -> None:
     cluster = Cluster()
     before = len(cluster.log)
     cluster.pass_ms(5_000)
     assert cluster.log[before:] == [MetadataRecord(NoOpRecord(), 0)] * 10
 
 
-def test_records_for_an_idle_log_can_be_disabled() -> None:
+def test_no_op_records_can_be_disabled() -> None:
     cluster = Cluster(max_idle_interval_ms=0)
     before = len(cluster.log)
     cluster.pass_ms(5_000)
@@ -170,7 +170,7 @@ def test_a_thousand_leaders_move_back_in_one_pass() -> None:
 
 
 @pytest.mark.parametrize(("allowed", "leader"), [("true", 2), ("false", -1)])
-def test_partitions_without_a_leader_get_an_unclean_one_if_their_topic_allows_it(
+def test_leaderless_partitions_elect_an_unclean_leader_if_their_topic_allows_it(
     allowed: str, leader: int
 ) -> None:
     cluster = Cluster().start_brokers(1, 2)

@@ -1,4 +1,4 @@
-"""AlterConfigs and IncrementalAlterConfigs."""
+"""Tests for AlterConfigs and IncrementalAlterConfigs."""
 
 from typing import Any
 
@@ -79,14 +79,14 @@ def test_append_and_subtract_change_a_list_starting_from_its_default(cluster: Cl
 
 
 @pytest.mark.parametrize(("op", "name"), [(APPEND, "APPEND"), (SUBTRACT, "SUBTRACT")])
-def test_append_is_refused_for_values_that_are_not_lists(cluster: Cluster, op: int, name: str) -> None:
+def test_append_is_rejected_for_values_that_are_not_lists(cluster: Cluster, op: int, name: str) -> None:
     assert alter(cluster, TOPIC, "foo", ("retention.ms", op, "1")) == (
         ErrorCode.INVALID_CONFIG,
         f"Can't {name} to key retention.ms because its type is not LIST.",
     )
 
 
-def test_an_unknown_operation_is_refused(cluster: Cluster) -> None:
+def test_an_unknown_operation_is_rejected(cluster: Cluster) -> None:
     assert alter(cluster, TOPIC, "foo", ("retention.ms", 9, "1"))[0] == ErrorCode.INVALID_REQUEST
 
 
@@ -107,7 +107,7 @@ def test_an_unchanged_value_is_written_only_for_brokers(cluster: Cluster) -> Non
     assert len(cluster.log) == records + 1
 
 
-def test_validating_only_changes_nothing(cluster: Cluster) -> None:
+def test_validate_only_changes_nothing(cluster: Cluster) -> None:
     assert alter(cluster, TOPIC, "foo", ("retention.ms", SET, "9"), validate_only=True) == OK
     assert overrides(cluster) == {"retention.ms": "1"}
 
@@ -141,14 +141,14 @@ def test_every_kind_of_resource_can_be_configured(cluster: Cluster, type_: int, 
         (0, "x", ErrorCode.UNSUPPORTED_VERSION, "Unknown resource type 0."),
     ],
 )
-def test_invalid_resources_are_refused(
+def test_invalid_resources_are_rejected(
     cluster: Cluster, type_: int, name: str, code: ErrorCode, message: str
 ) -> None:
     assert alter(cluster, type_, name, ("retention.ms", SET, "1")) == (code, message)
     assert replace(cluster, type_, name, retention_ms="1") == (code, message)
 
 
-def test_one_invalid_value_refuses_all_changes_of_the_resource(cluster: Cluster) -> None:
+def test_one_invalid_value_rejects_all_changes_to_the_resource(cluster: Cluster) -> None:
     assert alter(cluster, TOPIC, "foo", ("retention.ms", SET, "2"), ("wrong", SET, "1")) == (
         ErrorCode.INVALID_CONFIG,
         "Unknown topic config name: wrong",
@@ -164,7 +164,7 @@ def test_the_length_of_a_value_is_limited(cluster: Cluster) -> None:
     )
 
 
-def test_resources_of_a_request_are_altered_independently(cluster: Cluster) -> None:
+def test_resources_in_a_request_are_altered_independently(cluster: Cluster) -> None:
     def wanted(name: str) -> incremental.AlterConfigsResource:
         config = incremental.AlterableConfig(name="retention.ms", config_operation=SET, value="5")
         return incremental.AlterConfigsResource(resource_type=TOPIC, resource_name=name, configs=[config])
@@ -188,20 +188,20 @@ class TestEligibleLeaderReplicas:
         cluster.create_topic("foo", [[1]])
         return cluster
 
-    def test_a_changed_min_insync_replicas_clears_the_eligible_replicas(self) -> None:
+    def test_changing_min_isr_clears_the_eligible_leader_replicas(self) -> None:
         cluster = self.start()
         alter(cluster, TOPIC, "foo", ("min.insync.replicas", SET, "2"))
         assert cluster.log[-1].message == ClearElrRecord(topic_name="foo")
         alter(cluster, BROKER, "", ("min.insync.replicas", SET, "2"))
         assert cluster.log[-1].message == ClearElrRecord(topic_name="")
 
-    def test_min_insync_replicas_can_t_be_set_for_one_broker(self) -> None:
+    def test_min_isr_cannot_be_set_for_a_single_broker(self) -> None:
         assert alter(self.start(), BROKER, "1", ("min.insync.replicas", SET, "2")) == (
             ErrorCode.INVALID_CONFIG,
             "Broker-level min.insync.replicas cannot be altered while ELR is enabled.",
         )
 
-    def test_the_value_for_all_brokers_can_t_be_removed(self) -> None:
+    def test_the_cluster_wide_min_isr_cannot_be_removed(self) -> None:
         assert alter(self.start(), BROKER, "", ("min.insync.replicas", DELETE, None)) == (
             ErrorCode.INVALID_CONFIG,
             "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.",
@@ -211,7 +211,7 @@ class TestEligibleLeaderReplicas:
 class TestCordonedLogDirs:
     NAME = "cordoned.log.dirs"
 
-    def test_cordoned_directories_can_be_configured_from_metadata_version_30_on(self) -> None:
+    def test_cordoning_directories_requires_metadata_version_30(self) -> None:
         assert alter(Cluster(29).start_brokers(1), BROKER, "1", (self.NAME, SET, "/a")) == (
             ErrorCode.INVALID_CONFIG,
             "The cordoned.log.dirs configuration value cannot be set because it requires metadata.version >= "

@@ -1,4 +1,4 @@
-"""CreateTopics with placed and manual assignments, with configurations, and refused requests."""
+"""Tests for CreateTopics: automatic and manual assignments, configs, and rejected requests."""
 
 from typing import Any
 
@@ -34,7 +34,7 @@ def partitions(cluster: Cluster, name: str = "foo") -> list[PartitionRegistratio
     return [partition for _, partition in found.sorted_partitions()]
 
 
-def test_a_topic_gets_as_many_partitions_and_replicas_as_it_asks_for() -> None:
+def test_a_topic_is_created_with_the_requested_partition_and_replica_counts() -> None:
     cluster = Cluster().start_brokers(1, 2, 3)
     (result,) = create(cluster, topic("foo", 4, 2))
     assert (result.error_code, result.error_message) == (0, None)
@@ -58,13 +58,13 @@ def test_all_new_replicas_are_in_sync_and_the_first_leads_with_epoch_zero() -> N
         )
 
 
-def test_defaults_come_from_the_controllers_configuration() -> None:
+def test_defaults_come_from_the_controller_configuration() -> None:
     cluster = Cluster(num_partitions=5, default_replication_factor=2).start_brokers(1, 2)
     create(cluster, topic())
     assert [len(partition.replicas) for partition in partitions(cluster)] == [2] * 5
 
 
-def test_fenced_brokers_get_replicas_but_are_not_in_sync() -> None:
+def test_fenced_brokers_are_assigned_replicas_but_stay_out_of_the_isr() -> None:
     cluster = Cluster().start_brokers(1)
     cluster.register(2)
     create(cluster, topic("foo", 1, 2))
@@ -72,7 +72,7 @@ def test_fenced_brokers_get_replicas_but_are_not_in_sync() -> None:
     assert (partition.replicas, partition.isr, partition.leader) == ((1, 2), (1,), 1)
 
 
-def test_the_directory_of_a_new_replica_is_set_only_if_the_broker_has_one() -> None:
+def test_a_new_replica_is_assigned_a_directory_only_if_its_broker_has_exactly_one() -> None:
     cluster = Cluster().start_brokers(1)
     cluster.start_brokers(2, log_dirs=[directory(2, 0), directory(2, 1)])
     create(cluster, a_topic("foo", [[1, 2]]))
@@ -85,7 +85,7 @@ def test_directories_are_not_set_before_metadata_version_17() -> None:
     assert partitions(cluster)[0].directories == (ZERO,)
 
 
-def test_configurations_are_written_between_the_topic_and_its_partitions() -> None:
+def test_config_records_are_written_between_the_topic_and_partition_records() -> None:
     cluster = Cluster().start_brokers(1)
     before = len(cluster.log)
     create(cluster, a_topic("foo", [[1]], retention_ms="5"))
@@ -94,7 +94,7 @@ def test_configurations_are_written_between_the_topic_and_its_partitions() -> No
     assert cluster.image.configs.topic("foo").sorted_items() == [("retention.ms", "5")]
 
 
-def test_min_insync_replicas_clears_eligible_replicas_with_elr() -> None:
+def test_setting_min_isr_writes_a_clear_elr_record_when_elr_is_enabled() -> None:
     cluster = Cluster(elr=True).start_brokers(1)
     before = len(cluster.log)
     create(cluster, a_topic("foo", [[1]], min_insync_replicas="1"))
@@ -102,7 +102,7 @@ def test_min_insync_replicas_clears_eligible_replicas_with_elr() -> None:
     assert kinds == ["TopicRecord", "ConfigRecord", "ClearElrRecord", "PartitionRecord"]
 
 
-def test_the_response_has_configurations_only_for_permitted_topics() -> None:
+def test_the_response_includes_configs_only_for_authorized_topics() -> None:
     cluster = Cluster().start_brokers(1)
     (result,) = create(cluster, a_topic("foo", [[1]], retention_ms="5"))
     assert result.configs is not None
@@ -114,7 +114,7 @@ def test_the_response_has_configurations_only_for_permitted_topics() -> None:
     assert (hidden.configs, hidden.num_partitions) == ([], -1)
 
 
-def test_validating_only_writes_nothing_and_returns_the_same_response() -> None:
+def test_validate_only_writes_nothing_and_returns_the_same_response() -> None:
     cluster = Cluster().start_brokers(1)
     records = len(cluster.log)
     (result,) = create(cluster, topic("foo", 3), validate_only=True)
@@ -122,14 +122,14 @@ def test_validating_only_writes_nothing_and_returns_the_same_response() -> None:
     assert len(cluster.log) == records
 
 
-def test_topics_of_a_request_are_created_independently() -> None:
+def test_topics_in_a_request_are_created_independently() -> None:
     cluster = Cluster().start_brokers(1)
     results = create(cluster, topic("foo"), topic("bad name"), topic("bar"))
     assert [result.error_code for result in results] == [0, ErrorCode.INVALID_TOPIC_EXCEPTION, 0]
     assert [each.name for each in cluster.image.topics.sorted_by_name()] == ["bar", "foo"]
 
 
-def test_a_repeated_topic_has_one_refusal() -> None:
+def test_a_duplicated_topic_is_rejected_with_a_single_error() -> None:
     cluster = Cluster().start_brokers(1)
     results = create(cluster, topic("foo"), topic("bar"), topic("foo"))
     assert [(each.name, each.error_code, each.error_message) for each in results] == [
@@ -167,7 +167,7 @@ def test_a_repeated_topic_has_one_refusal() -> None:
         ),
     ],
 )
-def test_an_invalid_name_is_refused(name: str, code: ErrorCode, message: str) -> None:
+def test_an_invalid_name_is_rejected(name: str, code: ErrorCode, message: str) -> None:
     cluster = Cluster().start_brokers(1)
     cluster.create_topic("old_one", [[1]])
     assert refusal(cluster, topic(name)) == (code, message)
@@ -214,13 +214,13 @@ def test_a_name_does_not_collide_with_a_deleted_topic() -> None:
         (10_000, 1, ErrorCode.POLICY_VIOLATION, "Unable to perform excessively large batch operation."),
     ],
 )
-def test_invalid_numbers_of_partitions_and_replicas_are_refused(
+def test_invalid_partition_counts_and_replication_factors_are_rejected(
     count: int, factor: int, code: ErrorCode, message: str
 ) -> None:
     assert refusal(Cluster().start_brokers(1), topic("foo", count, factor)) == (code, message)
 
 
-def test_a_manual_assignment_to_a_broker_with_only_cordoned_directories_is_refused() -> None:
+def test_a_manual_assignment_to_a_fully_cordoned_broker_is_rejected() -> None:
     cluster = Cluster(level=30).start_brokers(1)
     cluster.heartbeat(1, cordoned_log_dirs=[directory(1)])
     assert refusal(cluster, by_hand((0, [1]))) == (
@@ -229,7 +229,7 @@ def test_a_manual_assignment_to_a_broker_with_only_cordoned_directories_is_refus
     )
 
 
-def test_topics_can_t_be_created_without_unfenced_brokers() -> None:
+def test_topics_cannot_be_created_without_unfenced_brokers() -> None:
     cluster = Cluster()
     cluster.register(1)
     assert refusal(cluster, topic()) == (
@@ -239,7 +239,7 @@ def test_topics_can_t_be_created_without_unfenced_brokers() -> None:
     )
 
 
-def test_a_topic_with_an_invalid_configuration_is_refused() -> None:
+def test_a_topic_with_an_invalid_configuration_is_rejected() -> None:
     cluster = Cluster().start_brokers(1)
     assert refusal(cluster, a_topic("foo", [[1]], wrong="1")) == (
         ErrorCode.INVALID_CONFIG,
@@ -317,13 +317,13 @@ def test_manual_assignments_are_used() -> None:
         ),
     ],
 )
-def test_invalid_assignments_are_refused(wanted: CreatableTopic, code: ErrorCode, message: str) -> None:
+def test_invalid_assignments_are_rejected(wanted: CreatableTopic, code: ErrorCode, message: str) -> None:
     cluster = Cluster().start_brokers(1, 2)
     cluster.register(9)
     assert refusal(cluster, wanted) == (code, message)
 
 
-def test_records_are_written_in_the_order_of_the_request() -> None:
+def test_records_are_written_in_request_order() -> None:
     cluster = Cluster().start_brokers(1)
     create(cluster, a_topic("b", [[1]], retention_ms="1"), a_topic("a", [[1]], retention_ms="2"))
     values = [record.message.value for record in cluster.log if isinstance(record.message, ConfigRecord)]

@@ -1,4 +1,4 @@
-"""Delegation tokens: their lifetime, and who may change them."""
+"""Tests for delegation token lifetimes and for permissions to renew or expire a token."""
 
 from typing import Any
 
@@ -53,13 +53,13 @@ def test_a_new_token_can_be_renewed_for_a_week(cluster: Cluster) -> None:
     assert cluster.image.delegation_tokens[token.token_id].owner == "User:alice"
 
 
-def test_the_secret_of_a_token_is_computed_like_in_apache_kafka(cluster: Cluster) -> None:
+def test_the_token_hmac_matches_apache_kafka(cluster: Cluster) -> None:
     token = create(cluster)
     assert token.hmac == TokenSecret("key").hmac_of(token.token_id)
     assert TokenSecret("key").hmac_of("id").hex().startswith("69203b2245b207c62f779403ea4167aa")
 
 
-def test_a_short_lifetime_also_limits_the_time_until_renewal(cluster: Cluster) -> None:
+def test_a_short_max_lifetime_also_caps_the_expiry_time(cluster: Cluster) -> None:
     token = create(cluster, lifetime_ms=5)
     assert token.expiry_timestamp_ms == token.max_timestamp_ms == token.issue_timestamp_ms + 5
 
@@ -70,7 +70,7 @@ def test_a_token_cannot_be_renewed_beyond_its_lifetime(cluster: Cluster) -> None
     assert renew(cluster, token.hmac, by=BOB).expiry_timestamp_ms == token.max_timestamp_ms
 
 
-def test_only_owner_and_renewers_may_change_a_token(cluster: Cluster) -> None:
+def test_only_the_owner_and_renewers_may_change_a_token(cluster: Cluster) -> None:
     token = create(cluster)
     refused = {
         renew(cluster, token.hmac, by=CAROL).error_code,
@@ -99,7 +99,7 @@ def test_the_controller_removes_expired_tokens(cluster: Cluster) -> None:
     assert other.token_id in cluster.image.delegation_tokens
 
 
-def test_a_cluster_without_a_secret_has_no_tokens() -> None:
+def test_delegation_tokens_are_disabled_without_a_secret_key() -> None:
     codes = {
         create(Cluster()).error_code,
         renew(Cluster(), b"").error_code,
@@ -109,15 +109,13 @@ def test_a_cluster_without_a_secret_has_no_tokens() -> None:
 
 
 @pytest.mark.parametrize("names", [["bob"] * 21, ["b" * 2_000]], ids=["many", "long"])
-def test_the_renewers_of_a_token_are_limited(names: list[str], cluster: Cluster) -> None:
+def test_the_renewer_list_of_a_token_is_size_limited(names: list[str], cluster: Cluster) -> None:
     renewers = [CreatableRenewers(principal_type="User", principal_name=name) for name in names]
     command = CreateDelegationToken(CreateDelegationTokenRequest(renewers=renewers), ALICE, ALICE, 3)
     assert cluster.run(command).error_code == ErrorCode.POLICY_VIOLATION
 
 
-def test_a_user_with_too_many_tokens_gets_no_more_but_others_do(
-    cluster: Cluster, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_token_limit_applies_per_user(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ottla.server.core.controller.delegation_tokens.TOKENS_PER_REQUESTER_MAX", 2)
     assert [create(cluster).error_code for _ in range(3)] == [0, 0, ErrorCode.POLICY_VIOLATION]
     assert not cluster.run(CreateDelegationToken(CreateDelegationTokenRequest(), BOB, BOB, 3)).error_code

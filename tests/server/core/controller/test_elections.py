@@ -1,4 +1,4 @@
-"""ElectLeaders: preferred and unclean elections."""
+"""Tests for preferred and unclean elections with ElectLeaders."""
 
 import pytest
 
@@ -43,23 +43,23 @@ def back_in_sync(cluster: Cluster) -> None:
     assert propose(cluster, 2, "foo", 0, [2, 1])[0] == ErrorCode.NONE
 
 
-def test_a_preferred_replica_in_sync_becomes_leader_again(cluster: Cluster) -> None:
+def test_an_in_sync_preferred_replica_becomes_leader_again(cluster: Cluster) -> None:
     back_in_sync(cluster)
     assert elect(cluster, PREFERRED, ("foo", 0)) == {"foo": [(0, ErrorCode.NONE)]}
     assert leader(cluster) == 1
 
 
-def test_a_preferred_replica_that_is_not_in_sync_is_not_available(cluster: Cluster) -> None:
+def test_an_out_of_sync_preferred_replica_is_not_elected(cluster: Cluster) -> None:
     assert elect(cluster, PREFERRED, ("foo", 0)) == {"foo": [(0, ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)]}
     assert leader(cluster) == 2
 
 
-def test_a_partition_with_its_preferred_leader_needs_no_election(cluster: Cluster) -> None:
+def test_a_partition_led_by_its_preferred_replica_needs_no_election(cluster: Cluster) -> None:
     assert elect(cluster, PREFERRED, ("foo", 1)) == {"foo": [(1, ErrorCode.ELECTION_NOT_NEEDED)]}
     assert elect(cluster, UNCLEAN, ("foo", 0)) == {"foo": [(0, ErrorCode.ELECTION_NOT_NEEDED)]}
 
 
-def test_the_response_for_all_partitions_has_only_those_that_needed_an_election(cluster: Cluster) -> None:
+def test_electing_all_partitions_reports_only_those_that_needed_an_election(cluster: Cluster) -> None:
     back_in_sync(cluster)
     assert elect(cluster, PREFERRED) == {"foo": [(0, ErrorCode.NONE)]}
 
@@ -78,12 +78,12 @@ def test_any_live_replica_may_win_an_unclean_election() -> None:
     assert (partition.leader, partition.isr, partition.leader_recovery_state) == (2, (2,), 1)
 
 
-def test_unknown_partitions_have_an_error(cluster: Cluster) -> None:
+def test_unknown_partitions_return_an_error(cluster: Cluster) -> None:
     unknown = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     assert elect(cluster, PREFERRED, ("bar", 0), ("foo", 7)) == {"bar": [(0, unknown)], "foo": [(7, unknown)]}
 
 
-def test_an_unknown_type_of_election_refuses_the_request(cluster: Cluster) -> None:
+def test_an_unknown_election_type_is_rejected(cluster: Cluster) -> None:
     request = ElectLeadersRequest(
         election_type=2, topic_partitions=[TopicPartitions(topic="foo", partitions=[0])]
     )

@@ -1,4 +1,4 @@
-"""The partitions of a large broker change in passes, so that no decision blocks the controller."""
+"""A large broker's partitions fail over in several passes, so that no decision blocks the controller."""
 
 from collections.abc import Callable
 from cProfile import Profile
@@ -83,7 +83,7 @@ def test_a_fenced_broker_loses_its_partitions_in_passes() -> None:
     assert _led_by(cluster, 2) == _MANY
 
 
-def test_a_pass_also_changes_the_topics_before_the_one_in_which_it_starts() -> None:
+def test_a_pass_wraps_around_to_the_topics_before_its_starting_topic() -> None:
     cluster = Cluster(elr=True).start_brokers(1, 2)
     for name in "abc":
         cluster.create_topic(name, [(1, 2)] * (CHANGES_PER_PASS_MAX // 2))
@@ -93,7 +93,7 @@ def test_a_pass_also_changes_the_topics_before_the_one_in_which_it_starts() -> N
     assert not is_any(cluster.image, led_by(1))
 
 
-def test_a_new_controller_does_the_remaining_passes() -> None:
+def test_a_new_controller_completes_the_remaining_passes() -> None:
     cluster = _large_cluster(1, 2)
     cluster.heartbeat(1, want_fence=True)
     cluster.timers.clear()
@@ -102,7 +102,7 @@ def test_a_new_controller_does_the_remaining_passes() -> None:
     assert _led_by(cluster, 2) == _MANY
 
 
-def test_a_broker_may_stop_only_when_the_others_know_the_last_pass() -> None:
+def test_a_broker_may_shut_down_only_after_the_others_have_seen_the_last_pass() -> None:
     cluster = _large_cluster(1, 2)
     cluster.heartbeat(1, want_shut_down=True)
     cluster.heartbeat(2)
@@ -113,7 +113,7 @@ def test_a_broker_may_stop_only_when_the_others_know_the_last_pass() -> None:
     assert cluster.heartbeat(1, want_shut_down=True).should_shut_down
 
 
-def test_a_broker_that_returns_gets_its_partitions_in_passes() -> None:
+def test_a_returning_broker_regains_its_partitions_in_passes() -> None:
     cluster = _large_cluster(1)
     cluster.heartbeat(1, want_fence=True)
     cluster.pass_ms(100)
@@ -134,7 +134,7 @@ def _returning_broker(passes: int) -> Cluster:
     return cluster
 
 
-def test_all_partitions_are_searched_for_offline_replicas_only_before_and_after_the_elections() -> None:
+def test_the_full_scan_for_offline_replicas_runs_only_before_and_after_the_elections() -> None:
     cluster = _returning_broker(passes=8)
     with Profile() as profile:
         cluster.pass_ms(200)
@@ -154,7 +154,7 @@ def test_a_broker_that_is_fenced_during_elections_loses_its_partitions_first() -
     assert _led_by(cluster, NO_LEADER) == 0
 
 
-def test_elections_are_followed_by_the_moves_whose_pass_they_have_replaced() -> None:
+def test_a_failover_pass_displaced_by_elections_resumes_after_them() -> None:
     cluster = _returning_broker(passes=3)
     cluster.create_topic("other", [(2, 3)] * _MANY)
     cluster.heartbeat(2, want_fence=True)
@@ -180,7 +180,7 @@ def test_an_unregistered_broker_or_a_failed_directory_loses_its_partitions_in_pa
 
 
 @pytest.mark.parametrize("is_fenced", [False, True])
-def test_a_crashed_broker_is_registered_only_when_it_has_left_all_isrs_and_elrs(is_fenced: bool) -> None:
+def test_a_crashed_broker_is_registered_only_after_leaving_all_isrs_and_elrs(is_fenced: bool) -> None:
     cluster = _crashed_cluster(is_fenced=is_fenced)
     _register_again(cluster, ticket=7)
     assert _electable(cluster, 1) == _MANY - CHANGES_PER_PASS_MAX
@@ -193,7 +193,7 @@ def test_a_crashed_broker_is_registered_only_when_it_has_left_all_isrs_and_elrs(
     assert not cluster.heartbeat(1, broker_epoch=cluster.responses[7].broker_epoch).is_fenced
 
 
-def test_a_waiting_registration_does_not_replace_a_newer_one() -> None:
+def test_a_pending_registration_does_not_replace_a_newer_one() -> None:
     cluster = _crashed_cluster(is_fenced=True)
     _register_again(cluster, ticket=7)
     _register_again(cluster, ticket=8, number=2)
@@ -204,7 +204,7 @@ def test_a_waiting_registration_does_not_replace_a_newer_one() -> None:
     assert _incarnation(cluster) == incarnation(1, 3)
 
 
-def test_a_waiting_registration_is_refused_if_the_previous_incarnation_returns() -> None:
+def test_a_pending_registration_is_rejected_if_the_previous_incarnation_returns() -> None:
     cluster = _crashed_cluster(is_fenced=True)
     _register_again(cluster, ticket=7)
     cluster.heartbeat(1)
@@ -212,7 +212,7 @@ def test_a_waiting_registration_is_refused_if_the_previous_incarnation_returns()
     assert cluster.responses[7].error_code == ErrorCode.DUPLICATE_BROKER_REGISTRATION
 
 
-def test_a_registration_that_the_runner_has_refused_gets_no_second_response() -> None:
+def test_a_registration_rejected_by_the_runner_is_not_answered_twice() -> None:
     cluster = _crashed_cluster(is_fenced=True)
     _register_again(cluster, ticket=7)
     machine = ControllerMachine(cluster.entropy, cluster.config)
@@ -222,7 +222,7 @@ def test_a_registration_that_the_runner_has_refused_gets_no_second_response() ->
 
 
 @pytest.mark.parametrize("elr", [False, True])
-def test_a_pass_builds_no_changes_for_partitions_that_stay_without_a_leader(elr: bool) -> None:
+def test_a_pass_builds_no_changes_for_partitions_that_stay_leaderless(elr: bool) -> None:
     cluster = Cluster(elr=elr).start_brokers(1, 2)
     cluster.create_topic("wide", [(1,)] * 3)
     cluster.heartbeat(1, want_fence=True)

@@ -1,4 +1,4 @@
-"""Heartbeats of brokers: fencing, controlled shutdown and expired sessions."""
+"""Tests for broker heartbeats: fencing, controlled shutdown and session expiry."""
 
 import pytest
 
@@ -42,7 +42,7 @@ def test_a_broker_is_unfenced_when_it_has_read_its_registration() -> None:
     assert state(cluster.heartbeat(1, current_metadata_offset=epoch)) == (True, False, False)
 
 
-def test_a_heartbeat_of_an_unknown_broker_or_another_epoch_is_stale() -> None:
+def test_a_heartbeat_from_an_unknown_broker_or_with_the_wrong_epoch_is_stale() -> None:
     cluster = Cluster().start_brokers(1)
     assert cluster.heartbeat(2).error_code == ErrorCode.STALE_BROKER_EPOCH
     assert cluster.heartbeat(1, broker_epoch=99).error_code == ErrorCode.STALE_BROKER_EPOCH
@@ -64,7 +64,7 @@ def test_a_broker_that_asks_to_be_fenced_loses_its_partitions_first() -> None:
     assert (partition(cluster).leader, partition(cluster).isr) == (2, (2,))
 
 
-def test_an_unfenced_broker_leads_partitions_that_only_it_can_lead() -> None:
+def test_an_unfenced_broker_takes_over_partitions_that_have_no_other_candidate() -> None:
     cluster = Cluster().start_brokers(1)
     cluster.create_topic("foo", [[1]])
     cluster.heartbeat(1, want_fence=True)
@@ -75,7 +75,7 @@ def test_an_unfenced_broker_leads_partitions_that_only_it_can_lead() -> None:
     assert (partition(cluster).leader, partition(cluster).leader_epoch) == (1, 2)
 
 
-def test_a_broker_is_fenced_when_its_session_ends() -> None:
+def test_a_broker_is_fenced_when_its_session_expires() -> None:
     cluster = Cluster().start_brokers(1)
     cluster.pass_ms(9_000)
     assert [broker.id for broker in cluster.image.brokers.alive()] == [1]
@@ -91,13 +91,13 @@ def test_a_heartbeat_renews_the_session() -> None:
     assert len(cluster.image.brokers.alive()) == 1
 
 
-def test_a_broker_whose_session_ended_is_unfenced_by_its_next_heartbeat() -> None:
+def test_a_broker_whose_session_expired_is_unfenced_by_its_next_heartbeat() -> None:
     cluster = Cluster().start_brokers(1)
     cluster.pass_ms(60_000)
     assert state(cluster.heartbeat(1)) == (True, False, False)
 
 
-def test_a_broker_whose_process_has_ended_is_fenced_and_may_register_immediately() -> None:
+def test_a_broker_whose_process_exited_is_fenced_and_may_register_immediately() -> None:
     cluster = Cluster().start_brokers(1, 2)
     cluster.create_topic("foo", [[1, 2]])
     cluster.run(FenceDeadBroker(1, broker_epoch(cluster, 1), cluster.mono_ms))
@@ -120,7 +120,7 @@ def broker_epoch(cluster: Cluster, broker_id: int) -> int:
     return broker.epoch
 
 
-def test_the_end_of_an_older_session_does_not_fence_the_new_incarnation() -> None:
+def test_closing_an_older_session_does_not_fence_the_new_incarnation() -> None:
     cluster = Cluster().start_brokers(1)
     broker = cluster.image.brokers.get(1)
     assert broker is not None
@@ -131,7 +131,7 @@ def test_the_end_of_an_older_session_does_not_fence_the_new_incarnation() -> Non
     assert len(cluster.image.brokers.alive()) == 1
 
 
-def test_brokers_are_fenced_one_after_the_other() -> None:
+def test_brokers_are_fenced_one_at_a_time() -> None:
     cluster = Cluster().start_brokers(1, 2)
     cluster.create_topic("foo", [[1, 2]])
     cluster.pass_ms(20_000)
@@ -144,7 +144,7 @@ class TestControlledShutdown:
         cluster.register(1)
         assert state(cluster.heartbeat(1, want_shut_down=True)) == (True, True, True)
 
-    def test_a_broker_without_leadership_may_shut_down_immediately(self) -> None:
+    def test_a_broker_that_leads_no_partitions_may_shut_down_immediately(self) -> None:
         cluster = Cluster().start_brokers(1, 2)
         cluster.create_topic("foo", [[2, 1]])
         assert state(cluster.heartbeat(1, want_shut_down=True)) == (True, True, True)
@@ -165,7 +165,7 @@ class TestControlledShutdown:
         assert state(cluster.heartbeat(1, want_shut_down=True)) == (True, True, True)
         assert [broker.id for broker in cluster.image.brokers.alive()] == [2, 3]
 
-    def test_the_last_broker_may_shut_down_without_leadership(self) -> None:
+    def test_the_last_broker_may_shut_down_and_leave_its_partitions_leaderless(self) -> None:
         cluster = Cluster().start_brokers(1)
         cluster.create_topic("foo", [[1]])
         assert state(cluster.heartbeat(1, want_shut_down=True)) == (True, False, False)
@@ -173,14 +173,14 @@ class TestControlledShutdown:
         assert state(cluster.heartbeat(1, want_shut_down=True)) == (True, True, True)
         assert is_any(cluster.image, has_no_leader)
 
-    def test_a_broker_in_shutdown_joins_no_isr_and_becomes_no_leader(self) -> None:
+    def test_a_broker_in_controlled_shutdown_cannot_join_an_isr_or_become_leader(self) -> None:
         cluster = Cluster().start_brokers(1, 2)
         cluster.create_topic("foo", [[1, 2]])
         cluster.heartbeat(1, want_shut_down=True)
         cluster.create_topic("bar", [[1, 2]])
         assert (partition(cluster, "bar").leader, partition(cluster, "bar").isr) == (2, (2,))
 
-    def test_a_broker_in_shutdown_is_fenced_when_its_session_ends(self) -> None:
+    def test_a_broker_in_controlled_shutdown_is_fenced_when_its_session_expires(self) -> None:
         cluster = Cluster().start_brokers(1, 2)
         cluster.create_topic("foo", [[1, 2]])
         cluster.heartbeat(1, want_shut_down=True)
@@ -203,14 +203,14 @@ class TestDirectories:
         assert written(cluster, records) == ["PartitionChangeRecord"] * 2 + ["BrokerRegistrationChangeRecord"]
         assert [partition(cluster, partition_id=n).isr for n in (0, 1)] == [(2,), (2,)]
 
-    def test_partitions_in_other_directories_stay_after_a_failure(self) -> None:
+    def test_partitions_in_other_directories_are_unaffected_by_a_directory_failure(self) -> None:
         cluster = self.start()
         cluster.heartbeat(1, offline_log_dirs=[directory(1, 1)])
         broker = cluster.image.brokers.get(1)
         assert broker is not None
         assert broker.directories == (directory(1, 0),)
 
-    def test_a_returning_broker_leads_nothing_in_a_directory_that_it_reports_as_failed(self) -> None:
+    def test_a_returning_broker_does_not_lead_partitions_in_a_failed_directory(self) -> None:
         cluster = Cluster(30).start_brokers(1)
         cluster.create_topic("foo", [[1]])
         cluster.register(1, log_dirs=[directory(1, 0), directory(1, 1)])
@@ -220,14 +220,14 @@ class TestDirectories:
             assert not is_any(cluster.image, led_by(1))
         assert cluster.image.brokers.is_active(1)
 
-    def test_a_failed_directory_is_written_once(self) -> None:
+    def test_a_directory_failure_is_recorded_once(self) -> None:
         cluster = self.start()
         cluster.heartbeat(1, offline_log_dirs=[directory(1, 1)])
         records = len(cluster.log)
         cluster.heartbeat(1, offline_log_dirs=[directory(1, 1)])
         assert len(cluster.log) == records
 
-    def test_changed_cordoned_directories_are_written(self) -> None:
+    def test_changes_to_cordoned_directories_are_recorded(self) -> None:
         cluster = self.start()
         for cordoned, times in (([directory(1)], 1), ([directory(1)], 0), ([], 1), (None, 0)):
             records = len(cluster.log)
@@ -242,7 +242,7 @@ class TestDirectories:
 
 
 @pytest.mark.parametrize(("level", "version"), [(7, 0), (17, 1), (25, 2)])
-def test_records_have_the_versions_of_the_metadata_version(level: int, version: int) -> None:
+def test_record_versions_follow_the_metadata_version(level: int, version: int) -> None:
     cluster = Cluster(level).start_brokers(1, 2)
     cluster.create_topic("foo", [[1, 2]])
     cluster.heartbeat(1, want_fence=True)
@@ -251,7 +251,7 @@ def test_records_have_the_versions_of_the_metadata_version(level: int, version: 
     assert versions[BrokerRegistrationChangeRecord] == 0
 
 
-def test_partitions_are_found_by_leader_and_isr() -> None:
+def test_partitions_can_be_looked_up_by_leader_and_isr() -> None:
     cluster = Cluster().start_brokers(1, 2)
     cluster.create_topic("foo", [[1, 2]])
     cluster.heartbeat(1, want_fence=True)

@@ -1,4 +1,4 @@
-"""AlterPartition: valid and invalid proposals for the ISR."""
+"""Tests for valid and invalid ISR proposals in AlterPartition."""
 
 from typing import Any
 
@@ -23,7 +23,7 @@ def cluster() -> Cluster:
 
 
 @pytest.mark.parametrize("version", [2, 3])
-def test_the_leader_shrinks_and_grows_the_isr(cluster: Cluster, version: int) -> None:
+def test_the_leader_can_shrink_and_expand_the_isr(cluster: Cluster, version: int) -> None:
     assert propose(cluster, 1, "foo", 0, [1, 2], version=version) == (ErrorCode.NONE, (1, 1, [1, 2]))
     assert propose(cluster, 1, "foo", 0, [1, 2, 3], version=version) == (ErrorCode.NONE, (1, 2, [1, 2, 3]))
     assert partition(cluster).leader_epoch == 0
@@ -53,7 +53,7 @@ def test_an_unchanged_isr_succeeds_and_writes_nothing(cluster: Cluster) -> None:
         ({"partition_index": 9}, [1], ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
     ],
 )
-def test_an_invalid_proposal_is_refused(
+def test_an_invalid_proposal_is_rejected(
     cluster: Cluster, changes: dict[str, Any], isr: list[int], code: ErrorCode
 ) -> None:
     records = len(cluster.log)
@@ -65,13 +65,13 @@ def test_only_the_leader_may_propose(cluster: Cluster) -> None:
     assert propose(cluster, 2, "foo", 0, [1, 2])[0] == ErrorCode.INVALID_REQUEST
 
 
-def test_members_with_their_current_epochs_are_eligible(cluster: Cluster) -> None:
+def test_replicas_with_current_broker_epochs_may_join_the_isr(cluster: Cluster) -> None:
     broker = cluster.image.brokers.get(2)
     assert broker is not None
     assert propose(cluster, 1, "foo", 0, [1, 2], epochs={2: broker.epoch})[0] == ErrorCode.NONE
 
 
-def test_fenced_brokers_and_those_in_shutdown_can_t_join_an_isr(cluster: Cluster) -> None:
+def test_fenced_or_shutting_down_brokers_cannot_join_an_isr(cluster: Cluster) -> None:
     cluster.heartbeat(2, want_fence=True)
     assert propose(cluster, 1, "foo", 0, [1, 2, 3])[0] == ErrorCode.INELIGIBLE_REPLICA
     cluster.create_topic("bar", [[3, 1]])
@@ -79,7 +79,7 @@ def test_fenced_brokers_and_those_in_shutdown_can_t_join_an_isr(cluster: Cluster
     assert propose(cluster, 1, "foo", 0, [1, 3])[0] == ErrorCode.INELIGIBLE_REPLICA
 
 
-def test_a_recovering_leader_ends_its_recovery(cluster: Cluster) -> None:
+def test_a_recovering_leader_can_mark_its_recovery_as_complete(cluster: Cluster) -> None:
     for broker_id in (2, 3, 1):
         cluster.heartbeat(broker_id, want_fence=True)
     cluster.config = cluster.config._replace(unclean_leader_election_enable=True)
@@ -90,7 +90,7 @@ def test_a_recovering_leader_ends_its_recovery(cluster: Cluster) -> None:
     assert partition(cluster).leader_recovery_state == 0
 
 
-def test_an_unknown_topic_has_an_error_for_each_partition(cluster: Cluster) -> None:
+def test_an_unknown_topic_returns_an_error_for_each_partition(cluster: Cluster) -> None:
     broker = cluster.image.brokers.get(1)
     assert broker is not None
     data = TopicData(topic_id=b"u" * 16, partitions=[PartitionData(partition_index=n) for n in (0, 1)])
@@ -99,13 +99,13 @@ def test_an_unknown_topic_has_an_error_for_each_partition(cluster: Cluster) -> N
     assert [each.error_code for each in response.topics[0].partitions] == [ErrorCode.UNKNOWN_TOPIC_ID] * 2
 
 
-def test_the_request_of_a_stale_broker_is_refused(cluster: Cluster) -> None:
+def test_a_request_from_a_stale_broker_is_rejected(cluster: Cluster) -> None:
     request = AlterPartitionRequest(broker_id=1, broker_epoch=0, topics=[TopicData()])
     response = cluster.run(AlterPartition(request, 3))
     assert (response.error_code, response.topics) == (ErrorCode.STALE_BROKER_EPOCH, [])
 
 
-def test_the_sender_gets_an_error_if_its_isr_completes_a_move_of_the_leadership(cluster: Cluster) -> None:
+def test_the_old_leader_receives_an_error_if_its_isr_change_completes_a_leader_move(cluster: Cluster) -> None:
     assert move(cluster, "foo", 0, [2, 3]) == (ErrorCode.NONE, None)
     assert partition(cluster).replicas == (2, 3)
     assert partition(cluster).leader == 2

@@ -1,4 +1,4 @@
-"""After any history of heartbeats, failed directories and shutdowns, no leader is offline."""
+"""A partition never has an offline leader after any mix of heartbeats, disk failures and shutdowns."""
 
 from collections.abc import Callable
 from random import Random
@@ -140,7 +140,7 @@ def _directories_of(broker_id: int) -> list[Uuid]:
 
 @pytest.mark.integration
 @pytest.mark.parametrize("block", blocks(5, quick=1))
-def test_no_leader_is_offline_after_a_random_history(block: int) -> None:
+def test_random_histories_never_leave_an_offline_leader(block: int) -> None:
     for seed in range(block * 100, block * 100 + 100):
         History(seed).run()
 

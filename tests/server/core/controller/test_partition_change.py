@@ -1,4 +1,4 @@
-"""Changes of partitions: elections, eligible replicas and epochs, compared with Kafka's builder."""
+"""Tests for partition changes (elections, ELR and epochs), compared with Kafka's builder."""
 
 from random import Random
 from typing import Any
@@ -68,7 +68,7 @@ def test_an_unchanged_partition_needs_no_record() -> None:
     assert changed(a_partition()) == {}
 
 
-def test_the_first_live_replica_in_sync_becomes_leader() -> None:
+def test_the_first_live_in_sync_replica_becomes_leader() -> None:
     assert changed(a_partition(), isr=(2, 3), alive={2, 3}) == {"leader": 2, "isr": [2, 3]}
 
 
@@ -81,7 +81,7 @@ def test_a_preferred_election_elects_the_preferred_replica_if_it_is_in_sync() ->
     assert changed(a_partition(leader=2, isr=(2, 3)), election=Election.PREFERRED) == {}
 
 
-def test_the_last_replica_in_sync_stays_in_the_isr() -> None:
+def test_the_last_in_sync_replica_stays_in_the_isr() -> None:
     assert changed(a_partition(isr=(1,)), isr=(), alive={2, 3}) == {"leader": -1}
 
 
@@ -94,27 +94,27 @@ def test_an_unclean_election_leaves_only_the_new_leader_in_sync() -> None:
     }
 
 
-def test_an_unclean_election_prefers_replicas_in_sync() -> None:
+def test_an_unclean_election_prefers_in_sync_replicas() -> None:
     partition = a_partition()
     assert changed(partition, isr=(3,), alive={2, 3}, election=Election.UNCLEAN) == {"leader": 3, "isr": [3]}
 
 
-def test_a_smaller_isr_does_not_raise_the_leader_epoch_from_metadata_version_12_on() -> None:
+def test_shrinking_the_isr_does_not_bump_the_leader_epoch_since_metadata_version_12() -> None:
     assert changed(a_partition(), isr=(1, 2)) == {"isr": [1, 2]}
     assert changed(a_partition(), isr=(1, 2), level=12) == {"isr": [1, 2]}
     assert changed(a_partition(), isr=(1, 2), level=11) == {"isr": [1, 2], "leader": 1}
 
 
-def test_a_larger_isr_does_not_raise_the_leader_epoch() -> None:
+def test_expanding_the_isr_does_not_bump_the_leader_epoch() -> None:
     assert changed(a_partition(isr=(1, 2)), isr=(1, 2, 3), level=7) == {"isr": [1, 2, 3]}
 
 
-def test_a_removed_replica_raises_the_leader_epoch() -> None:
+def test_removing_a_replica_bumps_the_leader_epoch() -> None:
     fields = changed(a_partition(), replicas=(1, 2), isr=(1, 2))
     assert (fields["leader"], fields["replicas"]) == (1, [1, 2])
 
 
-def test_directories_are_written_with_replicas_and_only_from_metadata_version_17_on() -> None:
+def test_directories_are_written_with_replicas_only_since_metadata_version_17() -> None:
     assert changed(a_partition(), replicas=(1, 2, 3, 4))["directories"] == [
         numbered(0, 101),
         numbered(0, 102),
@@ -142,11 +142,11 @@ class TestEligibleLeaderReplicas:
     def test_a_replica_that_leaves_the_isr_above_min_isr_is_not_eligible(self) -> None:
         assert changed(a_partition(), isr=(1, 2), elr=True) == {"isr": [1, 2]}
 
-    def test_the_last_replica_in_sync_becomes_eligible_and_the_last_known_leader(self) -> None:
+    def test_the_last_in_sync_replica_becomes_eligible_and_the_last_known_leader(self) -> None:
         fields = changed(a_partition(isr=(1,)), isr=(), elr=True, alive={2, 3})
         assert fields == {"isr": [], "eligible_leader_replicas": [1], "leader": -1, "last_known_elr": [1]}
 
-    def test_an_eligible_replica_is_elected_cleanly_without_an_isr(self) -> None:
+    def test_an_eligible_replica_is_elected_cleanly_when_the_isr_is_empty(self) -> None:
         partition = a_partition(isr=(), leader=-1, last_known_elr=(1,))
         partition = partition._replace(elr=(1, 2))
         assert changed(partition, elr=True, alive={2}) == {
@@ -156,7 +156,7 @@ class TestEligibleLeaderReplicas:
             "last_known_elr": [],
         }
 
-    def test_only_the_last_known_leader_is_elected_uncleanly_without_eligible_replicas(self) -> None:
+    def test_with_an_empty_elr_only_the_last_known_leader_is_elected_uncleanly(self) -> None:
         partition = a_partition(isr=(), leader=-1, last_known_elr=(3,))
         assert changed(partition, elr=True, alive={1, 2}) == {}
         assert changed(partition, elr=True, alive={1, 3}) == {
@@ -166,17 +166,17 @@ class TestEligibleLeaderReplicas:
             "last_known_elr": [],
         }
 
-    def test_a_replica_that_stopped_uncleanly_is_not_eligible(self) -> None:
+    def test_a_replica_that_shut_down_uncleanly_is_not_eligible(self) -> None:
         partition = a_partition(isr=(1, 2))._replace(elr=(3,))
         fields = changed(partition, isr=(1,), elr=True, unclean_shutdown=(3,))
         assert fields == {"isr": [1], "eligible_leader_replicas": [2]}
 
-    def test_a_replica_that_is_removed_is_not_eligible(self) -> None:
+    def test_a_removed_replica_is_not_eligible(self) -> None:
         partition = a_partition(isr=(1, 2))
         fields = changed(partition, isr=(3,), replicas=(2, 3), removing=(1,), elr=True)
         assert fields["eligible_leader_replicas"] == [2]
 
-    def test_eligible_replicas_are_cleared_when_enough_are_in_sync(self) -> None:
+    def test_the_elr_is_cleared_when_enough_replicas_are_in_sync(self) -> None:
         partition = a_partition(isr=(1,))._replace(elr=(2,))
         assert changed(partition, isr=(1, 2), elr=True) == {"isr": [1, 2], "eligible_leader_replicas": []}
 

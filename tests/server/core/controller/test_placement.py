@@ -1,4 +1,4 @@
-"""Placement of replicas over racks and brokers, compared with Kafka's."""
+"""Tests for replica placement across racks and brokers, compared with Kafka."""
 
 from collections import Counter
 from random import Random
@@ -58,7 +58,7 @@ def spread(brokers: list[UsableBroker], partitions: int, factor: int, seed: int)
 
 
 @given(clusters(), st.integers(1, 30), st.data(), st.integers(0, 99))
-def test_every_partition_has_different_brokers_and_an_unfenced_leader(
+def test_every_partition_has_distinct_brokers_and_an_unfenced_leader(
     brokers: list[UsableBroker], partitions: int, data: st.DataObject, seed: int
 ) -> None:
     factor = data.draw(st.integers(1, len(brokers)))
@@ -78,7 +78,7 @@ def test_leaders_are_distributed_evenly(brokers: list[UsableBroker], seed: int) 
 
 
 @given(st.integers(2, 4), st.integers(1, 3), st.integers(1, 20), st.integers(0, 99))
-def test_replicas_are_in_different_racks_if_there_are_enough(
+def test_replicas_are_placed_in_different_racks_when_possible(
     racks: int, per_rack: int, partitions: int, seed: int
 ) -> None:
     rack_of = {rack * per_rack + n: f"rack{rack}" for rack in range(racks) for n in range(per_rack)}
@@ -88,7 +88,7 @@ def test_replicas_are_in_different_racks_if_there_are_enough(
 
 
 @given(st.integers(1, 20), st.integers(0, 99))
-def test_fenced_brokers_get_replicas_only_if_there_are_too_few_others(partitions: int, seed: int) -> None:
+def test_fenced_brokers_are_used_only_if_there_are_too_few_unfenced_ones(partitions: int, seed: int) -> None:
     brokers = [UsableBroker(broker_id, None, fenced=broker_id >= 3) for broker_id in range(5)]
     for replicas in spread(brokers, partitions, 3, seed):
         assert set(replicas) == {0, 1, 2}
@@ -96,7 +96,7 @@ def test_fenced_brokers_get_replicas_only_if_there_are_too_few_others(partitions
 
 
 @given(clusters(), st.integers(1, 10), st.integers(0, 99))
-def test_the_same_random_numbers_give_the_same_placement(
+def test_placement_is_deterministic_for_a_given_seed(
     brokers: list[UsableBroker], partitions: int, seed: int
 ) -> None:
     assert spread(brokers, partitions, 1, seed) == spread(brokers, partitions, 1, seed)
@@ -116,14 +116,14 @@ def test_the_same_random_numbers_give_the_same_placement(
         ),
     ],
 )
-def test_too_few_brokers_are_refused(fenced: list[bool], factor: int, message: str) -> None:
+def test_placement_fails_with_too_few_brokers(fenced: list[bool], factor: int, message: str) -> None:
     brokers = [UsableBroker(number, None, each) for number, each in enumerate(fenced)]
     with pytest.raises(ApiError) as refusal:
         spread(brokers, 1, factor, 0)
     assert (refusal.value.code, refusal.value.message) == (ErrorCode.INVALID_REPLICATION_FACTOR, message)
 
 
-def test_brokers_in_shutdown_or_with_all_directories_cordoned_are_not_usable() -> None:
+def test_shutting_down_or_fully_cordoned_brokers_are_not_usable() -> None:
     cluster = Cluster(30).start_brokers(1, 2, 3)
     cluster.create_topic("foo", [[1, 2]])
     cluster.heartbeat(1, want_shut_down=True)
@@ -132,7 +132,7 @@ def test_brokers_in_shutdown_or_with_all_directories_cordoned_are_not_usable() -
 
 
 @pytest.mark.needs("kafka")
-def test_kafka_places_the_same(kafka: Ask) -> None:
+def test_placement_matches_kafka(kafka: Ask) -> None:
     random = Random(7)
     for seed in range(300):
         racks: list[str | None] = random.sample([None, "a", "b", "c"], random.randint(1, 4))

@@ -1,4 +1,4 @@
-"""Planted bugs that random histories rarely find. Each has a history that shows it."""
+"""Planted bugs that random histories rarely find, each with a directed history that exposes it."""
 
 from collections.abc import Callable
 from functools import partial
@@ -158,6 +158,6 @@ def test_a_planted_bug_is_found(directed: Directed) -> None:
 
 @pytest.mark.parametrize("directed", ALL, ids=str)
 @pytest.mark.slow
-def test_the_history_is_correct_without_the_bug(directed: Directed) -> None:
+def test_the_history_passes_without_the_bug(directed: Directed) -> None:
     for seed in range(_SEEDS):
         run_history(seed, directed.live)

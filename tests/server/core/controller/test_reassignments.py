@@ -1,4 +1,4 @@
-"""Reassignments: start, progress, end, cancellation and listing."""
+"""Tests for starting, completing, cancelling and listing reassignments."""
 
 import pytest
 
@@ -34,7 +34,7 @@ def cluster() -> Cluster:
     return cluster
 
 
-def test_a_move_adds_the_new_replicas_waits_for_them_and_then_drops_the_old(cluster: Cluster) -> None:
+def test_a_move_drops_the_old_replicas_after_the_new_ones_catch_up(cluster: Cluster) -> None:
     assert move(cluster, "foo", 0, [3, 2]) == OK
     under_way = partition(cluster)
     assert (under_way.replicas, under_way.adding_replicas, under_way.removing_replicas) == (
@@ -51,13 +51,13 @@ def test_a_move_adds_the_new_replicas_waits_for_them_and_then_drops_the_old(clus
     assert moving(cluster) == []
 
 
-def test_a_leader_that_stays_gets_a_new_epoch_at_the_end_of_a_move(cluster: Cluster) -> None:
+def test_completing_a_move_bumps_the_leader_epoch_even_if_the_leader_stays(cluster: Cluster) -> None:
     assert move(cluster, "foo", 0, [1, 3]) == OK
     assert propose(cluster, 1, "foo", 0, [1, 2, 3]) == (ErrorCode.NONE, (1, 2, [1, 3]))
     assert partition(cluster).leader_epoch == 1
 
 
-def test_a_changed_order_of_replicas_is_written_immediately(cluster: Cluster) -> None:
+def test_a_replica_reordering_is_applied_immediately(cluster: Cluster) -> None:
     assert move(cluster, "foo", 0, [2, 1]) == OK
     assert (partition(cluster).replicas, partition(cluster).leader, moving(cluster)) == ((2, 1), 1, [])
 
@@ -73,13 +73,13 @@ def test_a_move_can_be_cancelled(cluster: Cluster) -> None:
     ) == ((1, 2), (1, 2), False)
 
 
-def test_a_new_move_may_drop_replicas_that_the_last_one_was_adding(cluster: Cluster) -> None:
+def test_a_new_move_may_drop_replicas_that_the_previous_move_was_adding(cluster: Cluster) -> None:
     move(cluster, "foo", 0, [3, 2])
     assert move(cluster, "foo", 0, [1, 2]) == OK
     assert (partition(cluster).replicas, partition(cluster).is_reassigning) == ((1, 2), False)
 
 
-def test_a_new_move_may_keep_replicas_that_the_last_one_was_removing(cluster: Cluster) -> None:
+def test_a_new_move_may_keep_replicas_that_the_previous_move_was_removing(cluster: Cluster) -> None:
     move(cluster, "foo", 0, [3, 2])
     assert move(cluster, "foo", 0, [1, 2, 3]) == OK
     propose(cluster, 1, "foo", 0, [1, 2, 3])
@@ -111,13 +111,13 @@ def test_only_a_move_in_progress_can_be_cancelled(cluster: Cluster) -> None:
         ),
     ],
 )
-def test_invalid_moves_are_refused(
+def test_invalid_moves_are_rejected(
     cluster: Cluster, name: str, index: int, replicas: list[int], code: ErrorCode, message: str
 ) -> None:
     assert move(cluster, name, index, replicas) == (code, message)
 
 
-def test_a_request_can_forbid_another_number_of_replicas(cluster: Cluster) -> None:
+def test_a_request_can_forbid_changing_the_replication_factor(cluster: Cluster) -> None:
     assert move(cluster, "foo", 0, [1, 2, 3], resize=False) == (
         ErrorCode.INVALID_REPLICATION_FACTOR,
         "The replication factor is changed from 2 to 3",
@@ -126,7 +126,7 @@ def test_a_request_can_forbid_another_number_of_replicas(cluster: Cluster) -> No
     assert move(cluster, "foo", 0, [1, 4], resize=False) == OK
 
 
-def test_moves_are_listed_for_the_partitions_asked_for(cluster: Cluster) -> None:
+def test_moves_are_listed_only_for_the_requested_partitions(cluster: Cluster) -> None:
     move(cluster, "foo", 0, [3, 4])
     move(cluster, "foo", 1, [3, 4])
     assert moving(cluster) == [("foo", 0), ("foo", 1)]
@@ -135,15 +135,15 @@ def test_moves_are_listed_for_the_partitions_asked_for(cluster: Cluster) -> None
 
 
 class TestArithmetic:
-    def test_removed_replicas_follow_the_target_replicas(self) -> None:
+    def test_replicas_being_removed_are_listed_after_the_target_replicas(self) -> None:
         assert reassign((1, 2, 3), (4, 3)) == Reassignment((4, 3, 1, 2), removing=(1, 2), adding=(4,))
 
-    def test_a_smaller_set_must_be_completely_in_sync(self) -> None:
+    def test_shrinking_the_replica_set_requires_all_target_replicas_in_sync(self) -> None:
         move = reassign((0, 1, 2, 3, 4), (2, 3, 4, 5))
         assert move.completed((0, 1, 5)) is None
         assert move.completed((0, 1, 2, 3, 4, 5)) == ((2, 3, 4, 5), (2, 3, 4, 5))
 
-    def test_a_set_of_equal_size_needs_only_the_added_replicas_in_sync(self) -> None:
+    def test_a_same_size_move_requires_only_the_added_replicas_in_sync(self) -> None:
         assert reassign((1, 2), (1, 3)).completed((1, 2, 3)) == ((1, 3), (1, 3))
         assert reassign((1, 2), (1, 3)).completed((3,)) == ((1, 3), (3,))
         assert reassign((1, 2), (1, 3)).completed((1, 2)) is None
@@ -151,7 +151,7 @@ class TestArithmetic:
     def test_without_a_move_there_is_nothing_to_complete(self) -> None:
         assert Reassignment((1, 2), (), ()).completed((1, 2)) is None
 
-    def test_a_cancelled_move_keeps_the_earlier_replicas(self) -> None:
+    def test_a_cancelled_move_restores_the_original_replicas(self) -> None:
         back = revert(
             a_partition(replicas=(3, 4, 1, 2), adding_replicas=(3, 4), removing_replicas=(1, 2), isr=(1, 3))
         )

@@ -1,4 +1,4 @@
-"""BrokerRegistration and UnregisterBroker."""
+"""Tests for BrokerRegistration and UnregisterBroker."""
 
 from typing import Any
 
@@ -21,7 +21,7 @@ def restarted(broker_id: int) -> dict[str, Any]:
     return {"incarnation_id": incarnation(broker_id, 1)}
 
 
-def test_a_broker_joins_fenced_with_the_offset_of_its_registration_as_epoch() -> None:
+def test_a_new_broker_starts_fenced_with_its_registration_offset_as_epoch() -> None:
     cluster = Cluster()
     offset = cluster.state.next_offset
     assert cluster.register(1).broker_epoch == offset
@@ -41,7 +41,7 @@ def test_the_same_incarnation_keeps_epoch_and_state_when_it_registers_again() ->
     assert cluster.heartbeat(1, current_metadata_offset=epoch).is_caught_up is False
 
 
-def test_a_live_broker_is_not_replaced_by_another_with_its_id() -> None:
+def test_a_live_broker_is_not_replaced_by_another_with_the_same_id() -> None:
     cluster = Cluster().start_brokers(1)
     assert cluster.register(1, **restarted(1)).error_code == ErrorCode.DUPLICATE_BROKER_REGISTRATION
     cluster.mono_ms += 9_000
@@ -62,7 +62,7 @@ def test_a_broker_can_register_immediately_after_a_controlled_shutdown() -> None
     assert cluster.register(1, **restarted(1)).error_code == ErrorCode.NONE
 
 
-def test_partitions_of_the_old_incarnation_are_changed_before_the_new_one_is_registered() -> None:
+def test_the_old_incarnation_loses_its_partitions_before_the_new_one_is_registered() -> None:
     cluster = Cluster().start_brokers(1, 2)
     topic_id = cluster.create_topic("foo", [[1, 2]])
     cluster.pass_ms(8_000)
@@ -77,7 +77,7 @@ def test_partitions_of_the_old_incarnation_are_changed_before_the_new_one_is_reg
 
 
 @pytest.mark.parametrize(("version", "knows", "eligible"), [(3, True, (1,)), (3, False, ()), (2, True, ())])
-def test_a_replica_stays_eligible_only_after_a_clean_stop(
+def test_a_replica_stays_eligible_only_after_a_clean_shutdown(
     version: int, knows: bool, eligible: tuple[int, ...]
 ) -> None:
     cluster = Cluster(elr=True, min_insync_replicas=2).start_brokers(1, 2)
@@ -92,7 +92,7 @@ def test_a_replica_stays_eligible_only_after_a_clean_stop(
     assert (partition.isr, partition.elr) == ((2,), eligible)
 
 
-def test_a_replica_that_stopped_uncleanly_after_it_was_fenced_is_no_longer_eligible() -> None:
+def test_an_unclean_shutdown_after_fencing_removes_a_replica_from_the_elr() -> None:
     cluster = Cluster(elr=True, min_insync_replicas=2).start_brokers(1, 2)
     topic_id = cluster.create_topic("foo", [[1, 2]])
     cluster.pass_ms(5_000)
@@ -115,7 +115,7 @@ def test_a_replica_that_stopped_uncleanly_after_it_was_fenced_is_no_longer_eligi
         ({"features": []}, ErrorCode.INVALID_REGISTRATION),
     ],
 )
-def test_an_invalid_registration_is_refused(change: dict[str, Any], code: ErrorCode) -> None:
+def test_an_invalid_registration_is_rejected(change: dict[str, Any], code: ErrorCode) -> None:
     cluster = Cluster().start_brokers(1)
     records = len(cluster.log)
     assert cluster.register(2, **change).error_code == code
@@ -140,7 +140,7 @@ def test_a_broker_must_support_the_finalized_metadata_version(low: int, high: in
     assert code == (ErrorCode.NONE if fits else ErrorCode.UNSUPPORTED_VERSION)
 
 
-def test_a_broker_supports_level_zero_of_features_without_a_range() -> None:
+def test_a_feature_without_a_declared_range_is_supported_at_level_zero() -> None:
     assert Cluster().register(1, features=FEATURES).error_code == ErrorCode.NONE
     assert Cluster(elr=True).register(1, features=FEATURES).error_code == ErrorCode.UNSUPPORTED_VERSION
     assert (

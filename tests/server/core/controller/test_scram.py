@@ -1,4 +1,4 @@
-"""AlterUserScramCredentials."""
+"""Tests for AlterUserScramCredentials."""
 
 import pytest
 
@@ -82,7 +82,7 @@ def test_a_user_can_be_altered_only_once_per_request() -> None:
         ),
     ],
 )
-def test_an_invalid_change_is_refused(
+def test_an_invalid_change_is_rejected(
     change: ScramCredentialUpsertion | ScramCredentialDeletion, error: ErrorCode, reason: str
 ) -> None:
     cluster = Cluster()
@@ -90,6 +90,6 @@ def test_an_invalid_change_is_refused(
     assert len(cluster.image.scram) == 0
 
 
-def test_old_metadata_versions_have_no_credentials() -> None:
+def test_old_metadata_versions_do_not_support_scram_credentials() -> None:
     refusal = ErrorCode.UNSUPPORTED_VERSION, "The current metadata.version does not support SCRAM"
     assert alter(Cluster(10), store()) == {"alice": refusal}

@@ -1,4 +1,4 @@
-"""Random histories of clusters with faults: nothing acknowledged is lost, and the clusters recover."""
+"""In random cluster histories with faults, acknowledged writes survive and the cluster recovers."""
 
 import pytest
 
@@ -80,5 +80,5 @@ def test_a_planted_bug_is_found(bug: PlantedBug) -> None:
 
 
 @pytest.mark.parametrize("seed", sorted({bug.seed for bug in BUGS}))
-def test_its_seed_passes_without_the_bug(seed: int) -> None:
+def test_the_same_seed_passes_without_the_bug(seed: int) -> None:
     run_history(seed)

@@ -1,4 +1,4 @@
-"""AllocateProducerIds, AssignReplicasToDirs, ControllerRegistration and UnregisterController."""
+"""Tests for AllocateProducerIds, AssignReplicasToDirs, ControllerRegistration and UnregisterController."""
 
 import pytest
 
@@ -44,7 +44,7 @@ def test_producer_ids_are_allocated_in_blocks_of_a_thousand() -> None:
     assert cluster.image.next_producer_id == 3000
 
 
-def test_a_stale_broker_gets_no_producer_ids() -> None:
+def test_a_stale_broker_cannot_allocate_producer_ids() -> None:
     cluster = Cluster().start_brokers(1)
     request = AllocateProducerIdsRequest(broker_id=1, broker_epoch=0)
     assert cluster.run(AllocateProducerIds(request)).error_code == ErrorCode.STALE_BROKER_EPOCH
@@ -73,7 +73,7 @@ def cluster() -> Cluster:
     return cluster
 
 
-def test_the_directory_of_a_replica_is_stored(cluster: Cluster) -> None:
+def test_a_replica_directory_assignment_is_stored(cluster: Cluster) -> None:
     foo = cluster.image.topics.ids["foo"]
     assert assign(cluster, 1, directory(1, 1), (foo, 0)) == [ErrorCode.NONE]
     partition = cluster.image.topics.topics[foo].partitions[0]
@@ -84,7 +84,7 @@ def test_the_directory_of_a_replica_is_stored(cluster: Cluster) -> None:
     assert len(cluster.log) == records
 
 
-def test_the_response_has_every_partition_of_the_request(cluster: Cluster) -> None:
+def test_the_response_covers_every_requested_partition(cluster: Cluster) -> None:
     foo = cluster.image.topics.ids["foo"]
     cluster.create_topic("bar", [[2]])
     bar = cluster.image.topics.ids["bar"]
@@ -116,7 +116,7 @@ def test_a_replica_in_an_offline_directory_cannot_join_the_isr(cluster: Cluster)
     assert response.topics[0].partitions[0].error_code == ErrorCode.INELIGIBLE_REPLICA
 
 
-def test_the_only_replica_leads_when_its_new_disk_is_assigned_after_the_broker_was_unfenced() -> None:
+def test_a_sole_replica_leads_when_its_new_disk_is_assigned_after_unfencing() -> None:
     cluster = Cluster(elr=True).start_brokers(1)
     foo = cluster.create_topic("foo", [[1]])
     cluster.pass_ms(10_000)
@@ -151,7 +151,7 @@ def test_a_controller_is_registered_with_its_endpoints_and_features() -> None:
     assert controller.features["metadata.version"] == VersionRange(7, 30)
 
 
-def test_controllers_register_from_metadata_version_15_on() -> None:
+def test_controller_registration_requires_metadata_version_15() -> None:
     response = Cluster(14).run(RegisterController(a_controller()))
     assert response.error_code == ErrorCode.UNSUPPORTED_VERSION
     assert response.error_message == (
@@ -179,7 +179,7 @@ def test_an_unregistered_controller_is_removed() -> None:
         ),
     ],
 )
-def test_invalid_requests_to_unregister_a_controller_are_refused(
+def test_invalid_requests_to_unregister_a_controller_are_rejected(
     level: int, controller_id: int, error: ErrorCode, message: str
 ) -> None:
     cluster = Cluster(level)

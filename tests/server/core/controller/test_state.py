@@ -1,4 +1,4 @@
-"""The controller's state, live and replayed from its log."""
+"""Tests that the controller's live state matches the state replayed from its log."""
 
 from random import Random
 from typing import Any
@@ -218,7 +218,7 @@ def test_a_decision_does_not_change_the_state() -> None:
     assert (cluster.state, cluster.soft) == (state, soft) == (again.state, again.soft)
 
 
-def test_a_machine_decides_with_its_settings() -> None:
+def test_the_state_machine_uses_its_settings_for_decisions() -> None:
     cluster = Cluster()
     machine = ControllerMachine(cluster.entropy, a_config())
     decision = machine.decide(cluster.state, cluster.soft, UnregisterBroker(1), TICKET, Now(1, 1))
@@ -226,12 +226,12 @@ def test_a_machine_decides_with_its_settings() -> None:
     assert machine.forget(SoftState(), frozenset({TICKET})) == SoftState()
 
 
-def test_brokers_must_have_read_the_log_of_a_new_controller_to_be_unfenced() -> None:
+def test_brokers_must_catch_up_with_a_new_controller_before_being_unfenced() -> None:
     state = Cluster().start_brokers(1, 2).state
     assert begun(state, 70).registered_at.sorted_items() == [(1, 69), (2, 69)]
 
 
-def test_a_new_controller_has_the_state_before_an_open_transaction() -> None:
+def test_a_new_controller_rolls_back_an_open_transaction() -> None:
     before = Cluster().start_brokers(1).state
     opened = apply_all(before, [MetadataRecord(BeginTransactionRecord(), 0)])
     opened = apply_all(opened, [MetadataRecord(TopicRecord(name="half", topic_id=bytes(15) + b"x"), 0)])

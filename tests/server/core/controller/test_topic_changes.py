@@ -1,4 +1,4 @@
-"""DeleteTopics and CreatePartitions."""
+"""Tests for DeleteTopics and CreatePartitions."""
 
 import pytest
 
@@ -51,18 +51,18 @@ def test_a_topic_is_deleted_by_name_or_by_id(cluster: Cluster) -> None:
     assert not cluster.image.configs.topic("foo")
 
 
-def test_old_requests_have_topic_names_in_another_field(cluster: Cluster) -> None:
+def test_old_request_versions_pass_topic_names_in_a_different_field(cluster: Cluster) -> None:
     response = cluster.run(DeleteTopics(DeleteTopicsRequest(topic_names=["foo"]), 5))
     assert [each.error_code for each in response.responses] == [0]
     assert names(cluster) == []
 
 
-def test_the_name_of_a_deleted_topic_can_be_used_again(cluster: Cluster) -> None:
+def test_a_deleted_topic_name_can_be_reused(cluster: Cluster) -> None:
     delete(cluster, "foo")
     assert not cluster.state.names
 
 
-def test_unknown_topics_have_an_error(cluster: Cluster) -> None:
+def test_unknown_topics_return_an_error(cluster: Cluster) -> None:
     unknown = Uuid(b"u" * 16)
     assert delete(cluster, "bar", unknown) == [
         (None, ErrorCode.UNKNOWN_TOPIC_ID, ErrorCode.UNKNOWN_TOPIC_ID.text),
@@ -90,7 +90,7 @@ def test_ambiguous_requests_delete_nothing(cluster: Cluster) -> None:
 @pytest.mark.parametrize(
     ("version", "code"), [(6, ErrorCode.TOPIC_DELETION_DISABLED), (2, ErrorCode.INVALID_REQUEST)]
 )
-def test_the_deletion_of_topics_can_be_disabled(version: int, code: ErrorCode) -> None:
+def test_topic_deletion_can_be_disabled(version: int, code: ErrorCode) -> None:
     cluster = Cluster(delete_topic_enable=False).start_brokers(1)
     cluster.create_topic("foo", [[1]])
     assert delete(cluster, "foo", version=version) == [("foo", code, None)]
@@ -118,7 +118,7 @@ def replicas(cluster: Cluster) -> list[tuple[int, ...]]:
     return [partition.replicas for _, partition in topic.sorted_partitions()]
 
 
-def test_new_partitions_have_as_many_replicas_as_the_first(cluster: Cluster) -> None:
+def test_new_partitions_use_the_replication_factor_of_the_first_partition(cluster: Cluster) -> None:
     assert extend(cluster, "foo", 4) == ("foo", ErrorCode.NONE, None)
     assert [len(each) for each in replicas(cluster)] == [2, 2, 2, 2]
 
@@ -128,7 +128,7 @@ def test_new_partitions_can_have_a_manual_assignment(cluster: Cluster) -> None:
     assert replicas(cluster) == [(1, 2), (2, 1), (2, 1)]
 
 
-def test_validating_only_adds_nothing(cluster: Cluster) -> None:
+def test_validate_only_adds_no_partitions(cluster: Cluster) -> None:
     assert extend(cluster, "foo", 3, validate_only=True) == ("foo", ErrorCode.NONE, None)
     assert len(replicas(cluster)) == 2
 
@@ -162,7 +162,7 @@ def test_validating_only_adds_nothing(cluster: Cluster) -> None:
         ),
     ],
 )
-def test_invalid_extensions_are_refused(
+def test_invalid_create_partitions_requests_are_rejected(
     cluster: Cluster,
     name: str,
     count: int,
@@ -173,7 +173,7 @@ def test_invalid_extensions_are_refused(
     assert extend(cluster, name, count, *assignments) == (name, code, message)
 
 
-def test_a_repeated_topic_is_not_extended(cluster: Cluster) -> None:
+def test_a_topic_listed_twice_is_not_extended(cluster: Cluster) -> None:
     topics = [CreatePartitionsTopic(name="foo", count=count, assignments=None) for count in (3, 4)]
     response = cluster.run(CreatePartitions(CreatePartitionsRequest(topics=topics)))
     assert [(each.name, each.error_message) for each in response.results] == [
@@ -182,7 +182,7 @@ def test_a_repeated_topic_is_not_extended(cluster: Cluster) -> None:
 
 
 @pytest.mark.parametrize("count", [10_003, 2**31 - 1])
-def test_too_many_partitions_at_once_are_refused(cluster: Cluster, count: int) -> None:
+def test_adding_too_many_partitions_at_once_is_rejected(cluster: Cluster, count: int) -> None:
     name, code, message = extend(cluster, "foo", count)
     assert (name, code, message) == (
         "foo",

@@ -1,4 +1,4 @@
-"""UpdateFeatures: upgrades need the support of all nodes, and downgrades lose no metadata."""
+"""Tests for UpdateFeatures: all nodes must support an upgrade, and a downgrade must not lose metadata."""
 
 from typing import Any
 
@@ -52,18 +52,18 @@ def test_the_metadata_version_can_be_raised_if_all_nodes_support_it() -> None:
     assert cluster.image.metadata_version == 30
 
 
-def test_old_requests_get_a_result_for_each_feature() -> None:
+def test_old_request_versions_receive_a_result_per_feature() -> None:
     response = update(Cluster(25), ("metadata.version", 30), version=1)
     assert [(each.feature, each.error_code) for each in response.results] == [("metadata.version", 0)]
 
 
-def test_validating_only_changes_nothing() -> None:
+def test_validate_only_changes_nothing() -> None:
     cluster = Cluster(25)
     assert update(cluster, ("metadata.version", 30), validate_only=True).error_code == 0
     assert cluster.image.metadata_version == 25
 
 
-def test_a_downgrade_without_loss_of_metadata_is_allowed() -> None:
+def test_a_lossless_downgrade_is_allowed() -> None:
     cluster = Cluster(25)
     assert update(cluster, ("metadata.version", 24), type_=SAFE).error_code == 0
     assert cluster.image.metadata_version == 24
@@ -115,11 +115,11 @@ def test_a_downgrade_without_loss_of_metadata_is_allowed() -> None:
         ),
     ],
 )
-def test_other_changes_of_the_metadata_version_are_refused(level: int, type_: int, message: str) -> None:
+def test_other_metadata_version_changes_are_rejected(level: int, type_: int, message: str) -> None:
     assert refusal(Cluster(25), ("metadata.version", level), type_=type_) == message
 
 
-def test_the_update_is_refused_if_a_fenced_broker_does_not_support_the_level() -> None:
+def test_the_update_is_rejected_if_a_fenced_broker_does_not_support_the_level() -> None:
     cluster = Cluster(25)
     cluster.register(
         4, features=[Feature(name="metadata.version", min_supported_version=7, max_supported_version=27)]
@@ -172,21 +172,21 @@ def test_a_supported_feature_is_finalized_together_with_its_dependencies() -> No
     assert cluster.image.features.finalized() == {"metadata.version": 25, feature: 1}
 
 
-def test_one_refused_feature_refuses_the_request() -> None:
+def test_one_rejected_feature_fails_the_whole_request() -> None:
     cluster = Cluster(25)
     refusal(cluster, ("metadata.version", 30), ("tiered.version", 1))
     assert cluster.image.metadata_version == 25
 
 
 @pytest.mark.parametrize(("present", "level"), [(0, 1), (1, 0)])
-def test_the_kraft_version_neither_decreases_nor_exceeds_that_of_a_voter(present: int, level: int) -> None:
+def test_the_kraft_version_cannot_decrease_or_exceed_what_a_voter_supports(present: int, level: int) -> None:
     cluster = Cluster(25, quorum=lambda: Quorum((3000,), present))
     type_ = UPGRADE if level > present else SAFE
     assert "kraft.version" in refusal(cluster, ("kraft.version", level), type_=type_)
     assert update(cluster, ("kraft.version", present)).error_code == 0
 
 
-def test_eligible_replicas_need_one_min_insync_replicas_for_all_nodes() -> None:
+def test_enabling_elr_enforces_a_single_cluster_wide_min_isr() -> None:
     cluster = Cluster(25, min_insync_replicas=2).start_brokers(1, 2)
     alter(cluster, BROKER, "1", ("min.insync.replicas", SET, "1"))
     written = len(cluster.log)

@@ -1,4 +1,4 @@
-"""Members of Kafka Streams applications, which follow the protocol."""
+"""Simulated Kafka Streams application members that follow the group protocol."""
 
 from typing import Any
 

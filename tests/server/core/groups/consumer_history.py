@@ -1,8 +1,8 @@
-"""Random histories of a consumer group with members of both protocols (KIP-848).
+"""Random histories of a consumer group whose members use both protocols (KIP-848).
 
-Consumers join, work, crash and change their protocol; topics grow; appends fail, responses get lost, and
-brokers restart. After each step these invariants are checked. A partition is used by one member at a time.
-Acknowledged commits are not lost. At the end, the members share all partitions.
+Consumers join, work, crash and switch protocols; topics grow; appends fail, responses are lost, and brokers
+restart. After each step, the history checks that each partition is used by one member at a time and that
+acknowledged commits aren't lost. At the end, every partition must be assigned.
 """
 
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""Heartbeats of consumers, and cluster metadata with topics to assign."""
+"""Builds consumer heartbeats and cluster metadata with topics to assign."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Commands of clients, with defaults for values that most tests don't need."""
+"""Builds client commands, with defaults for the values that most tests don't care about."""
 
 from struct import pack
 from typing import Any

@@ -1,4 +1,4 @@
-"""Partitions of `__consumer_offsets` in memory, and their coordinators in virtual time."""
+"""In-memory `__consumer_offsets` partitions and their coordinators, running on virtual time."""
 
 import asyncio
 from collections.abc import Callable, Coroutine

@@ -1,10 +1,10 @@
 """Random histories of a streams group (KIP-1071).
 
-Members join, run tasks, commit, crash and leave. Topics grow, the application gets a new topology, appends
-fail, responses get lost, and the coordinator moves. After each step these invariants are checked. One member
-processes a task at a time, and only this one commits. The members of one process never share a task. Epochs
-only rise. Tasks with state warm up before they move, only some at a time. At the end, the members share all
-tasks, and no commit is lost.
+Members join, run tasks, commit, crash and leave. Topics grow, the topology changes, appends fail, responses
+are lost, and the coordinator moves. After each step, the history checks that only one member processes and
+commits a task at a time, that members of the same process never share a task, that epochs never decrease, and
+that stateful tasks warm up, a few at a time, before they move. At the end, every task must be assigned and no
+commit may be lost.
 """
 
 from dataclasses import dataclass, field

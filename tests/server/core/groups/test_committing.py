@@ -1,4 +1,4 @@
-"""OffsetCommit: which clients may commit, what is stored, and limits."""
+"""Tests for OffsetCommit: which clients may commit, what is stored, and the limits that apply."""
 
 import pytest
 
@@ -14,14 +14,14 @@ DONE = (ErrorCode.NONE,)
 AT = TopicPartition("t", 0)
 
 
-def test_a_client_that_is_not_a_member_creates_a_group_by_committing() -> None:
+def test_a_commit_from_a_non_member_creates_the_group() -> None:
     coordinator = Coordinator()
     assert coordinator.ask(commits(5)) == DONE
     group = coordinator.group()
     assert (group.state, group.protocol_type) == (ClassicGroupState.EMPTY, None)
 
 
-def test_a_simple_group_has_only_records_of_offsets() -> None:
+def test_a_simple_group_writes_only_offset_records() -> None:
     coordinator = Coordinator()
     coordinator.ask(commits(5))
     assert len(coordinator.log) == 1
@@ -35,7 +35,7 @@ def test_a_simple_group_has_only_records_of_offsets() -> None:
         (9, CommandRefused(ErrorCode.GROUP_ID_NOT_FOUND, "Group g not found.")),
     ],
 )
-def test_a_member_can_t_commit_to_a_missing_group(version: int, refusal: CommandRefused) -> None:
+def test_a_member_cannot_commit_to_an_unknown_group(version: int, refusal: CommandRefused) -> None:
     coordinator = Coordinator()
     assert coordinator.ask(commits(member_id="a", generation=3, version=version)) == refusal
     assert "g" not in coordinator.state.groups
@@ -53,7 +53,7 @@ def test_a_member_can_t_commit_to_a_missing_group(version: int, refusal: Command
     ],
     ids=["outsider", "no-generation", "older", "newer", "stranger", "nameless"],
 )
-def test_only_members_of_the_generation_commit_to_a_group_with_members(
+def test_only_current_generation_members_can_commit_to_a_non_empty_group(
     ask: AnyCommand, error: ErrorCode
 ) -> None:
     coordinator = Coordinator()
@@ -62,14 +62,14 @@ def test_only_members_of_the_generation_commit_to_a_group_with_members(
     assert coordinator.ask(fetches())[0].offset == -1
 
 
-def test_a_member_commits_while_the_group_rebalances() -> None:
+def test_a_member_can_commit_while_the_group_rebalances() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     a_member(coordinator, "b")
     assert coordinator.ask(commits(9, member_id="a", generation=1)) == DONE
 
 
-def test_a_member_without_an_assignment_can_t_commit() -> None:
+def test_a_member_without_an_assignment_cannot_commit() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     coordinator.ask(joins("a"))
@@ -78,7 +78,7 @@ def test_a_member_without_an_assignment_can_t_commit() -> None:
     )
 
 
-def test_a_commit_of_an_older_generation_changes_nothing() -> None:
+def test_a_commit_from_an_older_generation_changes_nothing() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     coordinator.ask(commits(50, member_id="a", generation=1))
@@ -127,14 +127,16 @@ def test_missing_metadata_is_stored_as_empty() -> None:
         ("😀" * 5, ErrorCode.OFFSET_METADATA_TOO_LARGE),
     ],
 )
-def test_the_length_of_metadata_is_measured_as_in_java(metadata: str, error: ErrorCode) -> None:
+def test_metadata_length_is_measured_as_in_java(metadata: str, error: ErrorCode) -> None:
     coordinator = Coordinator(GroupsConfig(offset_metadata_max_bytes=8))
     assert coordinator.ask(commits(metadata=metadata)) == (error,)
     assert len(coordinator.log) == (error is ErrorCode.NONE)
 
 
 @pytest.mark.parametrize(("retention_ms", "expires_at_ms"), [(2**63 - 1, 2**63 - 1), (-(2**63), 0)])
-def test_a_very_long_retention_is_limited_to_the_largest_time(retention_ms: int, expires_at_ms: int) -> None:
+def test_a_very_long_retention_is_capped_at_the_maximum_timestamp(
+    retention_ms: int, expires_at_ms: int
+) -> None:
     coordinator = Coordinator()
     assert coordinator.ask(commits(retention_ms=retention_ms, version=4)) == DONE
     assert coordinator.reload().state.offsets_of("g")[AT].expires_at_ms == expires_at_ms

@@ -1,4 +1,4 @@
-"""Consumer groups: the coordinator assigns the partitions, and members follow by heartbeats (KIP-848)."""
+"""Tests for consumer groups, in which the coordinator assigns partitions through heartbeats (KIP-848)."""
 
 import pytest
 
@@ -34,11 +34,11 @@ def members(coordinator: Coordinator) -> Members:
     return Members(coordinator)
 
 
-def test_the_first_member_gets_all_partitions_at_once(coordinator: Coordinator) -> None:
+def test_the_first_member_is_assigned_all_partitions_immediately(coordinator: Coordinator) -> None:
     assert coordinator.ask(join("a")) == HeartbeatResponse("a", 2, 5_000, partitions("t", 0, 1, 2, 3))
 
 
-def test_a_heartbeat_without_news_writes_nothing(coordinator: Coordinator) -> None:
+def test_an_unchanged_heartbeat_writes_nothing(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     written = len(coordinator.log)
     assert coordinator.ask(heartbeat("a", 2)) == HeartbeatResponse("a", 2, 5_000)
@@ -69,7 +69,7 @@ def test_partitions_are_spread_evenly_and_move_only_if_necessary(members: Member
     assert after["b"] <= before["b"]
 
 
-def test_the_partitions_of_a_member_that_leaves_go_to_the_others(members: Members) -> None:
+def test_partitions_are_reassigned_when_their_member_leaves(members: Members) -> None:
     members.join("a")
     members.join("b")
     members.settle()
@@ -109,7 +109,7 @@ def test_new_partitions_are_assigned(coordinator: Coordinator, members: Members)
 
 
 @pytest.mark.parametrize("assignor", ["uniform", "range"])
-def test_a_replica_that_moves_to_another_rack_changes_the_epoch_but_no_assignment(
+def test_a_replica_rack_change_bumps_the_epoch_without_changing_the_assignment(
     coordinator: Coordinator, members: Members, assignor: str
 ) -> None:
     coordinator.image = with_racks(coordinator.image, "east", "west")
@@ -129,7 +129,7 @@ def test_a_topic_is_assigned_when_it_is_created(coordinator: Coordinator, member
     assert members.settle() == {"a": partitions("later", 0)}
 
 
-def test_a_member_that_reads_another_topic_revokes_the_old_one_at_once(
+def test_a_member_that_switches_topics_revokes_the_old_topic_immediately(
     members: Members,
 ) -> None:
     members.join("a")
@@ -138,7 +138,7 @@ def test_a_member_that_reads_another_topic_revokes_the_old_one_at_once(
     assert members.settle() == {"a": partitions("u", 0, 1)}
 
 
-def test_members_that_read_a_common_topic_have_about_the_same_number_of_partitions(members: Members) -> None:
+def test_members_that_share_a_topic_own_about_the_same_number_of_partitions(members: Members) -> None:
     members.join("a", "t", "u")
     members.join("b", "t")
     members.join("c", "u")
@@ -154,7 +154,7 @@ def test_the_assignor_that_most_members_prefer_is_used(members: Members) -> None
     assert shares["a"] == partitions("t", 0, 1) | partitions("u", 0)
 
 
-def test_a_group_survives_a_new_coordinator(coordinator: Coordinator, members: Members) -> None:
+def test_a_group_survives_a_coordinator_change(coordinator: Coordinator, members: Members) -> None:
     members.join("a")
     members.join("b")
     owned = dict(members.settle())
@@ -164,12 +164,12 @@ def test_a_group_survives_a_new_coordinator(coordinator: Coordinator, members: M
 
 
 @pytest.mark.parametrize("epoch", [1, 3])
-def test_a_member_in_another_epoch_is_fenced(coordinator: Coordinator, epoch: int) -> None:
+def test_a_member_with_the_wrong_epoch_is_fenced(coordinator: Coordinator, epoch: int) -> None:
     coordinator.ask(join("a"))
     assert coordinator.ask(heartbeat("a", epoch)).error is ErrorCode.FENCED_MEMBER_EPOCH
 
 
-def test_a_member_that_missed_the_last_response_continues(coordinator: Coordinator) -> None:
+def test_a_member_that_missed_the_last_response_is_not_fenced(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.advance(1_000)
     coordinator.image = with_topics(coordinator.image, t=5)
@@ -195,7 +195,7 @@ def test_a_static_member_keeps_its_partitions_when_it_restarts(
     assert fenced.error is ErrorCode.FENCED_INSTANCE_ID
 
 
-def test_members_commit_in_an_epoch_in_which_they_have_the_partition(coordinator: Coordinator) -> None:
+def test_members_may_commit_with_any_epoch_in_which_they_own_the_partition(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.advance(1_000)
     coordinator.ask(join("b"))
@@ -213,14 +213,14 @@ def test_members_commit_in_an_epoch_in_which_they_have_the_partition(coordinator
     assert coordinator.ask(commits(7)).error is ErrorCode.UNKNOWN_MEMBER_ID
 
 
-def test_members_fetch_offsets_in_their_epoch(coordinator: Coordinator) -> None:
+def test_offset_fetches_validate_the_member_epoch(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     assert coordinator.ask(fetches(member_id="a", member_epoch=2))[0].offset == -1
     assert coordinator.ask(fetches(member_id="a", member_epoch=1)).error is ErrorCode.STALE_MEMBER_EPOCH
     assert coordinator.ask(fetches(member_id="b", member_epoch=2)).error is ErrorCode.UNKNOWN_MEMBER_ID
 
 
-def test_offsets_of_subscribed_topics_can_t_be_deleted(coordinator: Coordinator) -> None:
+def test_offsets_of_subscribed_topics_cannot_be_deleted(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     response = coordinator.ask(DeleteOffsets("g", (("t", 0), ("u", 0))))
     assert response == (ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, ErrorCode.NONE)

@@ -1,4 +1,4 @@
-"""Random histories of consumer groups keep the invariants, and find bugs that are planted."""
+"""Random consumer group histories keep the invariants and detect planted bugs."""
 
 from collections.abc import Callable
 from typing import Any
@@ -78,7 +78,7 @@ PLANTS: list[Plant] = [
 
 
 @pytest.mark.parametrize("plant", PLANTS, ids=lambda plant: plant.__name__)
-def test_a_planted_fault_is_found(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_planted_bug_is_found(plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     plant(monkeypatch)
     for seed in range(60):
         try:

@@ -1,4 +1,4 @@
-"""Settings of consumer groups: those of the broker, and overrides of single groups."""
+"""Tests for consumer group settings: broker defaults and per-group overrides."""
 
 from dataclasses import replace
 
@@ -29,7 +29,7 @@ def override(coordinator: Coordinator, **values: int) -> None:
         coordinator.image = apply(coordinator.image, record)
 
 
-def test_a_group_overrides_the_settings_of_the_broker(coordinator: Coordinator) -> None:
+def test_a_group_config_overrides_the_broker_settings(coordinator: Coordinator) -> None:
     override(coordinator, heartbeat_interval_ms=7_000, session_timeout_ms=50_000, assignment_interval_ms=0)
     assert coordinator.ask(join("a")).interval_ms == 7_000
     coordinator.ask(join("b"))
@@ -40,12 +40,12 @@ def test_a_group_overrides_the_settings_of_the_broker(coordinator: Coordinator) 
     assert consumer_group(coordinator).is_empty
 
 
-def test_overrides_stay_within_the_limits_of_the_broker() -> None:
+def test_overrides_are_clamped_to_the_broker_limits() -> None:
     setting = GroupSetting("consumer.session.timeout.ms", default=5, lowest=4, highest=6)
     assert [setting.value(override) for override in (None, "1", "4", "6", "9")] == [5, 4, 4, 6, 6]
 
 
-def test_assignments_do_not_wait_after_the_clock_was_turned_back(coordinator: Coordinator) -> None:
+def test_assignments_are_not_delayed_when_the_clock_jumps_back(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.now = coordinator.now._replace(wall_ms=coordinator.now.wall_ms - 3_600_000)
     coordinator.ask(join("b"))
@@ -74,7 +74,7 @@ def test_the_first_assignor_is_the_default(coordinator: Coordinator) -> None:
 NEVER_WAIT = GroupSetting("consumer.assignment.interval.ms", 0, 0, 0)
 
 
-def test_a_full_group_accepts_only_its_members(coordinator: Coordinator) -> None:
+def test_a_full_group_accepts_only_existing_members(coordinator: Coordinator) -> None:
     consumers = replace(coordinator.config.group_consumer, max_size=1)
     coordinator.config = replace(coordinator.config, group_consumer=consumers)
     coordinator.ask(join("a"))

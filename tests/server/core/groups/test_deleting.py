@@ -1,4 +1,4 @@
-"""Deletion of offsets, of groups, and of offsets that belong to deleted topics."""
+"""Tests for deleting offsets, groups, and the offsets of deleted topics."""
 
 import pytest
 
@@ -37,12 +37,12 @@ def test_offsets_of_an_empty_group_can_be_deleted() -> None:
     assert coordinator.reload().ask(fetches())[0].offset == -1
 
 
-def test_offsets_of_a_missing_group_can_t_be_deleted() -> None:
+def test_offsets_of_an_unknown_group_cannot_be_deleted() -> None:
     refusal = CommandRefused(ErrorCode.GROUP_ID_NOT_FOUND, "Group g not found.")
     assert delete_offsets(Coordinator(), ("t", 0)) == refusal
 
 
-def test_offsets_of_subscribed_topics_can_t_be_deleted() -> None:
+def test_offsets_of_subscribed_topics_cannot_be_deleted() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     for topic in ("t", "u"):
@@ -52,14 +52,14 @@ def test_offsets_of_subscribed_topics_can_t_be_deleted() -> None:
     assert [each.offset for each in coordinator.ask(fetches(("t", 0), ("u", 0)))] == [1, -1]
 
 
-def test_offsets_can_t_be_deleted_while_there_are_members_that_are_not_consumers() -> None:
+def test_offsets_cannot_be_deleted_while_the_group_has_non_consumer_members() -> None:
     coordinator = Coordinator()
     a_member(coordinator, "w", protocol_type="connect", protocols=(Protocol("p", b""),))
     coordinator.advance(3_000)
     assert delete_offsets(coordinator, ("t", 0)) == CommandRefused(ErrorCode.NON_EMPTY_GROUP)
 
 
-def test_pending_offsets_are_deleted_with_the_offset() -> None:
+def test_deleting_an_offset_also_deletes_its_pending_offsets() -> None:
     coordinator = Coordinator()
     pending(coordinator, producer_id=9, offset=5)
     assert delete_offsets(coordinator, ("t", 0)) == (ErrorCode.NONE,)
@@ -79,7 +79,7 @@ def test_an_empty_group_is_deleted_with_its_offsets() -> None:
     assert delete_group(coordinator) is ErrorCode.GROUP_ID_NOT_FOUND
 
 
-def test_a_group_with_members_can_t_be_deleted() -> None:
+def test_a_group_with_members_cannot_be_deleted() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     assert delete_group(coordinator) is ErrorCode.NON_EMPTY_GROUP
@@ -87,7 +87,7 @@ def test_a_group_with_members_can_t_be_deleted() -> None:
     assert delete_group(coordinator) is ErrorCode.NON_EMPTY_GROUP
 
 
-def test_a_new_member_can_t_join_with_its_id_after_the_group_was_deleted() -> None:
+def test_a_pending_member_id_is_invalid_after_the_group_is_deleted() -> None:
     coordinator = Coordinator()
     coordinator.ask(joins(fresh="a"))
     assert delete_group(coordinator) is ErrorCode.NONE
@@ -99,7 +99,7 @@ def test_a_new_member_can_t_join_with_its_id_after_the_group_was_deleted() -> No
     [(TOPIC_ID, TOPIC_ID, -1), (TOPIC_ID, OTHER_ID, 1), (ZERO, OTHER_ID, -1)],
     ids=["same", "recreated", "unknown"],
 )
-def test_offsets_of_a_deleted_topic_are_deleted_but_not_those_of_a_new_topic_with_its_name(
+def test_deleting_a_topic_keeps_the_offsets_of_a_recreated_topic(
     committed_for: bytes, deleted: bytes, left: int
 ) -> None:
     coordinator = Coordinator()

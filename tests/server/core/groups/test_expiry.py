@@ -1,4 +1,4 @@
-"""Expiry of offsets and of groups without offsets (KIP-211)."""
+"""Tests for the expiry of offsets and of groups without offsets (KIP-211)."""
 
 from ottla.server.core.groups.config import GroupsConfig
 from ottla.server.core.groups.types.classic import Protocol
@@ -24,7 +24,7 @@ def stay(coordinator: Coordinator, minutes: int, *names: str, generation: int = 
             coordinator.ask(beats(name, generation))
 
 
-def test_offsets_of_a_simple_group_expire_after_the_retention() -> None:
+def test_offsets_of_a_simple_group_expire_after_the_retention_period() -> None:
     coordinator = loaded()
     coordinator.ask(commits(1))
     coordinator.advance(30 * MINUTE)
@@ -35,7 +35,7 @@ def test_offsets_of_a_simple_group_expire_after_the_retention() -> None:
     assert "g" not in coordinator.state.groups
 
 
-def test_offsets_of_subscribed_topics_don_t_expire() -> None:
+def test_offsets_of_subscribed_topics_do_not_expire() -> None:
     coordinator = loaded()
     a_stable_group(coordinator, "a", session_ms=LONG)
     for topic in ("t", "u"):
@@ -44,7 +44,7 @@ def test_offsets_of_subscribed_topics_don_t_expire() -> None:
     assert [each.offset for each in coordinator.ask(fetches(("t", 0), ("u", 0)))] == [1, -1]
 
 
-def test_offsets_don_t_expire_while_there_are_members_that_are_not_consumers() -> None:
+def test_offsets_do_not_expire_while_the_group_has_non_consumer_members() -> None:
     coordinator = loaded()
     a_member(coordinator, "w", protocol_type="connect", protocols=(Protocol("p", b""),), session_ms=LONG)
     coordinator.advance(3_000)
@@ -54,7 +54,7 @@ def test_offsets_don_t_expire_while_there_are_members_that_are_not_consumers() -
     assert coordinator.ask(fetches())[0].offset == 1
 
 
-def test_while_a_group_rebalances_nothing_expires() -> None:
+def test_offsets_do_not_expire_during_a_rebalance() -> None:
     coordinator = loaded()
     a_stable_group(coordinator, "a", session_ms=LONG, rebalance_ms=1_000 * MINUTE)
     coordinator.ask(commits(1, topic="u", member_id="a", generation=1))
@@ -63,7 +63,7 @@ def test_while_a_group_rebalances_nothing_expires() -> None:
     assert coordinator.ask(fetches(("u", 0)))[0].offset == 1
 
 
-def test_the_retention_of_an_empty_group_starts_when_the_last_member_leaves() -> None:
+def test_the_retention_period_starts_when_the_last_member_leaves() -> None:
     coordinator = loaded()
     a_stable_group(coordinator, "a", session_ms=LONG)
     coordinator.ask(commits(1, member_id="a", generation=1))
@@ -76,7 +76,7 @@ def test_the_retention_of_an_empty_group_starts_when_the_last_member_leaves() ->
     assert "g" not in coordinator.state.groups
 
 
-def test_a_reloaded_group_knows_when_its_last_member_left() -> None:
+def test_a_reloaded_group_remembers_when_its_last_member_left() -> None:
     coordinator = loaded()
     a_stable_group(coordinator, "a")
     coordinator.ask(commits(1, member_id="a", generation=1))
@@ -88,7 +88,7 @@ def test_a_reloaded_group_knows_when_its_last_member_left() -> None:
     assert other.ask(fetches())[0].offset == -1
 
 
-def test_an_expiry_set_by_the_client_replaces_the_broker_s_retention() -> None:
+def test_an_expiry_set_by_the_client_overrides_the_broker_retention() -> None:
     coordinator = loaded()
     coordinator.ask(commits(1, retention_ms=5 * MINUTE, version=4))
     coordinator.ask(commits(1, retention_ms=500 * MINUTE, version=4, partition=1))
@@ -98,7 +98,7 @@ def test_an_expiry_set_by_the_client_replaces_the_broker_s_retention() -> None:
     assert coordinator.ask(fetches(("t", 1)))[0].offset == 1
 
 
-def test_offsets_with_a_pending_commit_don_t_expire() -> None:
+def test_offsets_with_a_pending_commit_do_not_expire() -> None:
     coordinator = loaded()
     coordinator.ask(commits(1))
     coordinator.ask(commits(1, partition=1))
@@ -116,7 +116,7 @@ def test_an_empty_group_without_offsets_is_deleted_at_the_next_check() -> None:
     assert coordinator.log[-1][1] is None
 
 
-def test_a_group_with_members_is_kept_without_offsets() -> None:
+def test_a_group_with_members_is_kept_even_without_offsets() -> None:
     coordinator = loaded()
     a_stable_group(coordinator, "a", session_ms=LONG)
     stay(coordinator, 30, "a")

@@ -1,4 +1,4 @@
-"""Regular expressions of consumers: the coordinator looks up the topics (KIP-848)."""
+"""Tests for regex subscriptions, which the coordinator resolves to topics (KIP-848)."""
 
 from dataclasses import replace
 
@@ -27,17 +27,17 @@ def members(coordinator: Coordinator) -> Members:
     return Members(coordinator)
 
 
-def test_a_member_reads_the_topics_whose_whole_names_match(members: Members) -> None:
+def test_a_regex_must_match_the_whole_topic_name(members: Members) -> None:
     members.join("a", topics=None, expression="or|pay.*")
     assert members.settle() == {"a": partitions("payments", 0)}
 
 
-def test_names_and_an_expression_can_be_combined(members: Members) -> None:
+def test_topic_names_and_a_regex_can_be_combined(members: Members) -> None:
     members.join("a", "orders", expression="pay.*")
     assert members.settle() == {"a": partitions("orders", 0) | partitions("payments", 0)}
 
 
-def test_an_expression_matches_only_topics_that_the_client_may_describe(members: Members) -> None:
+def test_a_regex_matches_only_topics_that_the_client_may_describe(members: Members) -> None:
     members.join("a", topics=None, expression=".*", authorize=lambda operation, topic: topic.name != "secret")
     assert members.settle() == {"a": partitions("orders", 0) | partitions("payments", 0)}
 
@@ -52,7 +52,7 @@ def test_new_topics_are_found_after_ten_seconds(coordinator: Coordinator, member
     assert members.settle() == {"a": partitions("orders", 0) | partitions("orders2", 0)}
 
 
-def test_a_member_can_replace_its_expression(coordinator: Coordinator, members: Members) -> None:
+def test_a_member_can_replace_its_regex(coordinator: Coordinator, members: Members) -> None:
     members.join("a", topics=None, expression="orders")
     members.beat("a", expression="payments")
     assert members.settle() == {"a": partitions("payments", 0)}
@@ -61,25 +61,27 @@ def test_a_member_can_replace_its_expression(coordinator: Coordinator, members: 
     assert len(consumer_group(coordinator).expressions) == 0
 
 
-def test_an_invalid_expression_is_refused(coordinator: Coordinator) -> None:
+def test_an_invalid_regex_is_rejected(coordinator: Coordinator) -> None:
     response = coordinator.ask(join("a", topics=None, expression="("))
     assert response.error is ErrorCode.INVALID_REGULAR_EXPRESSION
     assert "g" not in coordinator.state.groups
 
 
-def test_an_expression_that_other_engines_need_years_for_delays_nobody(coordinator: Coordinator) -> None:
+def test_a_regex_prone_to_catastrophic_backtracking_does_not_block_the_coordinator(
+    coordinator: Coordinator,
+) -> None:
     coordinator.image = with_topics(**{"a" * 200: 1})
     assert coordinator.ask(join("a", topics=None, expression="(a*)*b")).assignment == frozenset()
 
 
-def test_offsets_of_matching_topics_can_t_be_deleted(coordinator: Coordinator) -> None:
+def test_offsets_of_matching_topics_cannot_be_deleted(coordinator: Coordinator) -> None:
     coordinator.ask(join("a", topics=None, expression="orders"))
     assert coordinator.ask(heartbeat("a", 2)).assignment is None
     response = coordinator.ask(DeleteOffsets("g", (("orders", 0), ("payments", 0))))
     assert response == (ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, ErrorCode.NONE)
 
 
-def test_expressions_are_looked_up_again_after_the_refresh_interval(
+def test_regexes_are_resolved_again_after_the_refresh_interval(
     coordinator: Coordinator, members: Members
 ) -> None:
     members.join("a", topics=None, expression="secret", authorize=lambda operation, topic: False)

@@ -1,4 +1,4 @@
-"""Failed appends: the earlier state is restored, and the commands are refused."""
+"""When an append fails, the coordinator restores its earlier state and rejects the commands."""
 
 import asyncio
 
@@ -13,7 +13,7 @@ from tests.server.core.groups.offsets_partition import (
 from tests.server.core.groups.test_group_coordinators import NOT_AVAILABLE, a_member, load_partition
 
 
-def test_earlier_requests_still_wait_after_a_failed_append() -> None:
+def test_earlier_requests_keep_waiting_after_a_failed_append() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         await host.ask(joins(fresh="m"))
@@ -27,7 +27,7 @@ def test_earlier_requests_still_wait_after_a_failed_append() -> None:
     in_virtual_time(story)
 
 
-def test_requests_that_started_to_wait_are_refused_after_a_failed_append() -> None:
+def test_newly_waiting_requests_are_rejected_after_a_failed_append() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         await host.ask(joins(fresh="m"))
@@ -43,7 +43,7 @@ def test_requests_that_started_to_wait_are_refused_after_a_failed_append() -> No
     in_virtual_time(story)
 
 
-def test_a_member_whose_removal_could_not_be_written_is_removed_a_little_later() -> None:
+def test_a_member_removal_is_retried_after_a_failed_append() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         await a_member(host)

@@ -1,4 +1,4 @@
-"""OffsetFetch: committed, missing and pending offsets."""
+"""Tests for fetching committed, missing and pending offsets with OffsetFetch."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.uuid import ZERO
@@ -20,7 +20,7 @@ def test_the_offset_is_minus_one_if_none_is_committed() -> None:
     )
 
 
-def test_a_missing_group_has_no_offsets() -> None:
+def test_an_unknown_group_has_no_offsets() -> None:
     coordinator = Coordinator()
     assert coordinator.ask(fetches(("t", 0))) == (FetchedOffset("t", TOPIC_ID, 0),)
     assert coordinator.ask(fetches(every=True)) == ()
@@ -34,14 +34,14 @@ def test_all_offsets_are_ordered_by_topic_and_partition() -> None:
     assert told == [("t", 9, 9), ("t", 10, 10), ("u", 0, 0), ("u", 1, 1)]
 
 
-def test_offsets_of_a_deleted_topic_are_not_those_of_a_new_topic_with_its_name() -> None:
+def test_a_recreated_topic_does_not_inherit_the_old_offsets() -> None:
     coordinator = Coordinator()
     coordinator.ask(commits(7))
     assert coordinator.ask(fetches(("t", 0), topic_id=OTHER_ID))[0].offset == -1
     assert coordinator.ask(fetches(("t", 0), topic_id=ZERO))[0].offset == 7
 
 
-def test_a_commit_without_a_topic_id_counts_for_any_topic_with_the_name() -> None:
+def test_a_commit_without_a_topic_id_matches_any_topic_with_that_name() -> None:
     coordinator = Coordinator()
     coordinator.ask(commits(7, topic_id=ZERO))
     assert coordinator.ask(fetches(("t", 0), topic_id=OTHER_ID))[0].offset == 7
@@ -59,7 +59,7 @@ def test_a_pending_offset_is_an_error_for_clients_that_require_stable_offsets() 
     assert [each.error for each in everything] == [UNSTABLE, ErrorCode.NONE]
 
 
-def test_a_pending_offset_counts_after_a_commit_and_is_discarded_after_an_abort() -> None:
+def test_a_pending_offset_takes_effect_on_commit_and_is_discarded_on_abort() -> None:
     coordinator = Coordinator()
     coordinator.ask(commits(1))
     pending(coordinator, producer_id=9, offset=5)

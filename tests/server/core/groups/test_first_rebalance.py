@@ -1,4 +1,4 @@
-"""A new group: member ids, the initial delay, the first generation and its assignment."""
+"""Tests for a new group: member ids, the initial delay, and the first generation and assignment."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.server.core.groups.classic.responses import Joined, JoinedMember, Synced
@@ -18,7 +18,7 @@ from tests.server.core.groups.members import (
 )
 
 
-def test_a_consumer_joins_syncs_sends_heartbeats_commits_and_fetches() -> None:
+def test_a_consumer_can_join_sync_heartbeat_commit_and_fetch() -> None:
     coordinator = Coordinator()
     joined = a_member(coordinator, "m")
     assert joined not in coordinator.responses
@@ -67,7 +67,7 @@ def test_without_an_initial_delay_the_first_generation_starts_immediately() -> N
     assert coordinator.responses[ticket].generation == 1
 
 
-def test_followers_wait_for_the_leader_and_get_no_list_of_members() -> None:
+def test_followers_wait_for_the_leader_and_do_not_receive_the_member_list() -> None:
     coordinator = Coordinator()
     a_member(coordinator, "a")
     follower = a_member(coordinator, "b")
@@ -81,7 +81,7 @@ def test_followers_wait_for_the_leader_and_get_no_list_of_members() -> None:
     assert coordinator.group().state is ClassicGroupState.STABLE
 
 
-def test_a_reloaded_group_continues_in_its_generation() -> None:
+def test_a_reloaded_group_keeps_its_generation() -> None:
     coordinator = Coordinator()
     generation = a_stable_group(coordinator, "a", "b")
     other = coordinator.reload()

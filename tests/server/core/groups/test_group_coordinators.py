@@ -1,4 +1,4 @@
-"""The group coordinator on real partitions, from election to resignation."""
+"""Tests for the group coordinator on real partitions, from election to resignation."""
 
 import asyncio
 import logging
@@ -72,7 +72,7 @@ async def a_member(host: CoordinatorHost, protocols: tuple[Protocol, ...] | None
     await host.ask(syncs("m", 1, {"m": b"mine"}))
 
 
-def test_a_consumer_joins_syncs_sends_heartbeats_commits_and_fetches() -> None:
+def test_a_consumer_can_join_sync_heartbeat_commit_and_fetch() -> None:
     async def story(host: CoordinatorHost) -> None:
         host.elect_all()
         await asyncio.sleep(0.1)
@@ -88,7 +88,7 @@ def test_a_consumer_joins_syncs_sends_heartbeats_commits_and_fetches() -> None:
     in_virtual_time(story)
 
 
-def test_only_the_leader_of_the_group_s_partition_is_its_coordinator() -> None:
+def test_only_the_offsets_partition_leader_coordinates_a_group() -> None:
     async def story(host: CoordinatorHost) -> None:
         assert await host.ask(commits()) == NOT_COORDINATOR
         host.elect_all()
@@ -101,7 +101,7 @@ def test_only_the_leader_of_the_group_s_partition_is_its_coordinator() -> None:
     in_virtual_time(story)
 
 
-def test_there_is_no_coordinator_without_the_topic() -> None:
+def test_there_is_no_coordinator_without_the_offsets_topic() -> None:
     async def story(host: CoordinatorHost) -> None:
         host.groups.use_image(image_with(0))
         assert host.groups.partition_for("g") is None
@@ -110,7 +110,7 @@ def test_there_is_no_coordinator_without_the_topic() -> None:
     in_virtual_time(story)
 
 
-def test_everything_acknowledged_is_there_after_a_restart() -> None:
+def test_acknowledged_commits_survive_a_restart() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         await a_member(host)
@@ -146,7 +146,7 @@ def test_loading_does_not_block_the_event_loop(partitions: int, metadata: str) -
     in_virtual_time(story)
 
 
-def test_commands_of_one_event_loop_iteration_are_written_in_one_batch() -> None:
+def test_commands_from_one_event_loop_iteration_are_written_in_one_batch() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         responses = [host.groups.submit("g", commits(offset, partition=offset)) for offset in range(50)]
@@ -158,7 +158,7 @@ def test_commands_of_one_event_loop_iteration_are_written_in_one_batch() -> None
     in_virtual_time(story)
 
 
-def test_records_that_don_t_fit_into_one_batch_are_written_in_several() -> None:
+def test_records_that_do_not_fit_in_one_batch_are_split_across_several() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host, host.partition(PARTITION_OF_G, max_message_bytes=2_000))
         asked = [commits(n, partition=n, metadata="x" * 500) for n in range(20)]
@@ -170,7 +170,7 @@ def test_records_that_don_t_fit_into_one_batch_are_written_in_several() -> None:
     in_virtual_time(story)
 
 
-def test_only_the_command_with_too_large_a_record_is_refused() -> None:
+def test_only_the_command_with_an_oversized_record_is_rejected() -> None:
     async def story(host: CoordinatorHost) -> None:
         await load_partition(host, host.partition(PARTITION_OF_G, max_message_bytes=2_000))
         large = (Protocol("range", subscription("t") + b"x" * 3_000),)
@@ -197,7 +197,7 @@ def test_nothing_changes_while_there_are_too_few_replicas() -> None:
     in_virtual_time(story)
 
 
-def test_a_deposed_leader_refuses_commands() -> None:
+def test_a_deposed_leader_rejects_commands() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         partition.depose(host.clock.now())
@@ -234,7 +234,7 @@ def test_a_fetch_waits_until_earlier_records_are_committed() -> None:
     in_virtual_time(story)
 
 
-def test_a_commit_is_refused_if_the_followers_are_too_slow() -> None:
+def test_a_commit_is_rejected_if_the_followers_are_too_slow() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host, host.partition(PARTITION_OF_G, isr=frozenset({1, 2})))
         assert await host.result_of(host.groups.submit("g", commits(5))) == NOT_AVAILABLE
@@ -245,7 +245,7 @@ def test_a_commit_is_refused_if_the_followers_are_too_slow() -> None:
     in_virtual_time(story)
 
 
-def test_an_assignment_is_refused_if_the_followers_are_too_slow() -> None:
+def test_an_assignment_is_rejected_if_the_followers_are_too_slow() -> None:
     async def story(host: CoordinatorHost) -> None:
         await load_partition(host, host.partition(PARTITION_OF_G, isr=frozenset({1, 2})))
         await host.ask(joins(fresh="m"))
@@ -272,7 +272,7 @@ def test_a_new_leader_responds_after_all_loaded_records_are_committed() -> None:
     in_virtual_time(story)
 
 
-def test_a_new_leader_without_enough_in_sync_replicas_lists_groups_but_shows_no_old_offsets() -> None:
+def test_a_new_leader_below_min_isr_lists_groups_but_does_not_serve_stale_offsets() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         await host.ask(commits(5))
@@ -288,7 +288,7 @@ def test_a_new_leader_without_enough_in_sync_replicas_lists_groups_but_shows_no_
     in_virtual_time(story)
 
 
-def test_a_new_leader_with_enough_in_sync_replicas_shows_no_old_offsets() -> None:
+def test_a_new_leader_at_min_isr_does_not_serve_stale_offsets() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         await host.ask(commits(5))
@@ -299,7 +299,7 @@ def test_a_new_leader_with_enough_in_sync_replicas_shows_no_old_offsets() -> Non
     in_virtual_time(story)
 
 
-def test_an_election_of_the_current_leader_changes_nothing() -> None:
+def test_reelecting_the_current_leader_changes_nothing() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         await a_member(host)
@@ -310,7 +310,7 @@ def test_an_election_of_the_current_leader_changes_nothing() -> None:
     in_virtual_time(story)
 
 
-def test_a_partition_that_was_created_again_is_loaded_again() -> None:
+def test_a_recreated_partition_is_reloaded() -> None:
     async def story(host: CoordinatorHost) -> None:
         await load_partition(host)
         await host.ask(commits(5))
@@ -320,7 +320,7 @@ def test_a_partition_that_was_created_again_is_loaded_again() -> None:
     in_virtual_time(story)
 
 
-def test_waiting_requests_are_refused_when_the_leadership_is_lost() -> None:
+def test_waiting_requests_are_rejected_when_leadership_is_lost() -> None:
     async def story(host: CoordinatorHost) -> None:
         await load_partition(host)
         await host.ask(joins(fresh="m"))
@@ -333,7 +333,7 @@ def test_waiting_requests_are_refused_when_the_leadership_is_lost() -> None:
     in_virtual_time(story)
 
 
-def test_loading_stops_when_the_leadership_is_lost() -> None:
+def test_loading_stops_when_leadership_is_lost() -> None:
     async def story(host: CoordinatorHost) -> None:
         host.groups.elect(host.partition(PARTITION_OF_G), LeaderEpoch(0))
         host.groups.resign(PARTITION_OF_G)
@@ -343,7 +343,7 @@ def test_loading_stops_when_the_leadership_is_lost() -> None:
     in_virtual_time(story)
 
 
-def test_a_coordinator_that_has_stopped_is_not_available() -> None:
+def test_a_stopped_coordinator_is_not_available() -> None:
     async def story(host: CoordinatorHost) -> None:
         await load_partition(host)
         host.groups.close()
@@ -368,7 +368,7 @@ def test_a_record_of_an_unknown_type_is_skipped_with_a_warning(
     assert "Ignored 1 records of unknown types" in caplog.text
 
 
-def test_offsets_of_a_transaction_are_pending_until_its_marker_is_read() -> None:
+def test_transactional_offsets_are_pending_until_the_marker_is_read() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = await load_partition(host)
         await host.ask(commits(5))
@@ -422,7 +422,7 @@ def test_offsets_of_a_deleted_topic_are_deleted_in_all_partitions() -> None:
     in_virtual_time(story)
 
 
-def test_sessions_of_members_time_out() -> None:
+def test_member_sessions_time_out() -> None:
     async def story(host: CoordinatorHost) -> None:
         await load_partition(host)
         await a_member(host)
@@ -465,7 +465,7 @@ def test_nothing_changes_if_the_disk_fails() -> None:
     in_virtual_time(story)
 
 
-def test_a_partition_is_loaded_again_after_a_partial_append() -> None:
+def test_a_partition_is_reloaded_after_a_partial_append() -> None:
     async def story(host: CoordinatorHost) -> None:
         disk = WornDisk()
         partition = await load_partition(
@@ -483,7 +483,7 @@ def test_a_partition_is_loaded_again_after_a_partial_append() -> None:
     in_virtual_time(story)
 
 
-def test_after_a_fault_one_command_is_refused_and_the_partition_is_loaded_again(
+def test_an_internal_error_fails_one_command_and_reloads_the_partition(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def story(host: CoordinatorHost) -> None:
@@ -525,7 +525,7 @@ def test_records_may_be_compressed(codec: int) -> None:
     in_virtual_time(story)
 
 
-def test_a_log_without_records_at_its_end_is_loaded() -> None:
+def test_a_log_that_ends_with_an_offset_gap_is_loaded() -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = host.partition(PARTITION_OF_G)
         write(partition, host, encode_record(group_tombstone("x")), last_offset=40)

@@ -1,4 +1,4 @@
-"""Every type of record in `__consumer_offsets` can be replayed."""
+"""Every record type in `__consumer_offsets` can be replayed."""
 
 from typing import Any
 
@@ -27,7 +27,7 @@ def replay(coordinator: Coordinator, type_: int, *, is_tombstone: bool = False) 
 
 
 @pytest.mark.parametrize("type_", sorted(COORDINATOR_RECORDS["group"]))
-def test_every_type_of_record_and_its_tombstone_replay(type_: int) -> None:
+def test_every_record_type_and_its_tombstone_can_be_replayed(type_: int) -> None:
     coordinator = Coordinator()
     replay(coordinator, type_)
     assert "g" in coordinator.state.groups
@@ -35,20 +35,20 @@ def test_every_type_of_record_and_its_tombstone_replay(type_: int) -> None:
 
 
 @pytest.mark.parametrize("type_", sorted(COORDINATOR_RECORDS["group"]))
-def test_a_tombstone_of_a_missing_group_changes_nothing(type_: int) -> None:
+def test_a_tombstone_for_an_unknown_group_changes_nothing(type_: int) -> None:
     coordinator = Coordinator()
     replay(coordinator, type_, is_tombstone=True)
     assert len(coordinator.state.groups) == 0
 
 
 @pytest.mark.parametrize(("first", "second"), [(OF_SHARE, OF_STREAMS), (OF_STREAMS, OF_CONSUMER)])
-def test_a_log_with_one_group_of_two_kinds_can_t_be_loaded(first: int, second: int) -> None:
+def test_a_log_with_conflicting_types_for_one_group_cannot_be_loaded(first: int, second: int) -> None:
     coordinator = Coordinator()
     replay(coordinator, first)
     with pytest.raises(IllegalReplay, match="Group g is not a"):
         replay(coordinator, second)
 
 
-def test_the_error_for_an_unknown_record_type_names_it() -> None:
+def test_an_unknown_record_type_is_named_in_the_error() -> None:
     with pytest.raises(UnsupportedVersion, match="group coordinator record type 24"):
         decode_record(b"\x00\x18", b"\x00\x00")

@@ -1,4 +1,4 @@
-"""group.max.size: which members may join, and which are removed after it was lowered."""
+"""Tests for `group.max.size`: which members may join, and which are removed when it is lowered."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.server.core.groups.classic.responses import Joined
@@ -15,7 +15,7 @@ def of_two() -> Coordinator:
     return Coordinator(GroupsConfig(group_max_size=2))
 
 
-def test_a_full_group_refuses_new_members() -> None:
+def test_a_full_group_rejects_new_members() -> None:
     coordinator = of_two()
     a_stable_group(coordinator, "a", "b")
     assert coordinator.ask(joins(fresh="c")) == Joined(FULL)
@@ -23,14 +23,14 @@ def test_a_full_group_refuses_new_members() -> None:
     assert coordinator.group().state is ClassicGroupState.STABLE
 
 
-def test_members_of_a_full_group_can_join_again() -> None:
+def test_members_of_a_full_group_can_rejoin() -> None:
     coordinator = of_two()
     a_stable_group(coordinator, "a", "b")
     coordinator.submit(joins("b", protocols=OTHER))
     assert coordinator.ask(joins("a")).generation == 2
 
 
-def test_a_new_member_with_an_id_may_be_refused_by_a_full_group() -> None:
+def test_a_pending_member_is_rejected_if_the_group_fills_up_first() -> None:
     coordinator = of_two()
     for name in "abc":
         assert coordinator.ask(joins(fresh=name)).error is ErrorCode.MEMBER_ID_REQUIRED
@@ -40,7 +40,7 @@ def test_a_new_member_with_an_id_may_be_refused_by_a_full_group() -> None:
     assert [coordinator.responses[ticket].generation for ticket in first] == [1, 1]
 
 
-def test_a_static_member_without_its_id_is_refused_by_a_full_group() -> None:
+def test_a_full_group_rejects_a_static_member_without_a_member_id() -> None:
     coordinator = of_two()
     generation = a_stable_group(coordinator, "a", "b", instances={"b": "ib"})
     # As in Kafka, which checks the size before it looks up the instance.
@@ -48,7 +48,7 @@ def test_a_static_member_without_its_id_is_refused_by_a_full_group() -> None:
     assert coordinator.ask(joins("b", instance="ib")).generation == generation
 
 
-def test_a_loaded_group_above_the_limit_rebalances_and_loses_the_last_member() -> None:
+def test_a_loaded_group_above_the_limit_rebalances_and_evicts_the_last_member() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a", "b", "c")
     other = coordinator.reload(GroupsConfig(group_max_size=2))
@@ -60,7 +60,7 @@ def test_a_loaded_group_above_the_limit_rebalances_and_loses_the_last_member() -
     assert [member.id for member in other.group().all_members()] == ["a", "b"]
 
 
-def test_refused_members_don_t_count() -> None:
+def test_rejected_members_do_not_count_toward_the_limit() -> None:
     coordinator = of_two()
     a_member(coordinator, "a")
     a_member(coordinator, "b")

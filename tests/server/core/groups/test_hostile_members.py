@@ -1,4 +1,4 @@
-"""A member can't make its coordinator work or write much more than the size of its request suggests."""
+"""A small request can't make the coordinator do a disproportionate amount of work or writing."""
 
 import asyncio
 from typing import Any
@@ -33,7 +33,7 @@ _MANY = 300
     ],
     ids=["subscription", "topology", "key and value"],
 )
-def test_a_record_that_is_too_large_leaves_nothing_behind_and_harms_no_other_group(large: Any) -> None:
+def test_an_oversized_record_leaves_no_state_and_does_not_affect_other_groups(large: Any) -> None:
     async def story(host: CoordinatorHost) -> None:
         partition = host.partition(partition_for_key("g", 4), max_message_bytes=2_000)
         host.groups.elect(partition, LeaderEpoch(0))
@@ -54,14 +54,14 @@ def test_a_commit_may_not_repeat_a_long_group_id_in_thousands_of_records() -> No
     assert response.error is ErrorCode.UNKNOWN_SERVER_ERROR
 
 
-def test_a_classic_member_of_a_consumer_group_may_name_no_more_topics_than_the_others() -> None:
+def test_the_subscription_limit_also_applies_to_classic_members_of_a_consumer_group() -> None:
     coordinator = Coordinator(image=consumers.with_topics(t=1))
     coordinator.ask(consumers.join("new"))
     protocols = (Protocol("range", subscription(*map(str, range(11_000)))),)
     assert coordinator.ask(joins("old", protocols=protocols)).error is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
 
 
-def test_a_group_whose_leader_has_invented_thousands_of_partitions_is_not_upgraded() -> None:
+def test_a_group_whose_leader_assigned_thousands_of_fake_partitions_is_not_upgraded() -> None:
     coordinator = Coordinator(image=consumers.with_topics(t=1))
     generation = a_stable_group(coordinator, "old")
     coordinator.ask(joins("old"))
@@ -85,7 +85,7 @@ def _link(number: int) -> Subtopology:
     ],
     ids=["chain", "many sources and sinks"],
 )
-def test_the_work_for_a_topology_grows_only_with_its_size(subtopologies: tuple[Subtopology, ...]) -> None:
+def test_the_work_for_a_topology_is_proportional_to_its_size(subtopologies: tuple[Subtopology, ...]) -> None:
     lookups: list[str] = []
 
     def existing(name: str) -> int | None:
@@ -113,7 +113,7 @@ def _shares(member_id: str, *topics: str) -> ShareHeartbeat:
 
 
 @pytest.mark.parametrize("join", [consumers.join, _shares])
-def test_members_cannot_collect_names_of_topics_that_do_not_exist(join: Any) -> None:
+def test_members_cannot_accumulate_unlimited_nonexistent_topic_names(join: Any) -> None:
     coordinator, names = Coordinator(), list(map(str, range(6_000)))
     assert not isinstance(coordinator.ask(join("a", *names[:3_000])), CommandRefused)
     response = coordinator.ask(join("b", *names[3_000:]))

@@ -1,4 +1,4 @@
-"""JoinGroup in every state of the group, from unknown, new and present members."""
+"""Tests for JoinGroup from unknown, new and existing members in every group state."""
 
 import pytest
 
@@ -28,13 +28,13 @@ def test_a_join_with_a_member_id_does_not_create_a_group() -> None:
     assert "g" not in coordinator.state.groups
 
 
-def test_an_unknown_member_id_can_t_join_a_group() -> None:
+def test_an_unknown_member_id_cannot_join_a_group() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     assert coordinator.ask(joins("ghost")) == Joined(ErrorCode.UNKNOWN_MEMBER_ID, "ghost")
 
 
-def test_a_member_of_an_empty_group_is_unknown() -> None:
+def test_joining_an_empty_group_with_a_member_id_fails_as_unknown() -> None:
     coordinator = Coordinator()
     coordinator.ask(commits())
     assert coordinator.ask(joins("ghost")).error is ErrorCode.UNKNOWN_MEMBER_ID
@@ -55,7 +55,7 @@ def test_the_first_member_must_have_a_protocol(protocol_type: str, protocols: tu
     [("connect", RANGE), ("consumer", (Protocol("sticky", b""),))],
     ids=["type", "protocol"],
 )
-def test_a_member_without_a_common_protocol_can_t_join(
+def test_a_member_without_a_common_protocol_cannot_join(
     protocol_type: str, protocols: tuple[Protocol, ...]
 ) -> None:
     coordinator = Coordinator()
@@ -64,21 +64,21 @@ def test_a_member_without_a_common_protocol_can_t_join(
     assert response == Joined(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
 
 
-def test_the_refusal_of_a_member_without_protocols_has_its_id() -> None:
+def test_rejecting_a_member_without_protocols_returns_its_member_id() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     response = coordinator.ask(joins("a", protocols=(Protocol("sticky", b""),)))
     assert response == Joined(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, "a")
 
 
-def test_a_pending_member_is_not_a_member() -> None:
+def test_a_group_with_only_a_pending_member_is_empty() -> None:
     coordinator = Coordinator()
     coordinator.ask(joins(fresh="a"))
     assert coordinator.ask(beats("a", 0)) is ErrorCode.UNKNOWN_MEMBER_ID
     assert coordinator.group().state is ClassicGroupState.EMPTY
 
 
-def test_a_pending_member_can_t_become_static() -> None:
+def test_a_pending_member_cannot_become_static() -> None:
     coordinator = Coordinator()
     coordinator.ask(joins(fresh="a"))
     assert coordinator.ask(joins("a", instance="i")).error is ErrorCode.UNKNOWN_SERVER_ERROR
@@ -91,7 +91,7 @@ def test_a_pending_member_that_does_not_join_is_removed() -> None:
     assert coordinator.ask(joins("a")).error is ErrorCode.UNKNOWN_MEMBER_ID
 
 
-def test_a_rebalance_waits_for_pending_members_but_not_longer_than_their_session() -> None:
+def test_a_rebalance_waits_for_pending_members_up_to_their_session_timeout() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     coordinator.ask(joins(fresh="late", session_ms=10_000))
@@ -101,7 +101,7 @@ def test_a_rebalance_waits_for_pending_members_but_not_longer_than_their_session
     assert coordinator.responses[rejoined].generation == 2
 
 
-def test_a_rebalance_ends_when_the_last_pending_member_has_joined() -> None:
+def test_a_rebalance_completes_when_the_last_pending_member_joins() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     coordinator.ask(joins(fresh="late"))
@@ -118,13 +118,13 @@ def test_a_stable_group_rebalances_for_a_new_member() -> None:
     assert coordinator.ask(beats("a", generation)) is ErrorCode.REBALANCE_IN_PROGRESS
 
 
-def test_a_stable_group_rebalances_when_its_leader_joins_again() -> None:
+def test_a_stable_group_rebalances_when_its_leader_rejoins() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     assert coordinator.ask(joins("a")).generation == 2
 
 
-def test_a_follower_that_joins_again_without_changes_gets_its_generation() -> None:
+def test_a_follower_that_rejoins_unchanged_receives_the_current_generation() -> None:
     coordinator = Coordinator()
     generation = a_stable_group(coordinator, "a", "b")
     response = coordinator.ask(joins("b"))
@@ -132,7 +132,7 @@ def test_a_follower_that_joins_again_without_changes_gets_its_generation() -> No
     assert coordinator.group().state is ClassicGroupState.STABLE
 
 
-def test_the_group_rebalances_for_a_changed_subscription() -> None:
+def test_a_changed_subscription_triggers_a_rebalance() -> None:
     coordinator = Coordinator()
     generation = a_stable_group(coordinator, "a", "b")
     waiting = coordinator.submit(joins("b", protocols=OTHER))
@@ -143,7 +143,7 @@ def test_the_group_rebalances_for_a_changed_subscription() -> None:
     assert metadata["b"] == subscription("other")
 
 
-def test_a_member_that_joins_again_before_the_assignment_gets_the_same_response() -> None:
+def test_a_member_that_rejoins_before_the_assignment_receives_the_same_response() -> None:
     coordinator = Coordinator()
     a_member(coordinator, "a")
     a_member(coordinator, "b")
@@ -165,7 +165,7 @@ def test_a_changed_subscription_before_the_assignment_starts_another_rebalance()
     assert coordinator.group().state is ClassicGroupState.PREPARING_REBALANCE
 
 
-def test_only_the_last_of_two_requests_of_one_member_counts() -> None:
+def test_a_second_join_request_from_a_member_replaces_the_first() -> None:
     coordinator = Coordinator()
     first = a_member(coordinator, "a")
     second = coordinator.submit(joins("a"))
@@ -182,7 +182,7 @@ def test_a_new_member_whose_request_waits_too_long_is_removed() -> None:
     assert coordinator.group().state is ClassicGroupState.EMPTY
 
 
-def test_the_rebalance_timeout_is_the_longest_of_all_members() -> None:
+def test_the_group_uses_the_longest_rebalance_timeout_among_its_members() -> None:
     coordinator = Coordinator()
     a_member(coordinator, "a", rebalance_ms=20_000, session_ms=100_000)
     a_member(coordinator, "b", rebalance_ms=40_000, session_ms=100_000)
@@ -195,7 +195,7 @@ def test_the_rebalance_timeout_is_the_longest_of_all_members() -> None:
     assert [member.id for member in coordinator.responses[joined].members] == ["c"]
 
 
-def test_members_that_don_t_join_again_in_time_are_removed() -> None:
+def test_members_that_do_not_rejoin_in_time_are_removed() -> None:
     coordinator = Coordinator()
     generation = a_stable_group(coordinator, "a", "b", session_ms=100_000)
     joined = coordinator.submit(joins("b", protocols=OTHER))

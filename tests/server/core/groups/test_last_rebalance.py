@@ -1,4 +1,4 @@
-"""The coordinator remembers why the members of a group got a new assignment."""
+"""The coordinator records why each rebalance happened."""
 
 import pytest
 
@@ -20,49 +20,49 @@ def reason(coordinator: Coordinator) -> str:
     return str(group.last_rebalance.reason)
 
 
-def test_a_member_joined(coordinator: Coordinator) -> None:
+def test_a_member_joining_is_recorded_as_the_reason(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     assert reason(coordinator) == "Member a joins the consumer group using the consumer protocol."
 
 
-def test_a_member_left(coordinator: Coordinator) -> None:
+def test_a_member_leaving_is_recorded_as_the_reason(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.ask(join("b"))
     coordinator.ask(heartbeat("b", LEAVING))
     assert reason(coordinator) == "Member b left the consumer group."
 
 
-def test_a_member_sent_no_heartbeats(coordinator: Coordinator) -> None:
+def test_a_session_timeout_is_recorded_as_the_reason(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.advance(45_000)
     assert reason(coordinator) == "Member a fenced from the group because the member session expired."
 
 
-def test_a_member_reads_other_topics(coordinator: Coordinator) -> None:
+def test_a_subscription_change_is_recorded_as_the_reason(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.ask(heartbeat("a", 2, topics=frozenset("u")))
     assert reason(coordinator) == "Member a updated its subscribed topics to: [u]."
 
 
-def test_a_topic_got_more_partitions(coordinator: Coordinator) -> None:
+def test_added_partitions_are_recorded_as_the_reason(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     coordinator.image = with_topics(t=5, u=2)
     coordinator.ask(heartbeat("a", 2))
     assert reason(coordinator) == "Topics of the group or their partitions have changed."
 
 
-def test_a_classic_member_joined(coordinator: Coordinator) -> None:
+def test_a_classic_member_joining_is_recorded_as_the_reason(coordinator: Coordinator) -> None:
     a_stable_group(coordinator, "a")
     assert reason(coordinator).startswith("Adding new member a")
 
 
-def test_a_classic_member_says_why_it_leaves(coordinator: Coordinator) -> None:
+def test_the_leave_reason_sent_by_a_classic_member_is_recorded(coordinator: Coordinator) -> None:
     a_stable_group(coordinator, "a", "b")
     coordinator.ask(leaves(LeavingMember("b", None, "consumer poll timeout has expired.")))
     assert reason(coordinator).endswith("(b) members. Client reason: consumer poll timeout has expired.")
 
 
-def test_ten_rebalances_are_kept_with_reasons_of_limited_length(coordinator: Coordinator) -> None:
+def test_ten_rebalances_are_kept_and_long_reasons_are_truncated(coordinator: Coordinator) -> None:
     for number in range(12):
         coordinator.ask(join(f"{number}-" + "x" * 600))
     (group,) = coordinator.ask(ListGroups())

@@ -1,4 +1,4 @@
-"""LeaveGroup from members and administrators, for one or many members."""
+"""Tests for LeaveGroup from members and administrators, for one or more members."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.server.core.groups.classic.leave import LeavingMember
@@ -10,7 +10,7 @@ from tests.server.core.groups.members import a_member, a_stable_group, beats, jo
 GONE, UNKNOWN, FENCED = ErrorCode.NONE, ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_INSTANCE_ID
 
 
-def test_members_can_t_leave_a_missing_group() -> None:
+def test_members_cannot_leave_an_unknown_group() -> None:
     assert Coordinator().ask(leaves("a", "b")) == (UNKNOWN, UNKNOWN)
 
 
@@ -22,7 +22,7 @@ def test_a_group_is_empty_after_its_last_member_has_left() -> None:
     assert (group.state, group.generation, group.leader) == (ClassicGroupState.EMPTY, 2, None)
 
 
-def test_the_other_members_must_join_again_after_one_has_left() -> None:
+def test_the_remaining_members_must_rejoin_after_a_member_leaves() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a", "b")
     coordinator.ask(leaves("a"))
@@ -38,7 +38,7 @@ def test_an_unknown_member_that_leaves_changes_nothing() -> None:
     assert coordinator.group().state is ClassicGroupState.STABLE
 
 
-def test_waiting_requests_of_a_member_that_leaves_are_refused() -> None:
+def test_waiting_requests_are_rejected_when_their_member_leaves() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a", "b")
     waiting = coordinator.submit(joins("a"))
@@ -46,7 +46,7 @@ def test_waiting_requests_of_a_member_that_leaves_are_refused() -> None:
     assert coordinator.responses[waiting] == Joined(UNKNOWN)
 
 
-def test_a_rebalance_ends_when_the_last_missing_member_leaves() -> None:
+def test_a_rebalance_completes_when_the_last_missing_member_leaves() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a", "b")
     waiting = coordinator.submit(joins("a"))

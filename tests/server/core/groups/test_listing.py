@@ -1,4 +1,4 @@
-"""ListGroups and DescribeGroups."""
+"""Tests for ListGroups and DescribeGroups."""
 
 import pytest
 
@@ -31,7 +31,7 @@ def described(coordinator: Coordinator, group: str) -> object:
     return coordinator.ask(DescribeGroup(group))
 
 
-def test_later_commands_do_not_change_a_list() -> None:
+def test_later_commands_do_not_change_a_returned_listing() -> None:
     coordinator = some_groups()
     groups = coordinator.ask(ListGroups())
     coordinator.ask(commits(group="later"))
@@ -58,16 +58,16 @@ def test_all_groups_are_listed_with_protocol_type_state_and_type() -> None:
         ({"Nonsense"}, []),
     ],
 )
-def test_filters_for_states_ignore_case(states: set[str], found: list[str]) -> None:
+def test_state_filters_ignore_case(states: set[str], found: list[str]) -> None:
     assert listed(some_groups(), states) == found
 
 
 @pytest.mark.parametrize(("types", "count"), [({"Classic"}, 4), ({"consumer"}, 0), ({"nonsense"}, 0)])
-def test_filters_for_types_ignore_case(types: set[str], count: int) -> None:
+def test_type_filters_ignore_case(types: set[str], count: int) -> None:
     assert len(listed(some_groups(), types=types)) == count
 
 
-def test_a_listed_group_passes_both_filters() -> None:
+def test_a_group_must_match_both_filters_to_be_listed() -> None:
     assert listed(some_groups(), {"stable"}, {"classic", "share"}) == ["stable"]
     assert listed(some_groups(), {"stable"}, {"share"}) == []
 
@@ -88,7 +88,7 @@ def test_a_simple_group_is_described_as_empty() -> None:
     assert described(some_groups(), "simple") == DescribedGroup("simple", "Empty", "", "", ())
 
 
-def test_a_missing_group_can_t_be_described() -> None:
+def test_describing_an_unknown_group_fails() -> None:
     refusal = CommandRefused(ErrorCode.GROUP_ID_NOT_FOUND, "Group nowhere not found.")
     assert described(some_groups(), "nowhere") == refusal
 

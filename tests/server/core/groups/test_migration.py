@@ -1,4 +1,4 @@
-"""Groups change between the classic and the new protocol while their members work (KIP-848)."""
+"""Groups migrate online between the classic and the consumer protocol (KIP-848)."""
 
 from dataclasses import replace
 from typing import Any
@@ -86,9 +86,7 @@ def classic(coordinator: Coordinator) -> ClassicMember:
     return member
 
 
-def test_a_classic_group_is_upgraded_while_its_members_work(
-    coordinator: Coordinator, classic: ClassicMember
-) -> None:
+def test_a_classic_group_is_upgraded_online(coordinator: Coordinator, classic: ClassicMember) -> None:
     members = Members(coordinator)
     members.join("b")
     assert members.owned["b"] == frozenset(), "the classic member still has the partitions"
@@ -102,7 +100,7 @@ def test_a_classic_group_is_upgraded_while_its_members_work(
     assert coordinator.ask(committed) == (ErrorCode.NONE,)
 
 
-def test_the_group_is_classic_again_when_the_last_new_consumer_leaves(
+def test_the_group_is_downgraded_when_the_last_new_protocol_consumer_leaves(
     coordinator: Coordinator, classic: ClassicMember
 ) -> None:
     members = Members(coordinator)
@@ -137,7 +135,7 @@ def test_new_classic_members_can_join_a_consumer_group(coordinator: Coordinator)
     )
 
 
-def test_a_classic_member_that_does_not_join_again_is_removed(
+def test_a_classic_member_that_does_not_rejoin_is_removed(
     coordinator: Coordinator, classic: ClassicMember
 ) -> None:
     coordinator.ask(join("b"))
@@ -167,7 +165,7 @@ def test_a_group_with_a_custom_assignor_is_not_upgraded(coordinator: Coordinator
     assert "an unsupported custom assignor is in use" in coordinator.ask(join("b")).message
 
 
-def test_an_upgrade_after_a_downgrade_does_not_give_away_partitions_in_use(
+def test_an_upgrade_after_a_downgrade_does_not_reassign_partitions_in_use(
     coordinator: Coordinator, classic: ClassicMember
 ) -> None:
     members = Members(coordinator)

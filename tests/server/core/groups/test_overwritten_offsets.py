@@ -1,4 +1,4 @@
-"""Loading skips offsets that later ones overwrite. The state is the same as if it had applied all records."""
+"""Loading skips overwritten offsets, but reaches the same state as a full replay."""
 
 from functools import reduce
 
@@ -75,9 +75,7 @@ def state_after(log: list[LogEntry], offsets: list[int]) -> GroupsState:
 
 
 @given(st.lists(_ENTRIES, max_size=20), st.integers(0, 20))
-def test_the_committed_and_the_final_state_are_those_of_all_records(
-    log: list[LogEntry], committed_end: int
-) -> None:
+def test_the_committed_and_final_states_match_a_full_replay(log: list[LogEntry], committed_end: int) -> None:
     kept = kept_offsets(log, committed_end)
 
     for end in min(committed_end, len(log)), len(log):
@@ -88,7 +86,7 @@ def test_only_the_last_committed_offset_of_a_partition_is_replayed() -> None:
     assert kept_offsets([commit(offset) for offset in range(10)], committed_end=8) == [7, 8, 9]
 
 
-def test_only_the_last_committed_transaction_has_its_offsets_replayed() -> None:
+def test_offsets_superseded_by_a_later_committed_transaction_are_not_replayed() -> None:
     pending = commit(1)._replace(producer=PRODUCER)
     markers = [TransactionMarker(PRODUCER, 0, is_commit, 0) for is_commit in (True, True, True, False)]
     log: list[LogEntry] = [entry for marker in markers for entry in (pending, marker)]
@@ -96,7 +94,7 @@ def test_only_the_last_committed_transaction_has_its_offsets_replayed() -> None:
     assert [offset for offset in kept_offsets(log, len(log)) if log[offset] is pending] == [4, 6]
 
 
-def test_the_queue_is_full_only_if_its_records_are_large_together() -> None:
+def test_overwritten_records_do_not_count_toward_the_queue_limit() -> None:
     large = CommittedOffset(0, -1, "x" * 30_000, 0, -1, ZERO, 0)
     different: list[LogEntry] = [offset_commit("g", TopicPartition("t", at), large) for at in range(200)]
 

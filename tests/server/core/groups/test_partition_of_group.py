@@ -1,4 +1,4 @@
-"""The partition of a group follows from Java's hash of its id, as in Apache Kafka."""
+"""A group's partition is derived from the Java hash of its id, as in Apache Kafka."""
 
 import pytest
 from hypothesis import given
@@ -28,12 +28,12 @@ def test_the_smallest_hash_counts_as_zero() -> None:
 
 
 @given(st.text(), st.integers(1, 100))
-def test_every_group_has_a_partition(group_id: str, partitions: int) -> None:
+def test_every_group_maps_to_a_valid_partition(group_id: str, partitions: int) -> None:
     assert 0 <= partition_for_key(group_id, partitions) < partitions
 
 
 @given(st.text(st.characters(max_codepoint=0x7F)))
-def test_ascii_text_has_the_same_hash_as_other_text(text: str) -> None:
+def test_ascii_strings_follow_the_same_hash_formula_as_other_strings(text: str) -> None:
     value = 0
     for character in text:
         value = (31 * value + ord(character)) % (1 << 32)

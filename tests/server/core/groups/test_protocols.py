@@ -1,4 +1,4 @@
-"""The selection of a group's protocol, and the topics that the group is subscribed to."""
+"""Tests for selecting a group's protocol and tracking its subscribed topics."""
 
 from typing import Any
 
@@ -24,7 +24,7 @@ def group_of(*preferences: tuple[str, ...]) -> ClassicGroup:
     return group
 
 
-def test_the_protocol_with_most_votes_is_selected() -> None:
+def test_the_protocol_with_the_most_votes_is_selected() -> None:
     assert (
         group_of(("range", "sticky"), ("sticky", "range"), ("sticky", "range")).select_protocol() == "sticky"
     )
@@ -34,7 +34,7 @@ def test_a_protocol_that_one_member_does_not_support_is_not_selected() -> None:
     assert group_of(("sticky", "range"), ("sticky", "range"), ("range",)).select_protocol() == "range"
 
 
-def test_a_protocol_that_a_member_names_twice_counts_once() -> None:
+def test_a_protocol_that_a_member_lists_twice_counts_once() -> None:
     group = group_of(("range", "range", "sticky"), ("sticky", "range"))
     assert group.select_protocol() in ("range", "sticky")
     assert not len(group.without("m0").without("m1").supporters)
@@ -85,7 +85,7 @@ def test_a_group_is_subscribed_to_the_topics_of_all_members() -> None:
     assert coordinator.group().subscribed_topics == frozenset("xyz")
 
 
-def test_an_unreadable_subscription_may_include_every_topic() -> None:
+def test_an_unreadable_subscription_is_assumed_to_include_every_topic() -> None:
     coordinator = Coordinator()
     coordinator.submit(joins(version=3, protocols=(Protocol("range", b"\x00"),)))
     coordinator.advance(3_000)
@@ -95,7 +95,7 @@ def test_an_unreadable_subscription_may_include_every_topic() -> None:
 
 
 @given(st.binary(max_size=40))
-def test_any_bytes_are_allowed_as_subscription(metadata: bytes) -> None:
+def test_arbitrary_bytes_are_accepted_as_a_subscription(metadata: bytes) -> None:
     topics = topics_subscribed_to(metadata)
     assert topics is None or all(isinstance(topic, str) for topic in topics)
 
@@ -105,6 +105,6 @@ def test_any_bytes_are_allowed_as_subscription(metadata: bytes) -> None:
     st.integers(0, 32767),
     st.binary(max_size=9),
 )
-def test_every_version_of_a_subscription_can_be_read(topics: list[str], version: int, more: bytes) -> None:
+def test_every_subscription_version_can_be_read(topics: list[str], version: int, more: bytes) -> None:
     metadata = version.to_bytes(2, "big") + subscription(*topics)[2:] + more
     assert topics_subscribed_to(metadata) == topics

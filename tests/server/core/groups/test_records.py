@@ -1,4 +1,4 @@
-"""Records of `__consumer_offsets` in the version that Kafka 4.4 writes, and in older ones."""
+"""Tests for `__consumer_offsets` records in the versions that Kafka 4.4 and older releases write."""
 
 from contextlib import suppress
 
@@ -92,12 +92,12 @@ def replayed(*records: GroupRecord) -> GroupsState:
 
 
 @given(generations)
-def test_a_generation_is_read_as_it_was_written(metadata: GroupMetadata) -> None:
+def test_group_metadata_survives_a_round_trip(metadata: GroupMetadata) -> None:
     assert replayed(group_metadata("g", metadata)).groups["g"] == metadata
 
 
 @given(offsets)
-def test_an_offset_is_read_as_it_was_written(committed: CommittedOffset) -> None:
+def test_an_offset_survives_a_round_trip(committed: CommittedOffset) -> None:
     assert replayed(offset_commit("g", AT, committed)).offsets_of("g")[AT] == committed
 
 
@@ -107,20 +107,20 @@ def test_an_offset_with_an_expiry_has_no_leader_epoch_and_no_topic_id() -> None:
     assert found == committed._replace(leader_epoch=-1, topic_id=ZERO)
 
 
-def test_records_have_the_versions_that_kafka_writes() -> None:
+def test_record_versions_match_kafka() -> None:
     committed = CommittedOffset(7, 5, "m", 100, -1, b"x" * 16, 0)
     assert group_metadata("g", GroupMetadata()).version == 3
     assert offset_commit("g", AT, committed).version == 4
     assert offset_commit("g", AT, committed._replace(expires_at_ms=200)).version == 1
 
 
-def test_keys_have_their_type_and_tombstones_have_no_value() -> None:
+def test_keys_start_with_their_type_and_tombstones_have_no_value() -> None:
     assert encode_record(group_tombstone("g")) == (b"\x00\x02\x00\x01g", None)
     assert encode_record(offset_tombstone("g", AT)) == (b"\x00\x01\x00\x01g\x00\x01t\x00\x00\x00\x03", None)
 
 
 @pytest.mark.parametrize("version", range(5))
-def test_every_version_of_a_generation_replays(version: int) -> None:
+def test_every_group_metadata_version_can_be_replayed(version: int) -> None:
     member = MemberValue(
         member_id="m",
         client_id="c",
@@ -142,7 +142,7 @@ def test_every_version_of_a_generation_replays(version: int) -> None:
 
 
 @pytest.mark.parametrize("version", range(5))
-def test_every_version_of_an_offset_replays(version: int) -> None:
+def test_every_offset_commit_version_can_be_replayed(version: int) -> None:
     key = OffsetCommitKey(group="g", topic="t", partition=3)
     value = OffsetCommitValue(offset=7, metadata="m", commit_timestamp=100)
     if version == 1:
@@ -163,7 +163,7 @@ def test_every_version_of_an_offset_replays(version: int) -> None:
     )
 
 
-def test_offsets_of_the_oldest_record_type_replay() -> None:
+def test_offsets_in_the_oldest_record_type_can_be_replayed() -> None:
     key = LegacyOffsetCommitKey(group="g", topic="t", partition=3)
     value = LegacyOffsetCommitValue(offset=7, metadata="m", commit_timestamp=100)
     state = replayed(GroupRecord(key, value))
@@ -171,14 +171,14 @@ def test_offsets_of_the_oldest_record_type_replay() -> None:
     assert len(apply(state, offset_tombstone("g", AT)).offsets) == 0
 
 
-def test_the_last_record_of_a_key_counts() -> None:
+def test_the_last_record_for_a_key_wins() -> None:
     first, second = GroupMetadata(generation=1), GroupMetadata(generation=2)
     state = replayed(group_metadata("g", first), group_metadata("g", second), group_tombstone("h"))
     assert state.groups.sorted_items() == [("g", second)]
     assert state.next_offset == 3
 
 
-def test_the_error_for_an_unknown_version_names_it() -> None:
+def test_an_unknown_version_is_named_in_the_error() -> None:
     key, value = encode_record(group_metadata("g", GroupMetadata()))
     assert value is not None
     with pytest.raises(UnsupportedVersion, match="version 9 of GroupMetadataValue"):
@@ -186,7 +186,7 @@ def test_the_error_for_an_unknown_version_names_it() -> None:
 
 
 @given(generations)
-def test_an_incomplete_key_or_value_is_refused(metadata: GroupMetadata) -> None:
+def test_an_incomplete_key_or_value_is_rejected(metadata: GroupMetadata) -> None:
     key, value = encode_record(group_metadata("g", metadata))
     assert value is not None
     for size in range(len(key)):
@@ -198,7 +198,7 @@ def test_an_incomplete_key_or_value_is_refused(metadata: GroupMetadata) -> None:
 
 
 @given(st.binary(min_size=1, max_size=9))
-def test_bytes_after_a_key_or_value_are_refused(extra: bytes) -> None:
+def test_trailing_bytes_after_a_key_or_value_are_rejected(extra: bytes) -> None:
     key, value = encode_record(group_metadata("g", GroupMetadata()))
     assert value is not None
     with pytest.raises(ProtocolError, match="bytes follow a GroupMetadataKey"):
@@ -208,7 +208,7 @@ def test_bytes_after_a_key_or_value_are_refused(extra: bytes) -> None:
 
 
 @given(st.integers(100, 2**15 - 1), st.binary(max_size=30))
-def test_a_key_of_an_unknown_type_is_refused(type_: int, fields: bytes) -> None:
+def test_a_key_of_an_unknown_type_is_rejected(type_: int, fields: bytes) -> None:
     with pytest.raises(UnsupportedVersion):
         decode_record(type_.to_bytes(2, "big") + fields, None)
 
@@ -222,7 +222,7 @@ def test_random_bytes_raise_only_the_documented_errors(
 
 
 @pytest.mark.parametrize("instances", [(None, None), ("i", "i")], ids=["id", "instance"])
-def test_a_generation_with_a_repeated_member_can_t_be_loaded(
+def test_group_metadata_with_a_duplicate_member_cannot_be_loaded(
     instances: tuple[str | None, str | None],
 ) -> None:
     ids = ("m", "m") if instances[0] is None else ("m", "n")
@@ -235,7 +235,7 @@ def test_a_generation_with_a_repeated_member_can_t_be_loaded(
 
 
 @pytest.mark.parametrize("leader", [None, "", "ghost"])
-def test_a_loaded_group_whose_leader_is_missing_gets_another_one(leader: str | None) -> None:
+def test_a_loaded_group_picks_a_new_leader_if_its_leader_is_missing(leader: str | None) -> None:
     member = Member("m", None, "", "", 1, 1, (Protocol("range", b""),))
     metadata = GroupMetadata("consumer", "range", 1, leader, None, (member,))
     assert ClassicGroup.loaded("g", metadata).leader == "m"

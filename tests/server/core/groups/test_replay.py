@@ -1,4 +1,4 @@
-"""Replayed offsets compared with a simple model: with transactions, deletion and compaction."""
+"""Compares replayed offsets with a simple model, covering transactions, deletion and compaction."""
 
 from dataclasses import dataclass, field
 from typing import Any

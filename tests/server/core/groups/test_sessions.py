@@ -1,4 +1,4 @@
-"""Heartbeats, and expired sessions in every state of the group."""
+"""Tests for heartbeats and session expiry in every group state."""
 
 import pytest
 
@@ -21,13 +21,13 @@ from tests.server.core.groups.members import a_member, a_stable_group, beats, co
     ],
     ids=["member", "group", "stranger", "older", "newer", "instance"],
 )
-def test_only_heartbeats_of_the_generation_are_accepted(ask: AnyCommand, error: ErrorCode) -> None:
+def test_only_heartbeats_for_the_current_generation_are_accepted(ask: AnyCommand, error: ErrorCode) -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     assert coordinator.ask(ask) is error
 
 
-def test_nobody_is_a_member_of_an_empty_group() -> None:
+def test_a_heartbeat_to_an_empty_group_fails_with_unknown_member_id() -> None:
     coordinator = Coordinator()
     coordinator.ask(commits())
     assert coordinator.ask(beats("a", 0)) is ErrorCode.UNKNOWN_MEMBER_ID
@@ -124,7 +124,7 @@ def test_a_follower_that_fails_before_the_assignment_causes_another_rebalance() 
     assert coordinator.group().state is ClassicGroupState.PREPARING_REBALANCE
 
 
-def test_a_session_timeout_changes_when_the_member_joins_again() -> None:
+def test_a_member_can_change_its_session_timeout_by_rejoining() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a")
     coordinator.ask(joins("a", session_ms=30_000))
@@ -132,7 +132,7 @@ def test_a_session_timeout_changes_when_the_member_joins_again() -> None:
     assert coordinator.ask(beats("a", 2)) is ErrorCode.NONE
 
 
-def test_members_get_a_new_session_after_loading() -> None:
+def test_member_sessions_restart_after_loading() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a", "b")
     other = coordinator.reload()

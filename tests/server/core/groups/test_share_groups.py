@@ -1,4 +1,4 @@
-"""Members of share groups join, leave, and get partitions."""
+"""Tests for share group membership and partition assignment."""
 
 from dataclasses import replace
 from typing import Any
@@ -55,7 +55,7 @@ class Group:
         return group
 
 
-def test_a_member_gets_its_partitions_when_it_joins() -> None:
+def test_a_member_is_assigned_partitions_when_it_joins() -> None:
     group = Group(t=2)
     group.beat("ann", "t")
     assert group.assigned == {"ann": partitions("t", 0, 1)}
@@ -83,7 +83,7 @@ def test_only_one_request_initializes_a_partition() -> None:
     assert [each.partition for each in again] == [TopicIdPartition(topic_id("t"), 0)]
 
 
-def test_the_others_get_the_partitions_of_a_member_that_leaves_or_dies() -> None:
+def test_partitions_are_reassigned_when_a_member_leaves_or_dies() -> None:
     group = Group(t=2)
     for member_id in ("ann", "bob", "eve"):
         group.beat(member_id, "t")
@@ -96,14 +96,14 @@ def test_the_others_get_the_partitions_of_a_member_that_leaves_or_dies() -> None
     assert [member_id for member_id, _ in group.state.members.sorted_items()] == ["ann"]
 
 
-def test_a_member_with_a_wrong_epoch_must_join_again() -> None:
+def test_a_member_with_the_wrong_epoch_must_rejoin() -> None:
     group = Group(t=1)
     group.beat("ann", "t")
     assert group.ask("ann", 99).error is ErrorCode.FENCED_MEMBER_EPOCH
     assert group.ask("bob", 1).error is ErrorCode.UNKNOWN_MEMBER_ID
 
 
-def test_a_new_coordinator_continues_the_group() -> None:
+def test_a_share_group_survives_a_coordinator_change() -> None:
     group = Group(t=1)
     group.beat("ann", "t")
     before = group.state
@@ -112,7 +112,7 @@ def test_a_new_coordinator_continues_the_group() -> None:
     assert group.beat("ann").assignment is None
 
 
-def test_a_share_group_is_no_consumer_group() -> None:
+def test_a_share_group_cannot_be_used_as_a_consumer_group() -> None:
     group = Group(t=1)
     group.beat("ann", "t")
     refusal = CommandRefused(ErrorCode.GROUP_ID_NOT_FOUND, "Group g is not a consumer group.")
@@ -122,7 +122,7 @@ def test_a_share_group_is_no_consumer_group() -> None:
     assert group.coordinator.ask(DeleteGroup("g")) is ErrorCode.NON_EMPTY_GROUP
 
 
-def test_all_attempts_to_initialize_a_partition_have_the_same_state_epoch() -> None:
+def test_all_attempts_to_initialize_a_partition_use_the_same_state_epoch() -> None:
     group = Group(t=1)
     first = group.ask("ann", JOINING, "t").uninitialized
     group.coordinator.advance(31_000)
@@ -131,7 +131,7 @@ def test_all_attempts_to_initialize_a_partition_have_the_same_state_epoch() -> N
     assert group.ask("cleo", JOINING, "t").uninitialized == first
 
 
-def test_each_partition_has_a_member_and_each_member_a_partition() -> None:
+def test_every_partition_is_assigned_and_every_member_has_a_partition() -> None:
     topics = frozenset([topic_id("t")])
     for members in range(1, 9):
         subscribers = [Subscriber(str(member), None, topics) for member in range(members)]
@@ -142,7 +142,7 @@ def test_each_partition_has_a_member_and_each_member_a_partition() -> None:
         assert frozenset().union(*targets.values()) == partitions("t", 0, 1, 2)
 
 
-def test_a_share_group_has_settings_of_its_own() -> None:
+def test_a_share_group_has_its_own_settings() -> None:
     group = Group(t=1)
     short = GroupSetting("share.session.timeout.ms", 6_000, 6_000, 6_000)
     often = GroupSetting("share.heartbeat.interval.ms", 1_000, 1_000, 1_000)
@@ -158,7 +158,7 @@ def test_a_share_group_has_settings_of_its_own() -> None:
     assert group.state.is_empty
 
 
-def test_a_failed_initialization_is_repeated() -> None:
+def test_a_failed_initialization_is_retried() -> None:
     group = Group(t=1)
     first = group.ask("ann", JOINING, "t")
     group.coordinator.advance(29_999)

@@ -1,4 +1,4 @@
-"""Static members (KIP-345) restart without a rebalance, and fence their earlier id."""
+"""Static members (KIP-345) restart without a rebalance and fence their previous member id."""
 
 import pytest
 
@@ -57,7 +57,7 @@ def test_a_static_leader_that_restarts_skips_the_assignment() -> None:
     assert [member.id for member in response.members] == ["a2", "b"]
 
 
-def test_an_old_client_that_restarts_as_leader_is_answered_like_a_follower() -> None:
+def test_an_old_client_that_restarts_as_leader_receives_a_follower_response() -> None:
     coordinator = Coordinator()
     generation = two_static(coordinator)
     response = coordinator.ask(joins(fresh="a2", instance="ia", version=8))
@@ -66,7 +66,7 @@ def test_an_old_client_that_restarts_as_leader_is_answered_like_a_follower() -> 
     assert coordinator.group().leader == "a2"
 
 
-def test_the_new_id_of_a_static_member_is_written() -> None:
+def test_the_new_id_of_a_static_member_is_persisted() -> None:
     coordinator = Coordinator()
     generation = two_static(coordinator)
     coordinator.ask(joins(fresh="b2", instance="ib"))
@@ -75,7 +75,7 @@ def test_the_new_id_of_a_static_member_is_written() -> None:
     assert other.ask(beats("b", generation, instance="ib")) is ErrorCode.FENCED_INSTANCE_ID
 
 
-def test_the_old_id_stays_if_the_new_one_can_t_be_written() -> None:
+def test_the_old_id_is_kept_if_the_new_id_cannot_be_persisted() -> None:
     coordinator = Coordinator()
     generation = two_static(coordinator)
     (ticket,) = coordinator.submit_batch([joins(fresh="b2", instance="ib")], fails=True)
@@ -83,7 +83,7 @@ def test_the_old_id_stays_if_the_new_one_can_t_be_written() -> None:
     assert coordinator.ask(beats("b", generation, instance="ib")) is ErrorCode.NONE
 
 
-def test_a_changed_preference_without_effect_causes_no_rebalance() -> None:
+def test_a_preference_change_that_keeps_the_protocol_does_not_trigger_a_rebalance() -> None:
     coordinator = Coordinator()
     two_static(coordinator)
     changed = (Protocol("range", subscription("more")),)
@@ -100,7 +100,7 @@ def test_the_group_rebalances_if_a_restarted_static_member_changes_the_protocol(
     assert coordinator.responses[waiting].protocol == "roundrobin"
 
 
-def test_a_static_member_that_joins_again_without_changes_causes_no_rebalance() -> None:
+def test_a_static_member_that_rejoins_unchanged_does_not_trigger_a_rebalance() -> None:
     coordinator = Coordinator()
     generation = two_static(coordinator)
     assert coordinator.ask(joins("b", instance="ib")).generation == generation
@@ -122,7 +122,9 @@ def test_a_static_member_that_joins_again_without_changes_causes_no_rebalance() 
     ],
     ids=["join", "join-unknown", "sync", "heartbeat", "leave", "commit", "commit-unknown"],
 )
-def test_a_request_with_another_member_id_of_the_instance_is_fenced(ask: AnyCommand, refusal: object) -> None:
+def test_a_request_with_the_wrong_member_id_for_an_instance_is_fenced(
+    ask: AnyCommand, refusal: object
+) -> None:
     coordinator = Coordinator()
     two_static(coordinator)
     assert coordinator.ask(ask) == refusal
@@ -150,7 +152,7 @@ def test_a_restarted_static_member_fences_its_old_sync_request_and_starts_a_reba
     assert again not in coordinator.responses
 
 
-def test_a_stopped_static_member_stays_until_its_session_ends() -> None:
+def test_a_stopped_static_member_stays_until_its_session_expires() -> None:
     coordinator = Coordinator()
     two_static(coordinator, session_ms=100_000)
     joined = a_member(coordinator, "c", session_ms=100_000)
@@ -184,7 +186,7 @@ def test_a_static_member_gets_a_new_id_with_each_restart() -> None:
     assert ids == ["b0", "b1", "b2"]
 
 
-def test_a_static_member_stays_after_its_client_has_closed_until_its_session_ends() -> None:
+def test_a_static_member_outlives_its_closed_client_until_the_session_expires() -> None:
     coordinator = Coordinator()
     two_static(coordinator)
     coordinator.advance(9_999)

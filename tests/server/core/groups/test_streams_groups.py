@@ -1,4 +1,4 @@
-"""Streams groups: the coordinator assigns the tasks of Kafka Streams applications (KIP-1071)."""
+"""Tests for streams groups, in which the coordinator assigns Kafka Streams tasks (KIP-1071)."""
 
 from dataclasses import replace
 from typing import Any
@@ -66,7 +66,7 @@ def test_a_task_moves_only_after_its_member_has_stopped_it(application: Applicat
     assert sorted(len(each.active) for each in settled.values()) == [2, 2]
 
 
-def test_the_tasks_of_a_member_that_leaves_go_to_the_others(application: Application) -> None:
+def test_tasks_are_reassigned_when_their_member_leaves(application: Application) -> None:
     for member_id in ("a", "b"):
         application.join(member_id)
     application.settle()
@@ -74,7 +74,7 @@ def test_the_tasks_of_a_member_that_leaves_go_to_the_others(application: Applica
     assert application.settle() == {"b": Tasks(tasks(0, 1, 2, 3))}
 
 
-def test_copies_of_the_state_are_on_other_processes(
+def test_standby_tasks_are_placed_on_other_processes(
     coordinator: Coordinator, application: Application
 ) -> None:
     override(coordinator, "num.standby.replicas", 1)
@@ -85,7 +85,7 @@ def test_copies_of_the_state_are_on_other_processes(
     assert (settled["a"].standby | settled["b"].standby, settled["c"].standby) == (two, one)
 
 
-def test_a_stable_group_gets_standby_tasks_when_its_configuration_changes(
+def test_a_config_change_adds_standby_tasks_to_a_stable_group(
     coordinator: Coordinator, application: Application
 ) -> None:
     for member_id in ("a", "b"):
@@ -97,7 +97,7 @@ def test_a_stable_group_gets_standby_tasks_when_its_configuration_changes(
 
 
 @given(steps=st.lists(st.tuples(st.sampled_from("abcde"), st.sampled_from("xyz")), max_size=12))
-def test_each_task_runs_once_whoever_joins_and_leaves(steps: list[tuple[str, str]]) -> None:
+def test_each_task_has_one_owner_after_any_joins_and_leaves(steps: list[tuple[str, str]]) -> None:
     coordinator = with_changelog()
     override(coordinator, "num.standby.replicas", 1)
     application = Application(coordinator)
@@ -111,7 +111,7 @@ def test_each_task_runs_once_whoever_joins_and_leaves(steps: list[tuple[str, str
         assert frozenset().union(*(each.active for each in settled.values())) == tasks(0, 1, 2, 3)
 
 
-def test_missing_internal_topics_are_named_and_then_used() -> None:
+def test_missing_internal_topics_are_reported_and_used_once_they_exist() -> None:
     coordinator = Coordinator(image=with_topics(t=2))
     override(coordinator, "assignment.interval.ms", 0)
     response = coordinator.ask(join("a"))
@@ -123,12 +123,14 @@ def test_missing_internal_topics_are_named_and_then_used() -> None:
     assert coordinator.ask(heartbeat("a", 1)).tasks == Tasks(tasks(0, 1))
 
 
-def test_a_member_with_an_older_topology_is_told_so(coordinator: Coordinator) -> None:
+def test_a_member_with_an_older_topology_receives_a_stale_topology_status(coordinator: Coordinator) -> None:
     coordinator.ask(join("a", COUNT._replace(epoch=1)))
     assert StreamsStatusCode.STALE_TOPOLOGY in statuses(coordinator.ask(join("b")))
 
 
-def test_a_member_can_stop_the_whole_application(coordinator: Coordinator, application: Application) -> None:
+def test_a_member_can_shut_down_the_whole_application(
+    coordinator: Coordinator, application: Application
+) -> None:
     application.join("a")
     application.join("b")
     application.leave("a", stops_application=True)
@@ -137,14 +139,16 @@ def test_a_member_can_stop_the_whole_application(coordinator: Coordinator, appli
     )
 
 
-def test_members_learn_where_queries_are_answered(coordinator: Coordinator, application: Application) -> None:
+def test_members_receive_the_interactive_query_endpoints(
+    coordinator: Coordinator, application: Application
+) -> None:
     application.join("a", endpoint=("host", 7))
     application.settle()
     [endpoint] = coordinator.ask(heartbeat("a", application.epochs["a"])).endpoints
     assert endpoint == ("host", 7, (("t", (0, 1, 2, 3)),), ())
 
 
-def test_a_static_member_returns_to_its_tasks(application: Application) -> None:
+def test_a_restarted_static_member_regains_its_tasks(application: Application) -> None:
     application.join("a", instance_id="i")
     before = application.settle()["a"]
     application.leave("a", LEAVING_FOR_RESTART, instance_id="i")
@@ -152,16 +156,16 @@ def test_a_static_member_returns_to_its_tasks(application: Application) -> None:
     assert application.settle() == {"b": before}
 
 
-def test_a_group_is_the_same_after_its_coordinator_has_moved(
-    coordinator: Coordinator, application: Application
-) -> None:
+def test_a_group_survives_a_coordinator_change(coordinator: Coordinator, application: Application) -> None:
     application.join("a", client_tags=(("zone", "z"),), endpoint=("host", 7))
     application.join("b")
     application.settle()
     assert streams_group(coordinator.reload()) == streams_group(coordinator)
 
 
-def test_members_commit_offsets_of_their_tasks(coordinator: Coordinator, application: Application) -> None:
+def test_members_can_commit_offsets_for_their_tasks(
+    coordinator: Coordinator, application: Application
+) -> None:
     application.join("a")
     application.settle()
     epoch = application.epochs["a"]
@@ -172,7 +176,7 @@ def test_members_commit_offsets_of_their_tasks(coordinator: Coordinator, applica
     assert coordinator.ask(fetches())[0].offset == 7
 
 
-def test_offsets_of_topics_that_the_application_reads_can_t_be_deleted(coordinator: Coordinator) -> None:
+def test_offsets_of_application_source_topics_cannot_be_deleted(coordinator: Coordinator) -> None:
     coordinator.ask(join("a"))
     response = coordinator.ask(DeleteOffsets("g", (("t", 0), ("old", 0))))
     assert response == (ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, ErrorCode.NONE)
@@ -186,7 +190,7 @@ def test_a_group_can_be_deleted_when_it_is_empty(coordinator: Coordinator, appli
     assert "g" not in coordinator.state.groups
 
 
-def test_a_group_overrides_the_settings_of_the_broker(coordinator: Coordinator) -> None:
+def test_a_group_config_overrides_the_broker_settings(coordinator: Coordinator) -> None:
     override(coordinator, "heartbeat.interval.ms", 7_000)
     override(coordinator, "task.offset.interval.ms", 17_000)
     override(coordinator, "acceptable.recovery.lag", 5)
@@ -213,20 +217,22 @@ def test_tasks_are_assigned_once_per_interval(coordinator: Coordinator, applicat
     assert coordinator.ask(join("b")).problems == ()
 
 
-def test_a_full_group_accepts_only_its_members(coordinator: Coordinator) -> None:
+def test_a_full_group_accepts_only_existing_members(coordinator: Coordinator) -> None:
     configure(coordinator, max_size=1)
     coordinator.ask(join("a"))
     assert coordinator.ask(join("b")).error is ErrorCode.GROUP_MAX_SIZE_REACHED
 
 
-def test_without_an_initial_delay_tasks_are_assigned_at_once(coordinator: Coordinator) -> None:
+def test_without_an_initial_delay_tasks_are_assigned_immediately(coordinator: Coordinator) -> None:
     configure(
         coordinator, initial_rebalance_delay_ms=GroupSetting("streams.initial.rebalance.delay.ms", 0, 0, 0)
     )
     assert coordinator.ask(join("a")).tasks == Tasks(tasks(0, 1, 2, 3))
 
 
-def test_a_classic_group_replaces_an_empty_one(coordinator: Coordinator, application: Application) -> None:
+def test_a_classic_group_can_replace_an_empty_streams_group(
+    coordinator: Coordinator, application: Application
+) -> None:
     application.join("a")
     assert coordinator.ask(joins()) == Joined(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
     application.leave("a")

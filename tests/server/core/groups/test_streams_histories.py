@@ -1,4 +1,4 @@
-"""Random histories of streams groups keep the invariants, and find bugs that are planted."""
+"""Random streams group histories keep the invariants and detect planted bugs."""
 
 from typing import Any
 

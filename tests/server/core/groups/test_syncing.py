@@ -1,4 +1,4 @@
-"""SyncGroup from members, from the leader, and without the leader."""
+"""Tests for SyncGroup from followers and the leader, and for a leader that never syncs."""
 
 import pytest
 
@@ -31,26 +31,26 @@ def a_generation(coordinator: Coordinator, *names: str) -> int:
     ],
     ids=["group", "member", "older", "newer", "type", "protocol", "instance"],
 )
-def test_only_a_member_of_the_generation_may_sync(ask: AnyCommand, error: ErrorCode) -> None:
+def test_only_a_member_of_the_current_generation_may_sync(ask: AnyCommand, error: ErrorCode) -> None:
     coordinator = Coordinator()
     a_generation(coordinator, "a")
     assert coordinator.ask(ask) == Synced(error)
 
 
-def test_a_sync_in_an_empty_group_is_refused() -> None:
+def test_a_sync_in_an_empty_group_is_rejected() -> None:
     coordinator = Coordinator()
     coordinator.ask(commits())
     assert coordinator.ask(syncs("a", 0)) == Synced(ErrorCode.UNKNOWN_MEMBER_ID)
 
 
-def test_old_clients_sync_without_the_protocol() -> None:
+def test_old_clients_can_sync_without_naming_the_protocol() -> None:
     coordinator = Coordinator()
     generation = a_generation(coordinator, "a")
     response = coordinator.ask(syncs("a", generation, {"a": b"x"}, protocol_type=None, protocol=None))
     assert response == Synced(ErrorCode.NONE, "consumer", "range", b"x")
 
 
-def test_a_sync_during_a_rebalance_is_refused() -> None:
+def test_a_sync_during_a_rebalance_is_rejected() -> None:
     coordinator = Coordinator()
     generation = a_stable_group(coordinator, "a")
     a_member(coordinator, "b")
@@ -64,7 +64,7 @@ def test_a_member_that_syncs_after_the_leader_gets_its_assignment_immediately() 
     assert coordinator.ask(syncs("b", generation)).assignment == b"2"
 
 
-def test_a_member_without_an_assignment_gets_an_empty_one_and_unknown_members_are_ignored() -> None:
+def test_omitted_members_get_an_empty_assignment_and_unknown_members_are_ignored() -> None:
     coordinator = Coordinator()
     generation = a_generation(coordinator, "a", "b")
     coordinator.ask(syncs("a", generation, {"a": b"1", "invented": b"3"}))
@@ -80,14 +80,14 @@ def test_assignments_sent_by_a_follower_are_ignored() -> None:
     assert coordinator.responses[waiting].assignment == b"little"
 
 
-def test_a_second_assignment_of_the_leader_changes_nothing() -> None:
+def test_a_second_assignment_from_the_leader_changes_nothing() -> None:
     coordinator = Coordinator()
     generation = a_generation(coordinator, "a")
     coordinator.ask(syncs("a", generation, {"a": b"first"}))
     assert coordinator.ask(syncs("a", generation, {"a": b"second"})).assignment == b"first"
 
 
-def test_only_the_last_of_two_requests_of_one_member_counts() -> None:
+def test_a_second_sync_request_from_a_member_replaces_the_first() -> None:
     coordinator = Coordinator()
     generation = a_generation(coordinator, "a", "b")
     first, second = coordinator.submit(syncs("b", generation)), coordinator.submit(syncs("b", generation))
@@ -116,7 +116,7 @@ def test_a_follower_that_never_syncs_is_removed_from_a_stable_group() -> None:
     assert [member.id for member in coordinator.group().all_members()] == ["a"]
 
 
-def test_no_member_is_removed_after_all_have_synced() -> None:
+def test_members_are_not_removed_once_all_have_synced() -> None:
     coordinator = Coordinator()
     a_generation(coordinator, "a", "b")
     coordinator.submit(syncs("b", 1))
@@ -126,7 +126,7 @@ def test_no_member_is_removed_after_all_have_synced() -> None:
     assert coordinator.group().generation == 1
 
 
-def test_the_waiting_sync_of_a_removed_member_is_refused() -> None:
+def test_a_waiting_sync_is_rejected_when_its_member_is_removed() -> None:
     coordinator = Coordinator()
     generation = a_generation(coordinator, "a", "b")
     waiting = coordinator.submit(syncs("b", generation))
@@ -134,7 +134,7 @@ def test_the_waiting_sync_of_a_removed_member_is_refused() -> None:
     assert coordinator.responses[waiting] == Synced(ErrorCode.UNKNOWN_MEMBER_ID)
 
 
-def test_a_rebalance_discards_the_assignments_of_an_unfinished_one() -> None:
+def test_a_new_rebalance_discards_assignments_from_an_unfinished_one() -> None:
     coordinator = Coordinator()
     a_stable_group(coordinator, "a", session_ms=200_000)
     joined = a_member(coordinator, "b", session_ms=200_000)

@@ -1,4 +1,4 @@
-"""The hash of a group's topics is that of Apache Kafka."""
+"""A group's topic hash matches Apache Kafka's."""
 
 import sys
 
@@ -18,7 +18,7 @@ from tests.server.core.groups.consumers import topic_id, with_racks, with_topics
         (("west", "east", "west"), 17260310758099879641),
     ],
 )
-def test_the_hash_includes_the_racks_of_the_replicas(racks: tuple[str | None, ...], hash_: int) -> None:
+def test_the_hash_includes_replica_racks(racks: tuple[str | None, ...], hash_: int) -> None:
     """The values were computed with `Utils.computeGroupHash` of Kafka 4.4.0."""
     partition = PartitionRecord(partition_id=0, topic_id=topic_id("t"), replicas=[1, 2, 3], isr=[1], leader=1)
     image = with_racks(apply(with_topics(t=0), partition), *racks)

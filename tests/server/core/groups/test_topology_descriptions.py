@@ -1,4 +1,4 @@
-"""The coordinator asks for the description of a topology, and stores it (KIP-1331)."""
+"""The coordinator requests and stores topology descriptions (KIP-1331)."""
 
 from dataclasses import replace
 from typing import Any
@@ -48,7 +48,9 @@ def is_asked(coordinator: Coordinator, application: Application, **fields: Any) 
     return bool(response.needs_description)
 
 
-def test_a_coordinator_asks_less_and_less_often(coordinator: Coordinator, application: Application) -> None:
+def test_the_coordinator_backs_off_between_description_requests(
+    coordinator: Coordinator, application: Application
+) -> None:
     minutes = []
     for minute in range(1, 16):
         coordinator.advance(_MINUTE_MS)
@@ -57,15 +59,15 @@ def test_a_coordinator_asks_less_and_less_often(coordinator: Coordinator, applic
     assert minutes == [1, 2, 4, 8]
 
 
-def test_a_stored_description_is_not_needed_again(coordinator: Coordinator, application: Application) -> None:
+def test_a_stored_description_is_not_requested_again(
+    coordinator: Coordinator, application: Application
+) -> None:
     assert coordinator.ask(DESCRIPTION) is ErrorCode.NONE
     coordinator.advance(_MINUTE_MS)
     assert not is_asked(coordinator, application)
 
 
-def test_a_description_that_needs_much_memory_is_not_stored(
-    coordinator: Coordinator, application: Application
-) -> None:
+def test_an_oversized_description_is_not_stored(coordinator: Coordinator, application: Application) -> None:
     node = TopologyDescriptionNode(name="n" * 1024, node_type=1)
     subtopology = TopologyDescriptionSubtopology(subtopology_id="0", nodes=[node] * 1024)
     response = coordinator.ask(
@@ -76,13 +78,17 @@ def test_a_description_that_needs_much_memory_is_not_stored(
     assert coordinator.ask(DescribeStreamsGroup("g")).progress.description is None
 
 
-def test_old_clients_are_not_asked(coordinator: Coordinator, application: Application) -> None:
+def test_old_clients_are_not_asked_for_a_description(
+    coordinator: Coordinator, application: Application
+) -> None:
     coordinator.advance(_MINUTE_MS)
     assert not is_asked(coordinator, application, can_describe=False)
     assert is_asked(coordinator, application)
 
 
-def test_a_new_coordinator_asks_again(coordinator: Coordinator, application: Application) -> None:
+def test_a_new_coordinator_requests_the_description_again(
+    coordinator: Coordinator, application: Application
+) -> None:
     coordinator.ask(DESCRIPTION)
     assert is_asked(coordinator.reload(), application)
 

@@ -1,4 +1,4 @@
-"""A task with state stays at its owner until its next owner has warmed it up (KIP-1071)."""
+"""A stateful task stays with its owner until the next owner has warmed it up (KIP-1071)."""
 
 from typing import Any
 
@@ -56,7 +56,7 @@ def test_heartbeats_write_no_records_during_a_warmup(warming: Application) -> No
     assert len(warming.coordinator.log) == written
 
 
-def test_only_some_tasks_warm_up_at_a_time(alone: Application) -> None:
+def test_the_number_of_concurrent_warmups_is_limited(alone: Application) -> None:
     override(alone.coordinator, "num.warmup.replicas", 1)
     alone.join("b", **report())
     assert alone.settle("Reconciling")["b"] == Tasks(warmup=tasks(2))
@@ -66,7 +66,7 @@ def test_only_some_tasks_warm_up_at_a_time(alone: Application) -> None:
     assert alone.settle() == BALANCED
 
 
-def test_a_late_commit_of_the_former_owner_is_refused(warming: Application) -> None:
+def test_a_late_commit_from_the_former_owner_is_rejected(warming: Application) -> None:
     late = commits(7, topic="t", partition=2, member_id="a", generation=warming.epochs["a"], version=9)
     warming.beat("b", **report(2, 3))
     warming.settle()
@@ -97,7 +97,7 @@ def test_tasks_without_a_changelog_warm_up_only_if_their_owner_reports_state() -
     assert application.settle("Reconciling")["b"] == Tasks(tasks(2), warmup=tasks(3))
 
 
-def test_the_wait_for_an_unknown_lag_is_limited(warming: Application) -> None:
+def test_waiting_for_an_unknown_lag_times_out(warming: Application) -> None:
     warming.beat("b", **report(2, 3, end=2**63 - 1))
     for _ in range(19):  # until shortly before the offset interval and the session timeout have passed
         assert warming.settle("Reconciling") == WARMING_UP
@@ -110,14 +110,14 @@ def test_a_warmup_ends_when_a_member_leaves(warming: Application, leaves: str, s
     assert warming.settle() == {stays: Tasks(ALL)}
 
 
-def test_the_owner_keeps_the_tasks_while_the_next_target_is_delayed(warming: Application) -> None:
+def test_the_owner_keeps_its_tasks_while_the_next_target_assignment_is_delayed(warming: Application) -> None:
     override(warming.coordinator, "assignment.interval.ms", 15_000)
     warming.leave("b")
     warming.beat("a")
     assert warming.tasks == {"a": Tasks(ALL)}
 
 
-def test_another_coordinator_continues_a_warmup(warming: Application) -> None:
+def test_a_warmup_survives_a_coordinator_change(warming: Application) -> None:
     warming.coordinator = warming.coordinator.reload()
     warming.beat("a")
     warming.beat("b", **report(2, 3, lag=END))

@@ -1,4 +1,4 @@
-"""Offsets committed in transactions, and the markers that end these."""
+"""Helpers for transactional offset commits and transaction markers."""
 
 from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
 from ottla.server.core.groups.apply import apply, apply_marker

@@ -1,8 +1,8 @@
-"""A disk in memory that crashes at a chosen write and loses data that was not synced.
+"""An in-memory disk that crashes at a chosen write and loses unsynced data.
 
-It has the guarantees of the `Disk` port: `rename` and `replace` are durable immediately, written data after
-a sync of the file, and new names after a sync of the directory. A kill loses no written data. After a power
-cut, the test decides which unsynced changes survive.
+It provides the same guarantees as the `Disk` port: `rename` and `replace` are durable immediately, written
+data is durable after a file sync, and new names are durable after a directory sync. A kill doesn't lose
+written data. After a power cut, the test decides which unsynced changes survive.
 """
 
 from collections.abc import Callable, Sequence

@@ -1,4 +1,4 @@
-"""A disk in memory, for tests of the log."""
+"""An in-memory disk for the log tests."""
 
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial

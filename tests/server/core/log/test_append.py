@@ -1,4 +1,4 @@
-"""Appends of a leader: offsets, epochs, timestamps and errors."""
+"""Tests for leader appends: offsets, epochs, timestamps and errors."""
 
 import re
 
@@ -86,7 +86,7 @@ def test_with_log_append_time_the_log_sets_the_timestamps() -> None:
     assert [record.timestamp for record in contents(log)] == [START_MS + 700] * 2
 
 
-def test_with_log_append_time_a_batch_with_that_timestamp_type_is_refused() -> None:
+def test_a_producer_cannot_set_the_log_append_time_timestamp_type() -> None:
     log = a_log(message_timestamp_type=LOG_APPEND_TIME)
     batch = a_batch(b"a", b"b")
     set_max_timestamp(batch, LOG_APPEND_TIME, START_MS)
@@ -111,7 +111,7 @@ def test_with_create_time_the_timestamp_type_of_a_batch_is_reset() -> None:
     assert (header.timestamp_type, header.max_timestamp) == (CREATE_TIME, START_MS + 5)
 
 
-def test_timestamps_too_far_in_the_future_have_an_error_for_each_record() -> None:
+def test_each_timestamp_too_far_in_the_future_produces_a_record_error() -> None:
     log = a_log(message_timestamp_after_max_ms=HOUR_MS)
     content = [Record(0, START_MS, None, b"a"), Record(1, START_MS + HOUR_MS + 1, None, b"b")]
     refusal = refused(log, build_batch(content))
@@ -127,7 +127,7 @@ def test_timestamps_too_far_in_the_future_have_an_error_for_each_record() -> Non
     put(log, a_batch(b"just in time", ms=HOUR_MS))
 
 
-def test_a_timestamp_too_far_in_the_past_is_refused_after_a_valid_first_record() -> None:
+def test_a_timestamp_too_far_in_the_past_is_rejected_after_a_valid_first_record() -> None:
     log = a_log(message_timestamp_before_max_ms=1_000)
     content = [Record(0, START_MS, None, b"a"), Record(1, START_MS - 1_001, None, b"b")]
     assert code(log, build_batch(content)) is ErrorCode.INVALID_TIMESTAMP
@@ -161,7 +161,7 @@ def test_a_compacted_topic_requires_keys() -> None:
 
 @pytest.mark.parametrize("kind", ["gzip", "snappy", "lz4", "zstd", "uncompressed"])
 @pytest.mark.parametrize("sent", list(Codec))
-def test_the_compression_type_of_the_topic_replaces_that_of_the_producer(kind: str, sent: Codec) -> None:
+def test_the_topic_compression_type_overrides_the_producer_codec(kind: str, sent: Codec) -> None:
     log = a_log(compression_type=kind)
     put(log, a_batch(b"zero"))
     batch = an_idempotent_batch(b"a" * 100, b"b" * 100, sequence=4, compression=sent)
@@ -175,14 +175,14 @@ def test_the_compression_type_of_the_topic_replaces_that_of_the_producer(kind: s
     assert values(log, 1) == [b"a" * 100, b"b" * 100]
 
 
-def test_a_batch_that_is_too_large_after_recompression_is_refused() -> None:
+def test_a_batch_that_is_too_large_after_recompression_is_rejected() -> None:
     log = a_log(compression_type="uncompressed", max_message_bytes=500)
     refusal = refused(log, a_batch(b"x" * 600, compression=Codec.GZIP))
     assert refusal.error is ErrorCode.MESSAGE_TOO_LARGE
     assert "which exceeds the maximum configured size of 500." in refusal.message
 
 
-def test_a_batch_larger_than_max_message_bytes_is_refused() -> None:
+def test_a_batch_larger_than_max_message_bytes_is_rejected() -> None:
     log = a_log(max_message_bytes=100)
     refusal = refused(log, a_batch(b"x" * 100))
     assert refusal.error is ErrorCode.MESSAGE_TOO_LARGE
@@ -193,12 +193,12 @@ def test_a_batch_larger_than_max_message_bytes_is_refused() -> None:
     assert refusal.client_message is None
 
 
-def test_a_batch_larger_than_a_segment_is_refused() -> None:
+def test_a_batch_larger_than_a_segment_is_rejected() -> None:
     log = a_log(segment_bytes=100)
     assert code(log, a_batch(b"x" * 100)) is ErrorCode.RECORD_LIST_TOO_LARGE
 
 
-def test_a_damaged_batch_is_refused() -> None:
+def test_a_corrupt_batch_is_rejected() -> None:
     batch = a_batch(b"abc")
     batch[-1] ^= 1
     assert code(a_log(), batch) is ErrorCode.CORRUPT_MESSAGE
@@ -212,7 +212,7 @@ def test_an_append_needs_exactly_one_batch() -> None:
 
 
 @pytest.mark.parametrize("magic", [0, 1, 3])
-def test_batches_of_old_formats_are_refused(magic: int) -> None:
+def test_batches_in_old_formats_are_rejected(magic: int) -> None:
     batch = a_batch(b"a")
     batch[16] = magic
     assert code(a_log(), batch) is ErrorCode.INVALID_RECORD
@@ -234,7 +234,7 @@ def test_batches_of_old_formats_are_refused(magic: int) -> None:
         ({"attributes": 6}, "Unknown compression type id: 6"),
     ],
 )
-def test_a_batch_with_an_inconsistent_header_is_refused(changes: dict[str, int], message: str) -> None:
+def test_a_batch_with_an_inconsistent_header_is_rejected(changes: dict[str, int], message: str) -> None:
     batch = a_batch(b"a")
     batch[:61] = pack_header(read_header(batch)._replace(**changes))
     seal(batch, 0, len(batch))
@@ -243,7 +243,7 @@ def test_a_batch_with_an_inconsistent_header_is_refused(changes: dict[str, int],
     assert re.match(message, refusal.message)
 
 
-def test_the_response_has_a_message_only_with_record_errors() -> None:
+def test_the_response_omits_the_message_unless_there_are_record_errors() -> None:
     batch = a_batch(b"abc")
     batch[-1] ^= 1
     assert refused(a_log(), batch).client_message is None
@@ -280,14 +280,14 @@ def without_largest_timestamp(batch: bytearray) -> bytearray:
     return batch
 
 
-def test_retention_keeps_new_records_whose_header_had_no_largest_timestamp() -> None:
+def test_retention_keeps_new_records_from_a_batch_without_a_max_timestamp() -> None:
     log = a_log(retention_ms=HOUR_MS)
     later = at(2 * HOUR_MS)
     put(log, without_largest_timestamp(a_batch(b"new", ms=2 * HOUR_MS)), later)
     assert not log.delete_expired(later, log.log_end_offset)
 
 
-def test_the_retry_of_a_batch_without_a_largest_timestamp_is_stored_once() -> None:
+def test_a_retried_batch_without_a_max_timestamp_is_stored_once() -> None:
     log = a_log()
     for _ in range(2):
         put(log, without_largest_timestamp(an_idempotent_batch(b"a", sequence=0)))
@@ -295,7 +295,7 @@ def test_the_retry_of_a_batch_without_a_largest_timestamp_is_stored_once() -> No
     assert values(log) == [b"a"]
 
 
-def test_a_timestamp_beyond_64_bits_is_refused_without_any_limit() -> None:
+def test_a_timestamp_that_overflows_64_bits_is_rejected_even_without_limits() -> None:
     log = a_log(message_timestamp_after_max_ms=2**63 - 1)
     batch = build_batch([Record(0, 0, None, b"a"), Record(1, 1, None, b"b")])
     batch[:61] = pack_header(read_header(batch)._replace(base_timestamp=2**63 - 1))

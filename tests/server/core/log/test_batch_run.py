@@ -1,4 +1,4 @@
-"""Recovery skips most small batches, and still finds the state that appending them has built."""
+"""Recovery skips most small batches but still rebuilds the same state as appending them did."""
 
 from random import Random
 

@@ -1,4 +1,4 @@
-"""Checkpoint and metadata files have exactly Kafka's content."""
+"""Checkpoint and metadata files use exactly the same format as Kafka's."""
 
 import pytest
 
@@ -21,26 +21,26 @@ PATH = "/data/recovery-point-offset-checkpoint"
 ID = Uuid(bytes(range(16)))
 
 
-def test_a_checkpoint_has_a_line_with_topic_partition_and_offset_for_each_entry() -> None:
+def test_a_checkpoint_stores_one_topic_partition_and_offset_per_line() -> None:
     disk = MemoryDisk()
     disk.replace(PATH, offsets_text({TopicPartition("b", 10): 7, TopicPartition("a", 0): 5}))
     assert disk.read_all(PATH) == b"0\n2\nb 10 7\na 0 5\n"
     assert read_offsets(disk, PATH) == {("a", 0): 5, ("b", 10): 7}
 
 
-def test_without_a_file_there_are_no_offsets() -> None:
+def test_a_missing_checkpoint_file_yields_no_offsets() -> None:
     assert read_offsets(MemoryDisk(), PATH) == {}
 
 
 @pytest.mark.parametrize("text", [b"1\n0\n", b"0\n2\na 0 5\n", b"0\n1\na 0\n", b"0\n1\na x 5\n"])
-def test_a_damaged_file_is_reported(text: bytes) -> None:
+def test_a_corrupt_file_is_reported(text: bytes) -> None:
     disk = MemoryDisk()
     disk.replace(PATH, text)
     with pytest.raises(CheckpointDamaged, match="Malformed line in checkpoint file"):
         read_offsets(disk, PATH)
 
 
-def test_the_marker_of_a_clean_shutdown_is_deleted_after_reading() -> None:
+def test_the_clean_shutdown_marker_is_deleted_after_reading() -> None:
     disk = MemoryDisk()
     write_clean_shutdown(disk, "/data", 42)
     assert disk.read_all("/data/.kafka_cleanshutdown") == b'{"version":0,"brokerEpoch":42}'
@@ -50,13 +50,13 @@ def test_the_marker_of_a_clean_shutdown_is_deleted_after_reading() -> None:
 
 
 @pytest.mark.parametrize("text", [b"", b"{}", b"[]", b'{"version":0,"brokerEpoch":null}'])
-def test_a_marker_of_an_older_version_has_no_broker_epoch(text: bytes) -> None:
+def test_a_marker_from_an_older_version_has_no_broker_epoch(text: bytes) -> None:
     disk = MemoryDisk()
     disk.replace("/data/.kafka_cleanshutdown", text)
     assert delete_clean_shutdown(disk, "/data") == (True, None)
 
 
-def test_the_folder_of_a_log_has_the_topic_id() -> None:
+def test_the_topic_id_is_stored_in_the_log_directory() -> None:
     disk = MemoryDisk()
     assert read_partition_metadata(disk, "/data/a-0") is None
     disk.replace(f"/data/a-0/{PARTITION_METADATA}", partition_metadata(ID))
@@ -72,7 +72,7 @@ def test_the_folder_of_a_log_has_the_topic_id() -> None:
         b"version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAA",
     ],
 )
-def test_a_damaged_topic_id_is_reported(text: bytes) -> None:
+def test_a_corrupt_topic_id_is_reported(text: bytes) -> None:
     disk = MemoryDisk()
     disk.replace("/data/a-0/partition.metadata", text)
     with pytest.raises(CheckpointDamaged):

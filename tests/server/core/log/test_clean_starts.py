@@ -1,4 +1,4 @@
-"""A start after a clean stop trusts the files, also those of a log with an unusual history."""
+"""Startup after a clean shutdown trusts the files on disk, even if the log has an unusual history."""
 
 from struct import pack
 from zlib import crc32
@@ -52,14 +52,14 @@ def test_old_messages_are_not_searched_for_leader_epochs(later_epochs: list[int]
     assert disk.bytes_read < log.size / 10
 
 
-def test_lost_epochs_are_found_after_old_messages() -> None:
+def test_lost_epochs_are_rebuilt_from_the_batches_after_old_messages() -> None:
     disk = MemoryDisk()
     write_old_messages(disk, [4, 5])
     disk.replace(f"{FOLDER}/leader-epoch-checkpoint", b"damaged")
     assert opened(disk, clean=True)[0].epochs.entries() == [(4, OLD_MESSAGES), (5, OLD_MESSAGES + 1)]
 
 
-def test_epochs_that_started_again_are_not_replaced_by_the_higher_ones_of_earlier_batches() -> None:
+def test_reset_epochs_are_not_replaced_by_higher_epochs_from_earlier_batches() -> None:
     disk = MemoryDisk()
     log = a_log(disk)
     for epoch in (7, 0, 1):
@@ -80,14 +80,14 @@ def write_a_log_without_snapshots(disk: MemoryDisk) -> None:
         disk.remove(path)
 
 
-def test_a_damaged_old_segment_prevents_no_start_although_all_snapshots_are_missing() -> None:
+def test_a_corrupt_old_segment_does_not_block_startup_even_without_snapshots() -> None:
     disk = MemoryDisk()
     write_a_log_without_snapshots(disk)
     disk.files[f"{FOLDER}/{0:020d}.log"][MAGIC_AT] = 9
     assert opened(disk, clean=True)[0].log_end_offset == 30
 
 
-def test_a_truncation_reads_no_old_segment_after_a_start_without_snapshots() -> None:
+def test_truncation_does_not_read_old_segments_after_starting_without_snapshots() -> None:
     disk = CountingDisk()
     write_a_log_without_snapshots(disk)
     log, _ = opened(disk, clean=True)

@@ -1,4 +1,4 @@
-"""Selection of the log to compact, and of its cleanable part."""
+"""Tests for selecting which log to compact and which part of it is cleanable."""
 
 from typing import Any
 
@@ -47,7 +47,7 @@ def test_uncommitted_records_and_open_transactions_are_not_cleanable() -> None:
     assert look(log).first_uncleanable_offset == 4
 
 
-def test_young_records_are_not_cleanable() -> None:
+def test_recent_records_are_not_cleanable() -> None:
     log = of_segments(4, min_compaction_lag_ms=1_500)
     assert look(log, ms=3_400).first_uncleanable_offset == 2
     assert look(log, ms=10_000).first_uncleanable_offset == 4

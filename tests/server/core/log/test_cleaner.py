@@ -1,4 +1,4 @@
-"""Compaction retains the last record of every key and all offsets, and skips open transactions."""
+"""Compaction retains each key's latest record, preserves offsets, and skips open transactions."""
 
 from collections.abc import Mapping
 from itertools import islice
@@ -92,7 +92,7 @@ def test_the_active_segment_is_not_cleaned() -> None:
     assert kept(log) == [(0, b"a", b"1"), (1, b"a", b"2")]
 
 
-def test_a_batch_with_all_its_records_is_copied_unchanged() -> None:
+def test_a_batch_that_keeps_all_its_records_is_copied_unchanged() -> None:
     log = a_log(**COMPACT)
     put_pairs(log, (b"a", b"1"), (b"b", b"2"), compression=Codec.ZSTD)
     before = read_all(rolled(log))
@@ -101,7 +101,7 @@ def test_a_batch_with_all_its_records_is_copied_unchanged() -> None:
 
 
 @pytest.mark.parametrize("codec", Codec)
-def test_a_batch_without_some_records_keeps_offsets_codec_epoch_and_timestamps(codec: Codec) -> None:
+def test_a_partly_compacted_batch_keeps_its_offsets_codec_epoch_and_timestamps(codec: Codec) -> None:
     log = a_log(**COMPACT)
     content = [Record(i, START_MS + i, b"k%d" % (i % 2), b"v%d" % i, ((f"h{i}", b"x"),)) for i in range(5)]
     put(log, build_batch(content, compression=codec), epoch=7)
@@ -120,7 +120,7 @@ def test_compaction_keeps_log_append_time() -> None:
     assert (header.timestamp_type, header.max_timestamp) == (LOG_APPEND_TIME, START_MS)
 
 
-def test_a_tombstone_is_removed_after_its_retention() -> None:
+def test_a_tombstone_is_removed_after_its_retention_period() -> None:
     log = a_log(delete_retention_ms=HOUR_MS, **COMPACT)
     put_pairs(log, (b"a", b"1"))
     put_pairs(log, (b"a", None))
@@ -141,7 +141,7 @@ def test_a_tombstone_is_removed_after_its_retention() -> None:
 @pytest.mark.parametrize(
     ("retention_ms", "timestamp"), [(FOREVER, START_MS), (FOREVER - 1, -1), (HOUR_MS, START_MS - FOREVER)]
 )
-def test_a_tombstone_stays_unchanged_if_its_batch_can_t_hold_the_delete_horizon(
+def test_a_tombstone_is_unchanged_if_its_batch_cannot_hold_the_delete_horizon(
     retention_ms: int, timestamp: int
 ) -> None:
     log = a_log(delete_retention_ms=retention_ms, **COMPACT)
@@ -170,7 +170,7 @@ def test_the_delete_horizon_is_set_once() -> None:
     assert kept(log) == [(0, b"a", None), (2, b"b", b"2")]
 
 
-def test_the_last_batch_of_a_round_is_retained_without_records() -> None:
+def test_the_last_batch_in_a_round_is_retained_even_if_empty() -> None:
     log = a_log(delete_retention_ms=0, **COMPACT)
     put_pairs(log, (b"a", b"1"))
     put_pairs(log, (b"a", None))
@@ -186,7 +186,7 @@ def test_the_last_batch_of_a_round_is_retained_without_records() -> None:
     assert (header.record_count, header.last_offset) == (0, 0)
 
 
-def test_the_last_batch_of_a_round_is_retained_among_others() -> None:
+def test_the_empty_last_batch_in_a_round_is_retained_after_other_batches() -> None:
     log = a_log(delete_retention_ms=0, **COMPACT)
     put_pairs(log, (b"a", b"1"))
     put_pairs(log, (b"b", None))
@@ -195,7 +195,7 @@ def test_the_last_batch_of_a_round_is_retained_among_others() -> None:
     assert [(h.last_offset, h.record_count) for h in headers(log)] == [(0, 1), (1, 0)]
 
 
-def test_the_last_batch_of_an_active_producer_is_retained_without_records() -> None:
+def test_the_last_batch_from_an_active_producer_is_retained_even_if_empty() -> None:
     log = a_log(**COMPACT)
     put_pairs(log, (b"a", b"1"), producer_id=5, producer_epoch=1, base_sequence=0)
     put_pairs(log, (b"a", b"2"), producer_id=5, producer_epoch=1, base_sequence=1)
@@ -269,7 +269,7 @@ def transactional(log: PartitionLog, producer: int, *pairs: Pair, sequence: int 
     put(log, batch)
 
 
-def test_aborted_records_are_removed_and_replace_no_others() -> None:
+def test_aborted_records_are_removed_and_do_not_supersede_other_records() -> None:
     log = a_log(**COMPACT)
     put_pairs(log, (b"a", b"1"))
     transactional(log, 1, (b"a", b"2"), (b"b", b"2"))
@@ -354,7 +354,7 @@ def test_a_round_is_aborted_if_the_log_is_truncated() -> None:
 
 
 @pytest.mark.parametrize("steps_before", [1, 2, 3])
-def test_a_round_does_not_change_a_new_log_with_the_name_of_its_deleted_one(steps_before: int) -> None:
+def test_a_round_does_not_modify_a_recreated_log_with_the_same_name(steps_before: int) -> None:
     disk = MemoryDisk()
     log = a_log(disk, segment_bytes=160, **COMPACT)
     for number in range(4):
@@ -369,7 +369,7 @@ def test_a_round_does_not_change_a_new_log_with_the_name_of_its_deleted_one(step
 
 
 @pytest.mark.parametrize("offsets", [(0, 0), (1, 0), (-1, 1), (0, 2)])
-def test_a_round_refuses_failed_offsets_that_apache_kafka_has_stored(offsets: tuple[int, int]) -> None:
+def test_a_round_rejects_invalid_record_offsets_stored_by_apache_kafka(offsets: tuple[int, int]) -> None:
     log = a_log(**COMPACT)
     batch = build_batch([Record(offset, START_MS, b"a", b"1") for offset in offsets], last_offset=1)
     log.append_as_follower(batch, LeaderEpoch(0), at())
@@ -378,7 +378,7 @@ def test_a_round_refuses_failed_offsets_that_apache_kafka_has_stored(offsets: tu
 
 
 @pytest.mark.parametrize("base_offset", [0, 7])
-def test_a_round_refuses_a_damaged_base_offset_which_no_checksum_covers(base_offset: int) -> None:
+def test_a_round_rejects_a_corrupt_base_offset_that_the_checksum_does_not_cover(base_offset: int) -> None:
     disk = MemoryDisk()
     log = a_log(disk, **COMPACT)
     put_pairs(log, (b"a", b"1"))
@@ -403,7 +403,7 @@ def test_an_aborted_round_leaves_no_files() -> None:
     assert len(kept(log)) == 2
 
 
-def test_a_damaged_batch_does_not_get_a_valid_checksum() -> None:
+def test_a_corrupt_batch_is_not_rewritten_with_a_valid_checksum() -> None:
     disk = MemoryDisk()
     log = a_log(disk, **COMPACT)
     put_pairs(log, (b"a", b"1"), (b"a", b"2"))
@@ -414,7 +414,7 @@ def test_a_damaged_batch_does_not_get_a_valid_checksum() -> None:
 
 
 @pytest.mark.parametrize("left", [0, 5, 40])
-def test_a_round_refuses_a_file_that_ends_before_its_last_batch_does(left: int) -> None:
+def test_a_round_rejects_a_file_with_a_truncated_last_batch(left: int) -> None:
     disk = MemoryDisk()
     log = a_log(disk, **COMPACT)
     put_pairs(log, (b"a", b"1"))

@@ -1,4 +1,4 @@
-"""The configuration of a log."""
+"""Tests for log configuration."""
 
 from dataclasses import fields
 
@@ -6,7 +6,7 @@ from ottla.protocol.records.batch import LOG_APPEND_TIME
 from ottla.server.core.log.config import FOREVER, LogConfig
 
 
-def test_defaults_are_those_of_kafka() -> None:
+def test_defaults_match_kafka() -> None:
     config = LogConfig()
     assert (config.segment_bytes, config.segment_ms, config.max_message_bytes) == (
         1 << 30,
@@ -19,7 +19,7 @@ def test_defaults_are_those_of_kafka() -> None:
     assert config.message_timestamp_after_max_ms == 3_600_000
 
 
-def test_topic_configuration_is_read_by_its_names() -> None:
+def test_topic_configs_are_read_by_name() -> None:
     config = LogConfig.of(
         {
             "cleanup.policy": "compact, delete",
@@ -45,11 +45,11 @@ def test_an_empty_policy_neither_deletes_nor_compacts() -> None:
     assert not config.deletes
 
 
-def test_the_internal_segment_size_has_priority() -> None:
+def test_the_internal_segment_size_takes_precedence() -> None:
     assert LogConfig.of({"segment.bytes": "1048576", "internal.segment.bytes": "500"}).segment_bytes == 500
 
 
-def test_every_field_has_a_topic_configuration_of_its_name() -> None:
+def test_every_field_maps_to_a_topic_config_with_the_same_name() -> None:
     """Topic keys are the names of the fields, with dots for underscores."""
     known = {
         "segment.bytes", "segment.ms", "segment.jitter.ms", "segment.index.bytes", "index.interval.bytes",

@@ -1,9 +1,9 @@
-"""Recovery of a log after the process was killed or a power cut, at any write.
+"""Tests for log recovery after a process kill or a power cut at any write.
 
-Each test runs a short history once for every change to the disk, and crashes at this change. A kill loses no
-appended record. A power cut loses only the last records, and none below the recovery point. If the log may
-have gaps, as after compaction, the ends of segments may also be missing. A second recovery changes nothing,
-and the indexes are the same as if they were rebuilt.
+Each test runs a short history once per disk change, and crashes at that change. A kill never loses an
+appended record. A power cut loses only the latest records, and none below the recovery point. If the log may
+have gaps, as it does after compaction, segment tails may also be missing. A second recovery changes nothing,
+and the indexes match rebuilt ones.
 """
 
 from collections.abc import Callable, Sequence
@@ -275,7 +275,7 @@ def test_a_power_cut_loses_no_record_below_the_recovery_point(
         assert has_gaps or not lost_ends(log, 0)
 
 
-def test_deleted_records_are_whole_if_a_power_cut_brings_them_back() -> None:
+def test_deleted_records_are_intact_if_a_power_cut_restores_them() -> None:
     """The checkpoint of the recovery point can be newer than that of the log's start."""
     disk = CrashingDisk()
     log = a_log(disk, segment_bytes=300)
@@ -329,7 +329,7 @@ def test_a_crash_during_compaction_loses_no_value(survivors: Survivors | None) -
         assert not [name for name in names if name.endswith((".cleaned", ".swap"))]
 
 
-def test_a_log_continues_after_a_full_disk() -> None:
+def test_a_log_remains_usable_after_a_full_disk() -> None:
     """The disk is full in the middle of a batch, and later has space again."""
     disk = CrashingDisk()
     log = a_log(disk)

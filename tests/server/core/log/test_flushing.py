@@ -1,4 +1,4 @@
-"""Syncs are shared and ordered, and never repeated after a failure."""
+"""Fsyncs are shared and ordered, and never retried after a failure."""
 
 from functools import partial
 
@@ -29,7 +29,7 @@ def test_flushing_synced_records_completes_immediately() -> None:
     assert done == [None]
 
 
-def test_flushes_during_a_sync_share_the_next_one() -> None:
+def test_flushes_requested_during_an_fsync_share_the_next_fsync() -> None:
     disk, done = MemoryDisk(), list[str]()
     log = a_log(disk)
 
@@ -48,7 +48,7 @@ def test_flushes_during_a_sync_share_the_next_one() -> None:
     assert (done, log.recovery_point) == (["a", "b", "c"], 3)
 
 
-def test_a_failed_sync_is_reported_and_not_repeated() -> None:
+def test_a_failed_fsync_is_reported_and_not_retried() -> None:
     disk, done, told = MemoryDisk(), list[object](), list[OSError]()
     log = a_log(disk)
     log.on_disk_failure(told.append)
@@ -66,7 +66,7 @@ def test_a_failed_sync_is_reported_and_not_repeated() -> None:
         put(log, a_batch(b"y"))
 
 
-def test_flush_messages_requires_a_sync_after_this_number_of_records() -> None:
+def test_flush_messages_forces_an_fsync_after_that_many_records() -> None:
     disk = MemoryDisk()
     log = a_log(disk, flush_messages=3)
     put(log, a_batch(b"a", b"b"))
@@ -78,7 +78,7 @@ def test_flush_messages_requires_a_sync_after_this_number_of_records() -> None:
     assert not log.must_flush
 
 
-def test_flush_ms_requires_a_sync_after_this_time() -> None:
+def test_flush_ms_forces_an_fsync_after_that_interval() -> None:
     disk = MemoryDisk()
     log = a_log(disk, flush_ms=1_000)
     put(log, a_batch(b"a"))
@@ -120,7 +120,7 @@ def test_a_roll_does_not_sync_on_the_event_loop() -> None:
     assert disk.synced_dirs == [log.directory]
 
 
-def test_the_recovery_point_stays_in_a_segment_whose_last_index_entries_are_not_synced() -> None:
+def test_the_recovery_point_does_not_pass_a_segment_with_unsynced_index_entries() -> None:
     disk = MemoryDisk()
     log = a_log(disk, segment_bytes=200)
     put(log, a_batch(b"x" * 80))
@@ -172,7 +172,7 @@ def test_deleting_a_log_during_a_sync_is_not_a_disk_failure() -> None:
     assert [type(error) for error in done] == [FileNotFoundError]
 
 
-def test_a_log_can_t_be_closed_cleanly_after_a_failed_sync() -> None:
+def test_a_log_cannot_be_closed_cleanly_after_a_failed_fsync() -> None:
     disk = MemoryDisk()
     log = a_log(disk)
     put(log, a_batch(b"x"))
@@ -183,7 +183,7 @@ def test_a_log_can_t_be_closed_cleanly_after_a_failed_sync() -> None:
         log.close(at())
 
 
-def test_a_restarted_log_syncs_the_name_of_its_first_file() -> None:
+def test_a_fully_truncated_log_syncs_the_directory_entry_of_its_first_file() -> None:
     disk = MemoryDisk()
     log = a_log(disk)
     log.truncate_fully_and_start_at(Offset(9), at())

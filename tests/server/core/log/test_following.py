@@ -1,4 +1,4 @@
-"""Appends of a follower: unchanged batches, up to the epoch of the fetch."""
+"""Tests for follower appends, which copy batches unchanged up to the fetch's leader epoch."""
 
 import pytest
 
@@ -33,7 +33,7 @@ def follow(log: PartitionLog, data: bytes | bytearray, epoch: int = 0) -> object
     return log.append_as_follower(data, LeaderEpoch(epoch), at())
 
 
-def test_the_log_of_a_follower_has_the_same_bytes_as_the_leader_s() -> None:
+def test_a_follower_log_is_byte_identical_to_the_leader_log() -> None:
     leader, follower = a_log(segment_bytes=300), a_log(segment_bytes=900)
     for sequence in range(5):
         put(leader, an_idempotent_batch(b"x" * 30, sequence=sequence), epoch=sequence // 2)
@@ -57,7 +57,7 @@ def test_an_incomplete_batch_is_ignored() -> None:
     assert follow(log, second[:20]) is None
 
 
-def test_batches_of_a_later_epoch_are_ignored() -> None:
+def test_batches_from_a_later_epoch_are_ignored() -> None:
     log = a_log()
     follow(
         log, copied(b"a", base=0, epoch=1) + copied(b"b", base=1, epoch=2) + copied(b"c", base=2, epoch=1), 1
@@ -65,7 +65,7 @@ def test_batches_of_a_later_epoch_are_ignored() -> None:
     assert values(log) == [b"a"]
 
 
-def test_gaps_after_compaction_are_copied() -> None:
+def test_compaction_gaps_are_replicated() -> None:
     log = a_log()
     follow(log, copied(b"a", base=0) + copied(b"b", base=10))
     assert [header.base_offset for header in headers(log)] == [0, 10]
@@ -87,7 +87,7 @@ def test_an_empty_log_can_start_at_any_offset() -> None:
     assert values(log) == [b"a"]
 
 
-def test_damaged_batches_are_detected_and_not_written() -> None:
+def test_corrupt_batches_are_detected_and_not_written() -> None:
     log = a_log()
     damaged = copied(b"b", base=1)
     damaged[-1] ^= 1
@@ -96,12 +96,12 @@ def test_damaged_batches_are_detected_and_not_written() -> None:
     assert log.log_end_offset == 0
 
 
-def test_offsets_out_of_order_are_refused() -> None:
+def test_out_of_order_offsets_are_rejected() -> None:
     with pytest.raises(OffsetsOutOfOrder, match="Out of order offsets found in append to orders-0: 5,4"):
         follow(a_log(), copied(b"a", base=5) + copied(b"b", base=4))
 
 
-def test_batches_that_overlap_are_refused() -> None:
+def test_overlapping_batches_are_rejected() -> None:
     with pytest.raises(OffsetsOutOfOrder):
         follow(a_log(), copied(b"a", b"b", base=5) + copied(b"c", b"d", base=6))
 
@@ -112,13 +112,13 @@ def test_a_follower_does_not_limit_the_batch_size() -> None:
     assert log.log_end_offset == 1
 
 
-def test_batches_larger_than_a_segment_are_refused() -> None:
+def test_batches_larger_than_a_segment_are_rejected() -> None:
     with pytest.raises(AppendRefused) as refusal:
         follow(a_log(segment_bytes=100), copied(b"x" * 100, base=0))
     assert refusal.value.error is ErrorCode.RECORD_LIST_TOO_LARGE
 
 
-def test_a_follower_that_becomes_leader_appends_after_the_copied_records() -> None:
+def test_a_follower_that_becomes_leader_appends_after_the_replicated_records() -> None:
     log = a_log()
     follow(log, copied(b"a", base=0, epoch=1), epoch=1)
     put(log, a_batch(b"b"), epoch=2)
@@ -126,7 +126,7 @@ def test_a_follower_that_becomes_leader_appends_after_the_copied_records() -> No
     assert values(log) == [b"a", b"b"]
 
 
-def test_a_follower_reports_every_abort_of_a_response_with_several_transactions() -> None:
+def test_a_follower_indexes_every_aborted_transaction_in_a_response() -> None:
     leader, follower = a_log(), a_log()
     for sequence in range(2):
         put(leader, a_transactional_batch(b"aborted", producer=1, sequence=sequence))

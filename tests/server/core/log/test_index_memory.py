@@ -1,4 +1,4 @@
-"""An active segment's indexes are compact, and those of closed segments don't stay in memory."""
+"""Active segment indexes are compact, and closed segment indexes don't stay in memory."""
 
 import tracemalloc
 from collections.abc import Iterator
@@ -33,7 +33,7 @@ def test_active_indexes_take_little_more_memory_than_their_files() -> None:
     assert index_bytes() < 1.4 * _ENTRIES * (offset_index.ENTRY_SIZE + time_index.ENTRY_SIZE)
 
 
-def test_a_closed_segment_s_index_is_released_and_can_be_read_again() -> None:
+def test_a_closed_segment_index_is_released_and_can_be_read_again() -> None:
     log = a_log(index_interval_bytes=0)
     for _ in range(_ENTRIES):
         put(log, a_batch(b"x"))

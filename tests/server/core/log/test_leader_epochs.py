@@ -1,4 +1,4 @@
-"""Leader epochs: end offsets, truncation and the checkpoint file."""
+"""Tests for leader epochs: end offsets, truncation and the checkpoint file."""
 
 import pytest
 
@@ -16,7 +16,7 @@ def some_epochs(disk: MemoryDisk | None = None) -> LeaderEpochs:
     return epochs
 
 
-def test_the_file_has_kafka_s_format() -> None:
+def test_the_file_format_matches_kafka() -> None:
     disk = MemoryDisk()
     epochs = some_epochs(disk)
     assert not disk.exists(PATH)
@@ -33,7 +33,7 @@ def test_a_missing_or_empty_file_has_no_epochs() -> None:
 
 
 @pytest.mark.parametrize("text", [b"1\n0\n", b"0\n2\n1 2\n", b"0\n1\nx 2\n", b"0\n1\n1 2 3\n"])
-def test_a_damaged_file_is_reported(text: bytes) -> None:
+def test_a_corrupt_file_is_reported(text: bytes) -> None:
     disk = MemoryDisk()
     disk.replace(PATH, text)
     with pytest.raises(CheckpointDamaged):
@@ -61,13 +61,13 @@ def test_without_epochs_the_end_offset_is_unknown() -> None:
     assert LeaderEpochs(MemoryDisk(), PATH).end_offset_for(3, 9) == (-1, -1)
 
 
-def test_a_known_epoch_keeps_its_start() -> None:
+def test_a_known_epoch_keeps_its_start_offset() -> None:
     epochs = some_epochs()
     epochs.assign(7, 40)
     assert epochs.entries()[-1] == (7, 30)
 
 
-def test_a_new_entry_removes_contradictory_ones() -> None:
+def test_a_new_entry_removes_conflicting_entries() -> None:
     epochs = some_epochs()
     epochs.assign(9, 10)
     assert epochs.entries() == [(2, 0), (9, 10)]

@@ -1,4 +1,4 @@
-"""Opening a log after a clean stop and after a crash."""
+"""Tests for opening a log after a clean shutdown and after a crash."""
 
 from typing import Any
 
@@ -76,7 +76,7 @@ def files(disk: MemoryDisk) -> dict[str, bytes]:
     return {path: bytes(data) for path, data in disk.files.items()}
 
 
-def test_a_log_is_the_same_after_a_clean_stop() -> None:
+def test_a_log_is_unchanged_after_a_clean_shutdown() -> None:
     disk = MemoryDisk()
     log = a_history(disk)
     before = everything(log)
@@ -105,7 +105,7 @@ def test_a_second_recovery_changes_nothing() -> None:
     assert files(disk) == once
 
 
-def test_recovery_starts_in_the_segment_of_the_recovery_point() -> None:
+def test_recovery_starts_in_the_segment_containing_the_recovery_point() -> None:
     disk = MemoryDisk()
     log = a_history(disk)
     bases = log.segments.base_offsets
@@ -138,7 +138,7 @@ def test_invalid_bytes_at_the_end_are_removed(rest: bytes) -> None:
     assert again.log_end_offset == 2
 
 
-def test_the_log_ends_before_a_damaged_batch() -> None:
+def test_the_log_is_truncated_at_a_corrupt_batch() -> None:
     disk = MemoryDisk()
     log = a_log(disk, segment_bytes=160)
     put_each(log, [b"%d" % n * 50 for n in range(5)])
@@ -174,7 +174,7 @@ def test_recovery_keeps_records_after_gaps_in_a_compacted_log(
     assert again.log_end_offset == max(left[-1] + 1, 4)
 
 
-def test_recovery_ends_a_log_that_is_never_compacted_at_the_first_gap() -> None:
+def test_recovery_truncates_a_non_compacted_log_at_the_first_gap() -> None:
     """In the metadata log, only a power cut can leave a gap."""
     disk = MemoryDisk()
     log = a_log(disk, segment_bytes=260)
@@ -234,7 +234,7 @@ def test_epochs_are_rebuilt_if_their_file_is_missing() -> None:
 
 
 @pytest.mark.parametrize("content", [bytes(64), b"\xff\xfe", b"0\n9\n0 0\n"])
-def test_epochs_are_rebuilt_if_their_file_is_damaged(content: bytes) -> None:
+def test_epochs_are_rebuilt_if_their_file_is_corrupt(content: bytes) -> None:
     disk = MemoryDisk()
     log = a_history(disk)
     log.close(at())
@@ -244,7 +244,7 @@ def test_epochs_are_rebuilt_if_their_file_is_damaged(content: bytes) -> None:
     assert again.epochs.entries() == log.epochs.entries()
 
 
-def test_missing_and_damaged_indexes_are_rebuilt_even_after_a_clean_shutdown() -> None:
+def test_missing_and_corrupt_indexes_are_rebuilt_even_after_a_clean_shutdown() -> None:
     disk = MemoryDisk()
     log = a_history(disk)
     before = everything(log)
@@ -276,14 +276,14 @@ def test_an_index_without_a_segment_is_removed() -> None:
     assert not disk.exists(f"{FOLDER}/00000000000000000050.index")
 
 
-def test_an_empty_folder_becomes_an_empty_log() -> None:
+def test_an_empty_directory_becomes_an_empty_log() -> None:
     log, _ = opened(MemoryDisk(), log_start=40)
     assert (log.log_start_offset, log.log_end_offset) == (40, 40)
     put(log, a_batch(b"a"))
     assert [record.offset for record in contents(log)] == [40]
 
 
-def test_a_log_without_files_starts_at_its_checkpointed_start() -> None:
+def test_a_log_without_files_starts_at_its_checkpointed_start_offset() -> None:
     disk = MemoryDisk()
     put_each(a_log(disk), [b"a", b"b"])
     log, facts = opened(disk, log_start=10)
@@ -300,7 +300,7 @@ def test_the_log_starts_at_the_checkpointed_offset() -> None:
     assert log.epochs.entries() == [(0, 2)]
 
 
-def test_damage_before_the_start_of_the_log_does_not_stop_the_node() -> None:
+def test_corruption_before_the_log_start_does_not_stop_the_node() -> None:
     disk = MemoryDisk()
     log = a_history(disk)
     begin = log.segments.base_offsets[2]
@@ -313,7 +313,7 @@ def test_damage_before_the_start_of_the_log_does_not_stop_the_node() -> None:
     assert read_all(again, Offset(begin)) == before
 
 
-def test_a_damaged_producer_snapshot_is_ignored() -> None:
+def test_a_corrupt_producer_snapshot_is_ignored() -> None:
     disk = MemoryDisk()
     log = a_history(disk)
     before = everything(log)
@@ -324,7 +324,7 @@ def test_a_damaged_producer_snapshot_is_ignored() -> None:
     assert everything(again) == before
 
 
-def test_snapshots_without_segments_are_removed_except_the_last_of_a_clean_shutdown() -> None:
+def test_orphaned_snapshots_are_removed_except_the_latest_clean_shutdown_snapshot() -> None:
     disk = MemoryDisk()
     log = a_history(disk)
     log.close(at())
@@ -354,7 +354,7 @@ def test_a_duplicate_is_detected_after_a_restart() -> None:
 
 
 @pytest.mark.parametrize("crashes", [1, 2])
-def test_after_a_crash_duplicates_of_all_batches_in_flight_are_detected(crashes: int) -> None:
+def test_duplicates_of_all_in_flight_batches_are_detected_after_a_crash(crashes: int) -> None:
     disk = MemoryDisk()
     log = a_log(disk, **SMALL)
     for sequence in range(BATCHES_KEPT):
@@ -366,7 +366,7 @@ def test_after_a_crash_duplicates_of_all_batches_in_flight_are_detected(crashes:
         assert put(log, an_idempotent_batch(b"x" * 60, sequence=sequence)).duplicate
 
 
-def test_a_damaged_header_that_looks_like_an_old_format_is_removed() -> None:
+def test_a_corrupt_header_that_looks_like_an_old_format_is_removed() -> None:
     disk = MemoryDisk()
     put_each(a_log(disk), [b"a"])
     disk.files[f"{FOLDER}/00000000000000000000.log"][16:] = bytes(
@@ -376,7 +376,7 @@ def test_a_damaged_header_that_looks_like_an_old_format_is_removed() -> None:
     assert again.log_end_offset == 0
 
 
-def test_the_log_ends_before_a_decreasing_offset() -> None:
+def test_the_log_is_truncated_at_a_decreasing_offset() -> None:
     disk = MemoryDisk()
     log = a_log(disk)
     put_each(log, [b"a", b"b"])
@@ -388,7 +388,7 @@ def test_the_log_ends_before_a_decreasing_offset() -> None:
     assert (again.log_end_offset, again.size) == (1, half)
 
 
-def test_the_log_ends_before_a_decreasing_epoch() -> None:
+def test_the_log_is_truncated_at_a_decreasing_epoch() -> None:
     disk = MemoryDisk()
     log = a_log(disk)
     put_each(log, [b"a", b"b", b"c"])
@@ -413,7 +413,7 @@ def test_the_unused_part_of_a_preallocated_file_is_ignored() -> None:
     assert len(disk.files[path]) == log.size
 
 
-def test_the_index_of_a_killed_kafka_is_larger_than_its_entries() -> None:
+def test_preallocated_indexes_left_by_a_killed_kafka_broker_are_loaded() -> None:
     """Kafka allocates its indexes at full size. Unused entries are zeros."""
     disk = MemoryDisk()
     log = a_history(disk)
@@ -444,14 +444,14 @@ def test_headers_are_the_same_after_loading() -> None:
     assert headers(again) == headers(log)
 
 
-def test_an_existing_log_can_t_be_created() -> None:
+def test_creating_a_log_that_already_exists_fails() -> None:
     disk = MemoryDisk()
     a_log(disk)
     with pytest.raises(AssertionError, match="a new log starts in an empty directory"):
         a_log(disk)
 
 
-def test_rebuilt_indexes_of_an_emptied_first_segment_cost_no_producer() -> None:
+def test_rebuilding_the_indexes_of_an_emptied_first_segment_keeps_producer_state() -> None:
     disk = MemoryDisk()
     log = a_log(disk)
     put(log, a_batch(b"compacted away"))
@@ -464,7 +464,7 @@ def test_rebuilt_indexes_of_an_emptied_first_segment_cost_no_producer() -> None:
     assert again.last_stable_offset(again.log_end_offset) == 1
 
 
-def test_damaged_records_that_are_found_with_damaged_indexes_are_reported() -> None:
+def test_corrupt_records_found_while_rebuilding_indexes_are_reported() -> None:
     disk = MemoryDisk()
     log = a_log(disk)
     put_each(log, [b"a", b"b"])
@@ -476,7 +476,7 @@ def test_damaged_records_that_are_found_with_damaged_indexes_are_reported() -> N
     assert opened(disk, clean=True)[1] == [RebuiltIndexes(0), TruncatedSegment(0, size // 2, 1)]
 
 
-def test_recovery_removes_the_mark_of_an_interrupted_rebuild() -> None:
+def test_recovery_removes_the_marker_left_by_an_interrupted_rebuild() -> None:
     disk = MemoryDisk()
     put_each(a_log(disk), [b"a"])
     disk.open(mark := f"{FOLDER}/{0:020d}.rebuilding")
@@ -484,7 +484,7 @@ def test_recovery_removes_the_mark_of_an_interrupted_rebuild() -> None:
     assert not disk.exists(mark)
 
 
-def test_the_log_ends_at_damage_after_the_recovery_point_although_an_index_is_damaged_too() -> None:
+def test_corruption_after_the_recovery_point_truncates_the_log_even_with_a_corrupt_index() -> None:
     disk = MemoryDisk()
     put_each(a_log(disk, segment_bytes=260), [b"%d" % n * 50 for n in range(6)])
     del disk.files[f"{FOLDER}/{0:020d}.log"][-5:]
@@ -492,7 +492,7 @@ def test_the_log_ends_at_damage_after_the_recovery_point_although_an_index_is_da
     assert opened(disk, recovery_point=1)[0].log_end_offset == 1
 
 
-def test_gaps_below_the_recovery_point_are_no_loss_although_epochs_are_rebuilt() -> None:
+def test_gaps_below_the_recovery_point_are_not_treated_as_loss_when_epochs_are_rebuilt() -> None:
     disk = MemoryDisk()
     log = a_log(disk, segment_bytes=260)
     put_each(log, [b"%d" % n * 50 for n in range(6)])

@@ -1,4 +1,4 @@
-"""After any operations, a log has the same records as a simple list."""
+"""After any sequence of operations, a log holds the same records as a simple list model."""
 
 from typing import Any
 

@@ -37,14 +37,14 @@ def test_a_scan_pauses_after_every_thousand_batches(count: int, pauses: int, is_
 
 
 @local_and_remote
-def test_the_largest_timestamp_is_found_without_a_long_scan(is_remote: bool) -> None:
+def test_the_max_timestamp_is_found_without_a_long_scan(is_remote: bool) -> None:
     allowance = WorkBudget()
     found, waits = run(a_log_with_imports(2500, is_remote=is_remote).offset_of_max_timestamp(allowance))
     assert (found, waits) == (FoundOffset(START_MS + 20, 2501, 0), [])
     assert allowance.steps > 0.95 * WorkBudget.steps
 
 
-def test_the_short_scans_of_one_request_do_not_add_up_to_a_long_step() -> None:
+def test_short_scans_in_one_request_share_a_single_work_budget() -> None:
     log = a_log_with_imports(900)
     allowance = WorkBudget()
     assert any(run(log.offset_for_timestamp(START_MS + 15, allowance))[1] for _ in range(5))

@@ -1,4 +1,4 @@
-"""Earlier aborted transactions cost neither time in a read nor memory in a log."""
+"""Earlier aborted transactions don't slow down reads or take up memory."""
 
 import gc
 import sys

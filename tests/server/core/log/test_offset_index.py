@@ -1,4 +1,4 @@
-"""The offset index: lookups, and Kafka's format on disk."""
+"""Tests for offset index lookups and Kafka's on-disk format."""
 
 import struct
 from bisect import bisect_right
@@ -63,7 +63,7 @@ def test_a_full_index_has_no_room() -> None:
     assert index.room == 0
 
 
-def test_the_memory_of_an_index_can_be_released() -> None:
+def test_index_memory_can_be_released() -> None:
     index = an_index((105, 10))
     index.write()
     index.release()

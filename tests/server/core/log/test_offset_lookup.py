@@ -1,4 +1,4 @@
-"""Lookup of offsets by timestamp."""
+"""Tests for looking up offsets by timestamp."""
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -12,7 +12,7 @@ from ottla.server.core.log.offset_lookup import FoundOffset
 from tests.server.core.log.a_log import START_MS, a_batch, a_log, at, first_since, newest_record, put
 
 
-def test_the_first_and_last_offsets_have_their_leader_epochs() -> None:
+def test_the_earliest_and_latest_offsets_include_their_leader_epochs() -> None:
     log = a_log()
     assert log.earliest_offset() == FoundOffset(-1, 0, -1)
     assert log.latest_offset() == FoundOffset(-1, 0, -1)
@@ -24,7 +24,7 @@ def test_the_first_and_last_offsets_have_their_leader_epochs() -> None:
     assert log.earliest_offset() == FoundOffset(-1, 2, 6)
 
 
-def test_the_first_record_with_a_timestamp_is_found_inside_its_batch() -> None:
+def test_a_timestamp_lookup_finds_the_first_matching_record_inside_a_batch() -> None:
     log = a_log()
     content = [Record(i, START_MS + 10 * i, None, b"x") for i in range(5)]
     put(log, build_batch(content, compression=Codec.LZ4), epoch=3)
@@ -33,7 +33,7 @@ def test_the_first_record_with_a_timestamp_is_found_inside_its_batch() -> None:
     assert first_since(log, START_MS + 41) is None
 
 
-def test_the_largest_timestamp_belongs_to_the_first_record_that_has_it() -> None:
+def test_a_max_timestamp_lookup_returns_the_first_record_with_that_timestamp() -> None:
     log = a_log()
     assert newest_record(log) is None
     for ms in (5, 9, 9, 1):
@@ -41,7 +41,7 @@ def test_the_largest_timestamp_belongs_to_the_first_record_that_has_it() -> None
     assert newest_record(log) == FoundOffset(START_MS + 9, 1, 0)
 
 
-def test_with_log_append_time_the_timestamp_of_the_batch_counts() -> None:
+def test_with_log_append_time_lookups_use_the_batch_timestamp() -> None:
     log = a_log(message_timestamp_type=LOG_APPEND_TIME)
     put(log, a_batch(b"a", b"b"), at(100))
     put(log, a_batch(b"c"), at(200))

@@ -5,7 +5,7 @@ import tracemalloc
 from ottla.server.core.log.offset_map import OffsetMap
 
 
-def test_no_key_makes_the_whole_map_resize() -> None:
+def test_no_single_insert_resizes_the_whole_map() -> None:
     offsets = OffsetMap()
     largest_growth = 0
 
@@ -22,14 +22,14 @@ def test_no_key_makes_the_whole_map_resize() -> None:
     assert largest_growth < 50_000
 
 
-def test_a_repeated_key_counts_once_and_has_its_latest_offset() -> None:
+def test_a_repeated_key_counts_once_and_maps_to_its_latest_offset() -> None:
     offsets = OffsetMap()
     for offset, key in enumerate([b"a", b"b", b"a"]):
         offsets.put(key, offset)
     assert (len(offsets), offsets.get(b"a"), offsets.get(b"c")) == (2, 2, -1)
 
 
-def test_a_map_can_be_freed_in_parts() -> None:
+def test_a_map_can_be_freed_incrementally() -> None:
     keys = [b"%d" % number for number in range(3000)]
     offsets = OffsetMap()
     for offset, key in enumerate(keys):

@@ -1,4 +1,4 @@
-"""A snapshot has the current producers of its log, although they are encoded as they change."""
+"""A producer snapshot reflects the log's current producers, even though it is encoded incrementally."""
 
 import pytest
 
@@ -23,7 +23,7 @@ def snapshot_of(log: PartitionLog, disk: MemoryDisk) -> dict[int, int]:
 
 
 @COUNTS
-def test_a_snapshot_has_the_last_batch_of_each_producer(count: int) -> None:
+def test_a_snapshot_contains_the_last_batch_from_each_producer(count: int) -> None:
     log = a_log(disk := MemoryDisk())
     write(log, range(count))
     write(log, range(1, count, 2), sequence=1)
@@ -31,7 +31,7 @@ def test_a_snapshot_has_the_last_batch_of_each_producer(count: int) -> None:
 
 
 @COUNTS
-def test_a_snapshot_lacks_expired_producers(count: int) -> None:
+def test_a_snapshot_omits_expired_producers(count: int) -> None:
     log = a_log(disk := MemoryDisk())
     write(log, range(count))
     log.remove_expired_producers(at())
@@ -42,7 +42,7 @@ def test_a_snapshot_lacks_expired_producers(count: int) -> None:
 
 
 @COUNTS
-def test_a_snapshot_lacks_truncated_producers(count: int) -> None:
+def test_a_snapshot_omits_truncated_producers(count: int) -> None:
     log = a_log(disk := MemoryDisk())
     write(log, range(count))
     log.truncate_to(Offset(2), at())
@@ -50,7 +50,7 @@ def test_a_snapshot_lacks_truncated_producers(count: int) -> None:
 
 
 @COUNTS
-def test_a_snapshot_has_the_producers_from_before_a_restart(count: int) -> None:
+def test_a_snapshot_includes_producers_from_before_a_restart(count: int) -> None:
     log = a_log(disk := MemoryDisk())
     write(log, range(count))
     log.close(at())

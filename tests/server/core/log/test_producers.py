@@ -31,7 +31,7 @@ def the_producer(log: PartitionLog, producer: int = 1) -> ProducerEntry:
     return found
 
 
-def test_a_duplicate_gets_the_offsets_of_the_first_batch_and_is_not_written() -> None:
+def test_a_duplicate_returns_the_original_offsets_and_is_not_written() -> None:
     log = a_log()
     put(log, an_idempotent_batch(b"a", b"b", sequence=0))
     put(log, an_idempotent_batch(b"c", sequence=2))
@@ -49,13 +49,13 @@ def test_duplicates_of_the_last_five_batches_are_detected() -> None:
     assert code(log, an_idempotent_batch(b"x", sequence=0)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
 
 
-def test_a_batch_with_another_last_sequence_is_not_a_duplicate() -> None:
+def test_a_batch_with_a_different_last_sequence_is_not_a_duplicate() -> None:
     log = a_log()
     put(log, an_idempotent_batch(b"a", b"b", sequence=0))
     assert code(log, an_idempotent_batch(b"a", sequence=0)) is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
 
 
-def test_a_gap_in_the_sequences_is_refused() -> None:
+def test_a_sequence_gap_is_rejected() -> None:
     log = a_log()
     put(log, an_idempotent_batch(b"a", sequence=0))
     refusal = refused(log, an_idempotent_batch(b"c", sequence=2))
@@ -90,7 +90,7 @@ def test_a_new_epoch_starts_at_sequence_zero() -> None:
     assert len(the_producer(log).batches) == 1
 
 
-def test_a_batch_of_an_older_epoch_is_not_a_duplicate() -> None:
+def test_a_batch_from_an_older_epoch_is_not_a_duplicate() -> None:
     log = a_log()
     put(log, an_idempotent_batch(b"a", sequence=0))
     put(log, an_idempotent_batch(b"b", sequence=0, epoch=1))
@@ -106,7 +106,7 @@ def test_sequences_wrap_around_to_zero() -> None:
     assert the_producer(log).last_sequence == 2
 
 
-def test_batches_of_coordinators_are_checked_for_epochs_but_not_for_sequences() -> None:
+def test_coordinator_batches_are_checked_for_epochs_but_not_for_sequences() -> None:
     log = a_log()
     for epoch in (1, 2):
         put(log, an_idempotent_batch(b"a", sequence=-1, epoch=epoch), origin=Origin.COORDINATOR)
@@ -122,7 +122,7 @@ def test_producers_are_independent() -> None:
 
 
 @pytest.mark.parametrize("timestamp_ms", [0, -3 * DAY_MS, 60_000])
-def test_an_inactive_producer_expires_after_a_day_of_the_brokers_clock(timestamp_ms: int) -> None:
+def test_an_inactive_producer_expires_after_one_day_of_broker_time(timestamp_ms: int) -> None:
     log = a_log()
     put(log, an_idempotent_batch(b"a", sequence=0, ms=timestamp_ms))
     log.remove_expired_producers(at())
@@ -142,7 +142,7 @@ def test_a_producer_with_an_open_transaction_does_not_expire() -> None:
 
 
 @pytest.mark.parametrize(("downtime_ms", "is_known"), [(1_000, True), (DAY_MS, False)])
-def test_after_a_restart_a_producer_of_old_records_is_as_old_as_its_segment(
+def test_after_a_restart_a_producer_with_old_timestamps_expires_by_segment_age(
     downtime_ms: int, is_known: bool
 ) -> None:
     log = a_log(disk := MemoryDisk())
@@ -155,7 +155,7 @@ def test_after_a_restart_a_producer_of_old_records_is_as_old_as_its_segment(
 
 @settings(deadline=None)
 @given(st.lists(st.tuples(st.integers(0, 3), st.booleans()), max_size=40))
-def test_the_sequences_of_each_producer_have_no_gap_and_no_duplicate(
+def test_producer_sequences_never_have_gaps_or_duplicates(
     sends: list[tuple[int, bool]],
 ) -> None:
     """Each batch can be sent twice, as after a lost response."""

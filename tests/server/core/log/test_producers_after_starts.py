@@ -1,4 +1,4 @@
-"""No start forgets a producer or a transaction, although only a snapshot may know of them."""
+"""Startup never forgets a producer or a transaction, even if it is recorded only in a snapshot."""
 
 import pytest
 
@@ -40,7 +40,7 @@ def open_transactions(log: PartitionLog) -> list[int]:
     return [entry.producer_id for entry in log.producers() if entry.transaction_start >= 0]
 
 
-def test_rebuilt_indexes_before_the_start_of_the_log_cost_no_producer() -> None:
+def test_rebuilding_indexes_before_the_log_start_keeps_producer_state() -> None:
     disk = MemoryDisk()
     a_log_with_an_open_transaction(disk).close(at())
     disk.remove(f"{FOLDER}/{0:020d}.index")
@@ -48,7 +48,9 @@ def test_rebuilt_indexes_before_the_start_of_the_log_cost_no_producer() -> None:
 
 
 @pytest.mark.parametrize(("recovery_point", "log_start"), [(1, 2), (3, END)])
-def test_a_second_crash_costs_no_producer_of_deleted_records(recovery_point: int, log_start: int) -> None:
+def test_a_second_crash_keeps_producers_whose_records_were_deleted(
+    recovery_point: int, log_start: int
+) -> None:
     disk = MemoryDisk()
     delete_before(a_log_with_an_open_transaction(disk), 1)
     for _ in range(2):
@@ -56,14 +58,14 @@ def test_a_second_crash_costs_no_producer_of_deleted_records(recovery_point: int
         assert open_transactions(again) == [3]
 
 
-def test_a_gap_before_the_start_of_the_log_costs_no_producer() -> None:
+def test_a_gap_before_the_log_start_does_not_lose_producer_state() -> None:
     disk = MemoryDisk()
     a_log_with_an_open_transaction(disk)
     disk.files[f"{FOLDER}/{1:020d}.log"].clear()
     assert open_transactions(opened(disk, log_start=2)[0]) == [3]
 
 
-def test_producers_are_read_from_the_log_if_the_snapshots_of_a_clean_stop_are_missing() -> None:
+def test_producers_are_read_from_the_log_if_clean_shutdown_snapshots_are_missing() -> None:
     disk = MemoryDisk()
     a_log_with_an_open_transaction(disk).close(at())
     for path in [path for path in disk.files if path.endswith(".snapshot")]:
@@ -82,7 +84,7 @@ def test_the_snapshots_that_recovery_writes_are_flushed_with_the_records() -> No
     assert open_transactions(opened(disk, recovery_point=log.recovery_point)[0]) == [3]
 
 
-def test_rebuilt_indexes_reopen_no_transaction_whose_marker_was_compacted_away() -> None:
+def test_rebuilding_indexes_does_not_reopen_a_transaction_whose_marker_was_compacted() -> None:
     disk = MemoryDisk()
     log = a_log_with_an_open_transaction(disk)
     put_marker(log, producer=3, committed=True)

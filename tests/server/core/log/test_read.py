@@ -1,4 +1,4 @@
-"""Read plans: complete batches within the limits, and no search for sequential readers."""
+"""Read plans return complete batches within the limits, and sequential reads need no search."""
 
 import pytest
 from hypothesis import given, settings
@@ -50,7 +50,7 @@ def test_a_read_stops_before_its_end_offset() -> None:
     assert plan(log, 0, end=2).next_offset == 2
 
 
-def test_a_read_has_at_most_max_bytes() -> None:
+def test_a_read_returns_at_most_max_bytes() -> None:
     log = a_log()
     put_each(log, [b"a", b"b", b"c"])
     size = log.size // 3
@@ -112,7 +112,7 @@ class CountingDisk(MemoryDisk):
         return CountingFile(self, path)
 
 
-def test_a_reader_at_the_end_of_the_log_reads_no_headers() -> None:
+def test_a_reader_at_the_log_end_does_not_read_batch_headers() -> None:
     log = a_log(CountingDisk(), index_interval_bytes=1 << 30)
     put(log, a_batch(b"first"))
     plan(log, 0)

@@ -1,4 +1,4 @@
-"""A power cut may keep any of the renames and removals since the last sync of a folder, also in a start."""
+"""A power cut, even during startup, may keep any renames and removals since the last directory sync."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -95,7 +95,7 @@ def after_power_cuts(files: Files) -> Iterator[PartitionLog]:
     yield from (started(ReorderingDisk(outcome)) for outcome in disk.outcomes)
 
 
-def test_two_power_cuts_in_a_compaction_leave_the_old_segment_or_the_new_one() -> None:
+def test_two_power_cuts_during_compaction_leave_either_the_old_or_the_new_segment() -> None:
     disk = ReorderingDisk(frozenset())
     log = a_dirty_log(disk)
     old = first_segment(log)
@@ -107,7 +107,7 @@ def test_two_power_cuts_in_a_compaction_leave_the_old_segment_or_the_new_one() -
     assert found == {old, first_segment(log)}
 
 
-def test_a_start_that_is_interrupted_while_it_rebuilds_indexes_forgets_no_aborted_transaction() -> None:
+def test_an_interrupted_index_rebuild_keeps_aborted_transactions() -> None:
     for changes, has_power in product(range(1, 20), (True, False)):
         disk = CrashingDisk()
         whole = first_segment(a_dirty_log(disk))
@@ -123,7 +123,7 @@ def test_a_start_that_is_interrupted_while_it_rebuilds_indexes_forgets_no_aborte
         assert first_segment(started(disk)) == whole
 
 
-def test_a_power_cut_after_the_repair_of_epochs_forgets_no_aborted_transaction() -> None:
+def test_a_power_cut_after_epoch_repair_keeps_aborted_transactions() -> None:
     disk = CrashingDisk()
     whole = first_segment(a_dirty_log(disk))
     disk.replace(f"{FOLDER}/leader-epoch-checkpoint", b"damaged")

@@ -1,4 +1,4 @@
-"""After any stop, a log has the producers, transactions and leader epochs of its batches."""
+"""After any shutdown or crash, a log's producers, transactions and leader epochs match its batches."""
 
 import pytest
 
@@ -74,7 +74,7 @@ def aborted_after_a_power_cut(disk: CrashingDisk, recovery_point: int, *, clean:
     return len(log.aborted_transactions(Offset(0), log.log_end_offset))
 
 
-def test_a_roll_at_the_checkpointed_recovery_point_costs_no_aborted_transaction() -> None:
+def test_a_roll_at_the_checkpointed_recovery_point_keeps_aborted_transactions() -> None:
     disk = CrashingDisk()
     log = a_log(disk)
     abort(log)
@@ -85,7 +85,7 @@ def test_a_roll_at_the_checkpointed_recovery_point_costs_no_aborted_transaction(
     assert aborted_after_a_power_cut(disk, checkpoint) == 1
 
 
-def test_two_rolls_during_a_flush_cost_no_aborted_transaction() -> None:
+def test_two_rolls_during_a_flush_keep_aborted_transactions() -> None:
     disk = CrashingDisk()
     log = a_log(disk)
     abort(log)
@@ -98,7 +98,7 @@ def test_two_rolls_during_a_flush_cost_no_aborted_transaction() -> None:
     assert aborted_after_a_power_cut(disk, log.recovery_point) == 1
 
 
-def test_a_power_cut_after_a_clean_stop_costs_no_aborted_transaction() -> None:
+def test_a_power_cut_after_a_clean_shutdown_keeps_aborted_transactions() -> None:
     disk = CrashingDisk()
     log = a_log(disk)
     put(log, a_batch(b"plain"))
@@ -118,14 +118,14 @@ def a_log_with_replaced_batches(disk: CrashingDisk) -> PartitionLog:
     return log
 
 
-def test_truncated_batches_that_a_power_cut_brings_back_keep_their_epoch() -> None:
+def test_truncated_batches_restored_by_a_power_cut_keep_their_epoch() -> None:
     disk = CrashingDisk()
     a_log_with_replaced_batches(disk).sync_later(lambda error: None)
     disk.cut_power(lambda unsynced: [])
     assert opened(disk, recovery_point=1)[0].epochs.entries() == [(0, 0)]
 
 
-def test_truncated_batches_that_a_power_cut_brings_back_do_not_overlap_the_next_segment() -> None:
+def test_truncated_batches_restored_by_a_power_cut_do_not_overlap_the_next_segment() -> None:
     disk = CrashingDisk()
     log = a_log_with_replaced_batches(disk)
     log.roll(at())
@@ -137,7 +137,7 @@ def test_truncated_batches_that_a_power_cut_brings_back_do_not_overlap_the_next_
     assert ([header.leader_epoch for header in headers(again)], again.log_end_offset) == ([0, 0], 2)
 
 
-def test_a_producer_outlasts_the_deletion_of_all_records_and_a_restart() -> None:
+def test_producer_state_survives_deleting_all_records_and_restarting() -> None:
     disk = CrashingDisk()
     log = a_log(disk)
     put(log, a_transactional_batch(b"open", producer=3))

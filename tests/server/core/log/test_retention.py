@@ -1,4 +1,4 @@
-"""Rolling and deletion of segments."""
+"""Tests for rolling and deleting segments."""
 
 from typing import Any
 
@@ -97,7 +97,7 @@ def test_the_active_segment_is_deleted_if_all_its_records_are_old() -> None:
     assert values(log) == [b"y"]
 
 
-def test_the_oldest_segments_of_a_too_large_log_are_deleted() -> None:
+def test_the_oldest_segments_are_deleted_when_the_log_exceeds_its_size_limit() -> None:
     log = of_segments(5, retention_ms=-1)
     size = log.size // 5
     log.update_config(a_log(retention_ms=-1, retention_bytes=3 * size).config)
@@ -155,7 +155,7 @@ def test_producer_snapshots_are_deleted_with_their_segments() -> None:
     assert {name[:20] for name in names if name.endswith(".snapshot")} == bases
 
 
-def test_producers_are_known_after_their_records_are_deleted() -> None:
+def test_producers_are_remembered_after_their_records_are_deleted() -> None:
     log = a_log(segment_bytes=200, retention_ms=1_000)
     for sequence in range(4):
         put(log, an_idempotent_batch(b"x" * 60, sequence=sequence))
@@ -182,7 +182,7 @@ def test_a_log_whose_records_are_all_deleted_starts_at_its_end_after_a_restart()
     assert (again.log_start_offset, again.log_end_offset) == (1, 1)
 
 
-def test_a_folder_is_renamed_for_its_deletion() -> None:
+def test_a_log_directory_is_renamed_before_deletion() -> None:
     disk = MemoryDisk()
     log = a_log(disk)
     put(log, a_batch(b"x"))

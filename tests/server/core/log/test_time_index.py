@@ -1,4 +1,4 @@
-"""The time index: lookups, and Kafka's format on disk."""
+"""Tests for time index lookups and Kafka's on-disk format."""
 
 import struct
 
@@ -32,7 +32,7 @@ def test_entries_are_timestamp_and_relative_offset_in_big_endian() -> None:
     assert index.file.read(0, 99) == struct.pack(">qiqi", 1_000, 5, 2_000, 130)
 
 
-def test_only_larger_timestamps_get_an_entry() -> None:
+def test_only_increasing_timestamps_are_indexed() -> None:
     index = an_index((1_000, 105), (1_000, 110), (900, 120), (-1, 130))
     assert all_of(index) == [(1_000, 105)]
 

@@ -1,4 +1,4 @@
-"""The transaction index: Kafka's format on disk, and no file without aborted transactions."""
+"""The transaction index uses Kafka's on-disk format and exists only if a transaction was aborted."""
 
 import struct
 
@@ -59,7 +59,7 @@ def test_truncation_removes_later_markers() -> None:
     assert an_index(disk).entries == []
 
 
-def test_damage_is_detected() -> None:
+def test_corruption_is_detected() -> None:
     disk = MemoryDisk()
     an_index(disk, FIRST)
     with pytest.raises(IndexDamaged, match="is less than start offset 11"):

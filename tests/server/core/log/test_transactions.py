@@ -1,4 +1,4 @@
-"""Transactions in one log: the last stable offset, aborted records and markers."""
+"""Tests for transactions in a single log: the last stable offset, aborted records and markers."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import Offset
@@ -55,7 +55,7 @@ def test_the_oldest_open_transaction_limits_the_last_stable_offset() -> None:
     assert log.last_stable_offset(Offset(4)) == 4
 
 
-def test_readers_of_aborted_records_get_their_transactions() -> None:
+def test_a_read_range_lists_its_aborted_transactions() -> None:
     log = a_log()
     put(log, a_transactional_batch(b"a", producer=1))
     put(log, a_transactional_batch(b"b", producer=2))
@@ -80,7 +80,7 @@ def test_aborted_transactions_are_found_in_later_segments() -> None:
     assert (entry.first_offset, entry.last_offset, entry.last_stable_offset) == (0, 5, 6)
 
 
-def test_the_index_has_the_last_stable_offset_after_the_marker() -> None:
+def test_the_index_stores_the_last_stable_offset_after_the_marker() -> None:
     log = a_log()
     put(log, a_transactional_batch(b"a", producer=1))
     put(log, a_transactional_batch(b"b", producer=2))
@@ -96,7 +96,7 @@ def test_a_marker_without_records_changes_nothing_for_readers() -> None:
     assert code(log, an_idempotent_batch(b"a", sequence=0, epoch=2)) is ErrorCode.INVALID_PRODUCER_EPOCH
 
 
-def test_a_batch_without_transaction_is_refused_while_one_is_open() -> None:
+def test_a_non_transactional_batch_is_rejected_while_a_transaction_is_open() -> None:
     log = a_log()
     put(log, a_transactional_batch(b"a", producer=1))
     assert code(log, an_idempotent_batch(b"b", sequence=1)) is ErrorCode.INVALID_TXN_STATE
@@ -112,7 +112,7 @@ def test_a_zombie_coordinator_is_fenced() -> None:
     assert refusal.message.endswith("6 (zombie), 7 (current)")
 
 
-def test_from_transaction_version_2_on_a_marker_has_a_new_epoch() -> None:
+def test_transaction_version_2_requires_a_new_epoch_for_each_marker() -> None:
     log = a_log()
     put(log, a_transactional_batch(b"a", producer=1))
     stale = build_end_transaction(True, producer_id=1, producer_epoch=0, coordinator_epoch=0, timestamp=0)
@@ -124,7 +124,7 @@ def test_from_transaction_version_2_on_a_marker_has_a_new_epoch() -> None:
     put_marker(log, producer=1, committed=True, epoch=1, transaction_version=TV_2)
 
 
-def test_the_first_transactional_batch_of_an_old_epoch_gets_invalid_producer_epoch() -> None:
+def test_a_first_transactional_batch_with_an_old_epoch_fails_with_invalid_producer_epoch() -> None:
     log = a_log()
     put(log, an_idempotent_batch(b"a", sequence=0, epoch=4))
     refusal = refused(log, a_transactional_batch(b"b", producer=1, epoch=3))

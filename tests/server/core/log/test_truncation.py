@@ -1,4 +1,4 @@
-"""Truncation of a log at its end, and of the whole log."""
+"""Tests for truncating the end of a log and for truncating it fully."""
 
 import pytest
 from hypothesis import given, settings
@@ -85,7 +85,7 @@ def test_truncation_removes_later_epochs() -> None:
     assert log.end_offset_for_epoch(LeaderEpoch(1)) == (1, 1)
 
 
-def test_truncation_restores_the_state_of_producers() -> None:
+def test_truncation_restores_producer_state() -> None:
     log = a_log(segment_bytes=250)
     for sequence in range(10):
         put(log, an_idempotent_batch(b"x" * 40, sequence=sequence))
@@ -104,7 +104,7 @@ def test_truncation_restores_open_transactions() -> None:
     assert log.aborted_transactions(Offset(0), Offset(9)) == []
 
 
-def test_truncation_before_the_first_segment_restarts_the_log() -> None:
+def test_truncation_before_the_first_segment_resets_the_log() -> None:
     log = a_log()
     log.truncate_fully_and_start_at(Offset(100), at())
     put(log, a_batch(b"a"))
@@ -114,7 +114,7 @@ def test_truncation_before_the_first_segment_restarts_the_log() -> None:
     assert [(r.offset, r.value) for r in contents(log)] == [(50, b"b")]
 
 
-def test_a_restarted_log_has_no_producers_and_epochs() -> None:
+def test_a_fully_truncated_log_has_no_producers_or_epochs() -> None:
     disk = MemoryDisk()
     log = a_log(disk)
     put(log, an_idempotent_batch(b"a", sequence=0), epoch=3)
@@ -127,7 +127,7 @@ def test_a_restarted_log_has_no_producers_and_epochs() -> None:
     assert values(log) == [b"b"]
 
 
-def test_the_largest_timestamp_is_correct_after_truncation() -> None:
+def test_the_max_timestamp_is_correct_after_truncation() -> None:
     log = a_log(index_interval_bytes=100)
     for ms in (50, 10, 20, 99):
         put(log, a_batch(b"x" * 60, ms=ms))
@@ -166,7 +166,7 @@ def test_offsets_are_consistent_after_any_truncations_and_appends(
         assert all(start < len(model) for _, start in log.epochs.entries())
 
 
-def test_batches_before_the_end_of_the_log_are_refused() -> None:
+def test_batches_below_the_log_end_offset_are_rejected() -> None:
     log = a_log()
     put_each(log, [b"a", b"b"])
     again = build_batch([Record(1, 0, None, b"b")], base_offset=1, leader_epoch=0)
@@ -209,7 +209,7 @@ def test_truncation_removes_later_producer_snapshots() -> None:
 
 
 @pytest.mark.parametrize(("rolls", "offset", "stable"), [(True, 2, 2), (True, 1, 0), (False, 1, 0)])
-def test_an_expired_producer_s_transaction_reopens_only_if_its_marker_is_truncated(
+def test_the_transaction_of_an_expired_producer_reopens_only_if_its_marker_is_truncated(
     rolls: bool, offset: int, stable: int
 ) -> None:
     log = a_log()

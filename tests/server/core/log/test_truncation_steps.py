@@ -1,4 +1,4 @@
-"""A truncation replays the producers in short steps, and only as far back as it must."""
+"""Truncation replays producer state in short steps, and only as far back as necessary."""
 
 import pytest
 
@@ -94,7 +94,7 @@ def test_a_recovered_log_is_not_replayed_again_for_a_truncation() -> None:
     assert last_sequence(log) == _BATCHES
 
 
-def test_a_truncation_does_not_bring_back_forgotten_producers() -> None:
+def test_a_truncation_does_not_resurrect_forgotten_producers() -> None:
     log = fill(a_log(), 5)
     log.checkpoint_producers(Offset(5))
     log.forget_producers(at())
@@ -104,7 +104,7 @@ def test_a_truncation_does_not_bring_back_forgotten_producers() -> None:
     assert log.producers() == []
 
 
-def test_damage_neither_prevents_a_truncation_nor_changes_which_transactions_are_open() -> None:
+def test_corruption_neither_prevents_truncation_nor_changes_open_transactions() -> None:
     log = a_log(index_interval_bytes=200)
     put(log, a_transactional_batch(b"committed", producer=2))
     put(log, a_transactional_batch(b"open", producer=3))
@@ -125,7 +125,7 @@ def test_a_truncation_removes_a_corrupt_batch_at_its_offset() -> None:
     assert (log.log_end_offset, last_sequence(log)) == (7, 6)
 
 
-def test_a_truncation_changes_nothing_if_damage_hides_its_position() -> None:
+def test_a_truncation_changes_nothing_if_corruption_hides_its_position() -> None:
     corrupt(log := fill(a_log(), 10), 5)
     log.roll(at())
 
@@ -135,7 +135,7 @@ def test_a_truncation_changes_nothing_if_damage_hides_its_position() -> None:
     assert (log.log_end_offset, len(log.segments), last_sequence(log)) == (11, 2, 10)
 
 
-def test_a_future_timestamp_stays_the_largest_without_a_scan_of_later_batches() -> None:
+def test_a_future_max_timestamp_is_kept_without_scanning_later_batches() -> None:
     log = a_log(index_interval_bytes=200)
     put(log, an_idempotent_batch(b"x", sequence=0, ms=60_000))
     corrupt(fill(log, 30), 10)
@@ -183,7 +183,7 @@ def test_five_retries_are_recognized_after_two_truncations_without_a_checkpoint(
     assert all(put(log, an_idempotent_batch(b"x", sequence=sequence)).duplicate for sequence in range(15, 19))
 
 
-def test_a_truncation_s_snapshot_is_deleted_with_its_segment() -> None:
+def test_a_snapshot_written_by_truncation_is_deleted_with_its_segment() -> None:
     log = fill(a_log(disk := MemoryDisk()), 10)
     truncate(log, 5)
     fill(log, 5).roll(at())
@@ -195,7 +195,7 @@ def test_a_truncation_s_snapshot_is_deleted_with_its_segment() -> None:
     assert [path[-11:] for path in disk.files if path.endswith(".snapshot")] == ["10.snapshot"]
 
 
-def test_a_transaction_from_before_the_damage_reopens_when_its_abort_is_truncated() -> None:
+def test_a_transaction_from_before_the_corruption_reopens_when_its_abort_is_truncated() -> None:
     log = a_log(index_interval_bytes=200)
     put(log, a_transactional_batch(b"aborted", producer=2))
     put_marker(fill(log, 29), producer=2, committed=False)
@@ -207,7 +207,7 @@ def test_a_transaction_from_before_the_damage_reopens_when_its_abort_is_truncate
     assert log.aborted_transactions(Offset(0), Offset(31)) == [(2, 0)]
 
 
-def test_a_retry_of_a_batch_from_before_the_damage_is_still_a_duplicate() -> None:
+def test_a_retried_batch_from_before_the_corruption_is_still_a_duplicate() -> None:
     log = a_log(index_interval_bytes=200)
     put(log, an_idempotent_batch(b"once", producer=2, sequence=0))
     corrupt(fill(log, 30), 5)

@@ -24,7 +24,7 @@ def test_a_log_without_readers_forgets_replicated_transactions() -> None:
 
 
 @pytest.mark.parametrize(("checkpointed", "first_unstable"), [(0, 0), (17, 16), (18, 18), (20, None)])
-def test_recovery_remembers_only_markers_from_the_checkpointed_high_watermark_on(
+def test_recovery_remembers_only_markers_at_or_above_the_checkpointed_high_watermark(
     checkpointed: int, first_unstable: int | None
 ) -> None:
     commit_transactions(a_log(disk := MemoryDisk()), 10)

@@ -1,4 +1,4 @@
-"""Kafka's own metadata image, in one Java process for all tests of a worker."""
+"""Runs Kafka's own metadata image in one Java process per test worker."""
 
 import subprocess
 from collections.abc import Callable, Iterator, Sequence

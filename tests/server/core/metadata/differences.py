@@ -1,4 +1,4 @@
-"""Comparable forms of images and deltas."""
+"""Converts images and deltas to forms that tests can compare."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Random valid metadata logs with all types of records."""
+"""Generates random valid metadata logs that cover all record types."""
 
 from collections.abc import Callable
 from random import Random

@@ -46,7 +46,7 @@ def a_topic(name: str = "foo", topic_id: bytes = FOO, leader: int = 1) -> list[M
 
 
 @given(st.integers(0, 100_000), st.integers(1, 60), st.integers(1, 60))
-def test_a_delta_is_the_difference_of_its_images(seed: int, before: int, after: int) -> None:
+def test_a_delta_equals_the_difference_between_its_images(seed: int, before: int, after: int) -> None:
     records = history(seed, before + after)
     delta = delta_of(records[:before], records[before:])
     whole = between(image_of(records[:before]), image_of(records))
@@ -80,7 +80,7 @@ def test_a_recreated_topic_is_both_deleted_and_created() -> None:
     ]
 
 
-def test_a_changed_feature_has_both_levels() -> None:
+def test_a_feature_change_includes_the_old_and_new_level() -> None:
     level = "metadata.version"
     delta = delta_of(
         [FeatureLevelRecord(name=level, feature_level=25)], [FeatureLevelRecord(name=level, feature_level=30)]
@@ -88,7 +88,7 @@ def test_a_changed_feature_has_both_levels() -> None:
     assert delta.features() == [ValueChange(level, 25, 30)]
 
 
-def test_a_broker_leads_follows_and_loses_partitions() -> None:
+def test_local_changes_list_led_followed_and_removed_partitions() -> None:
     delta = delta_of([], [*a_topic(), *a_topic("bar", BAR, leader=2)])
     changes = local_changes(delta, 1)
     assert [change.topic.name for change in changes.leading] == ["foo"]
@@ -110,7 +110,7 @@ def test_a_reassigned_replica_is_removed() -> None:
     assert len(local_changes(delta, 3).following) == 1
 
 
-def test_a_leader_is_elected_only_if_the_leader_epoch_increased() -> None:
+def test_a_leader_counts_as_elected_only_if_the_leader_epoch_increased() -> None:
     shrink = PartitionChangeRecord(topic_id=FOO, partition_id=0, isr=[1])
     elect = PartitionChangeRecord(topic_id=FOO, partition_id=0, leader=1)
     assert len(local_changes(delta_of(a_topic(), [shrink]), 1).elected()) == 0

@@ -1,4 +1,4 @@
-"""Tolerated and finalized feature levels, and their dependencies."""
+"""Tests for tolerated and finalized feature levels and their dependencies."""
 
 import pytest
 
@@ -31,7 +31,7 @@ def test_level_zero_removes_a_feature() -> None:
     assert replayed(("group.version", 1), ("group.version", 0)) == FeaturesImage()
 
 
-def test_a_record_of_the_kraft_version_is_ignored() -> None:
+def test_a_kraft_version_record_is_ignored() -> None:
     assert replayed(("kraft.version", 1)) == FeaturesImage()
 
 
@@ -52,12 +52,12 @@ def test_an_unsupported_feature_level_stops_replay(name: str, level: int) -> Non
         replayed((name, level))
 
 
-def test_eligible_leader_replicas_are_enabled_from_level_one_on() -> None:
+def test_eligible_leader_replicas_are_enabled_at_level_one() -> None:
     assert not replayed(("metadata.version", 30)).elr_enabled
     assert replayed(("eligible.leader.replicas.version", 1)).elr_enabled
 
 
-def test_eligible_leader_replicas_need_a_metadata_version_with_their_records() -> None:
+def test_elr_requires_a_metadata_version_that_supports_its_records() -> None:
     missing = features.missing_dependency
     assert missing("eligible.leader.replicas.version", 1, {"metadata.version": 23}) is None
     assert missing("eligible.leader.replicas.version", 1, {"metadata.version": 22}) == (
@@ -69,5 +69,5 @@ def test_eligible_leader_replicas_need_a_metadata_version_with_their_records() -
     )
 
 
-def test_a_version_range_has_the_text_of_kafka() -> None:
+def test_a_version_range_is_formatted_as_in_kafka() -> None:
     assert [str(VersionRange(1, 1)), str(VersionRange(7, 30))] == ["1", "7-30"]

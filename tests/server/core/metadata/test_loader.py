@@ -1,4 +1,4 @@
-"""Loading batches, snapshots and metadata transactions."""
+"""Tests for loading batches, snapshots and metadata transactions."""
 
 import pytest
 from hypothesis import given
@@ -62,12 +62,12 @@ def test_records_of_an_open_transaction_are_not_published() -> None:
     assert published(loaded([topic("a"), BEGIN, topic("b")])) == (["a"], 0)
 
 
-def test_the_end_of_a_transaction_publishes_all_its_records() -> None:
+def test_ending_a_transaction_publishes_all_its_records() -> None:
     assert published(loaded([BEGIN, topic("a")], [topic("b"), END])) == (["a", "b"], 3)
     assert published(loaded([topic("a"), BEGIN, topic("b"), END, topic("c")])) == (["a", "b", "c"], 4)
 
 
-def test_an_abort_discards_the_records_of_the_transaction() -> None:
+def test_aborting_a_transaction_discards_its_records() -> None:
     assert published(loaded([topic("a"), BEGIN, topic("b"), ABORT], [topic("c")])) == (["a", "c"], 4)
 
 
@@ -103,7 +103,7 @@ def test_unmatched_transaction_records_stop_replay(batch: list[Message], rule: s
         loaded(batch)
 
 
-def test_a_snapshot_replaces_everything_and_its_delta_has_the_deletions() -> None:
+def test_a_snapshot_replaces_the_image_and_its_delta_lists_the_deletions() -> None:
     loader = loaded([topic("a"), topic("b"), BEGIN])
     loader.publish()
     delta = loader.load_snapshot([topic("b"), topic("c")], Provenance(10, 4, 5))

@@ -1,4 +1,4 @@
-"""metadata.version: names, levels and the record versions of each level."""
+"""Tests for `metadata.version` names, levels, and the record versions at each level."""
 
 import pytest
 
@@ -10,7 +10,7 @@ from ottla.server.core.metadata import metadata_version as mv
     ("text", "level"),
     [("3.3-IV3", 7), ("3.9", 21), ("4.0", 25), ("4.0.1", 25), ("4.0-IV0", 22), ("4.2", 29), ("4.4-IV2", 33)],
 )
-def test_a_release_or_an_internal_version_names_a_level(text: str, level: int) -> None:
+def test_a_release_or_internal_version_name_maps_to_a_level(text: str, level: int) -> None:
     assert mv.level_of(text) == level
 
 
@@ -34,7 +34,7 @@ def test_the_metadata_version_determines_the_version_of_partition_records(level:
     assert mv.partition_version(level) == version
 
 
-def test_a_registration_change_has_the_lowest_possible_version() -> None:
+def test_a_registration_change_uses_the_lowest_possible_version() -> None:
     changes = [
         BrokerRegistrationChangeRecord(fenced=1),
         BrokerRegistrationChangeRecord(in_controlled_shutdown=1),
@@ -48,6 +48,6 @@ def test_a_registration_change_has_the_lowest_possible_version() -> None:
     ("one", "other", "changed"),
     [(25, 25, False), (25, 24, False), (23, 25, False), (22, 25, True), (30, 29, True)],
 )
-def test_metadata_changed_if_a_level_in_between_changed_it(one: int, other: int, changed: bool) -> None:
+def test_a_metadata_change_is_detected_at_any_intermediate_level(one: int, other: int, changed: bool) -> None:
     assert mv.did_metadata_change(one, other) is changed
     assert mv.did_metadata_change(other, one) is changed

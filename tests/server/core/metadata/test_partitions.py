@@ -1,4 +1,4 @@
-"""Partitions and the records that create and change them."""
+"""Tests for partitions and the records that create and change them."""
 
 from typing import Any
 
@@ -49,7 +49,7 @@ def test_a_change_with_the_same_leader_increases_the_leader_epoch() -> None:
     assert changed == a_partition(leader_epoch=5, partition_epoch=8)
 
 
-def test_a_change_of_directories_keeps_the_leader_epoch() -> None:
+def test_a_directory_change_keeps_the_leader_epoch() -> None:
     changed = merged(a_partition(), PartitionChangeRecord(directories=DIRS[1:]))
     assert changed == a_partition(directories=uuids(DIRS[1:]), partition_epoch=8)
 
@@ -81,7 +81,7 @@ def test_every_field_can_change_at_once() -> None:
     )
 
 
-def test_replicas_of_old_nodes_have_no_directories_yet() -> None:
+def test_replicas_from_old_nodes_are_in_the_migrating_directory() -> None:
     for directories in list[list[bytes]]([[], [MIGRATING, MIGRATING]]):
         record = PartitionRecord(replicas=[1, 2], directories=directories)
         assert partition_of(record).directories == (MIGRATING, MIGRATING)
@@ -124,6 +124,6 @@ def test_eligible_replicas_are_written_only_if_the_feature_is_enabled() -> None:
     assert message.eligible_leader_replicas is None
 
 
-def test_a_replica_knows_its_directory() -> None:
+def test_a_replica_directory_can_be_looked_up_by_broker_id() -> None:
     assert a_partition().directory(2) == DIRS[1]
     assert a_partition().directory(9) is None

@@ -1,4 +1,4 @@
-"""Replaying a metadata log of Apache Kafka gives the same state as its tools print."""
+"""Replaying an Apache Kafka metadata log produces the state that Kafka's tools report."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -82,7 +82,7 @@ def replay(batches: list[BatchView]) -> tuple[MetadataImage, ControllerState]:
     return loader.image, state
 
 
-def test_topics_configs_quotas_and_credentials_are_those_of_the_cluster(
+def test_topics_configs_quotas_and_credentials_match_the_cluster(
     written: tuple[list[BatchView], str],
 ) -> None:
     image, state = replay(written[0])

@@ -1,4 +1,4 @@
-"""Every type of metadata record has a rule. An invalid record raises ReplayError."""
+"""Every metadata record type has a replay rule, and an invalid record raises ReplayError."""
 
 from typing import Any
 
@@ -62,7 +62,7 @@ def a_topic() -> list[Message]:
     ]
 
 
-def test_every_record_type_of_kafka_has_a_rule() -> None:
+def test_every_kafka_record_type_has_a_replay_rule() -> None:
     names = {record.name for record in METADATA_RECORDS.values()}
     assert names == set(replay.RULES) | replay.WITHOUT_EFFECT | replay.BRACKETS
 
@@ -90,7 +90,7 @@ def test_a_registration_replaces_the_old_one_completely() -> None:
     assert image.brokers.get(1) == replayed(a_broker(broker_epoch=9)).brokers.get(1)
 
 
-def test_a_registration_has_all_fields_of_its_record() -> None:
+def test_a_registration_keeps_all_fields_from_its_record() -> None:
     record = a_broker(
         rack="r",
         end_points=[BrokerEndpoint(name="SSL", host="h", port=9093, security_protocol=1)],
@@ -125,7 +125,7 @@ def test_a_registration_change_keeps_other_fields(change: dict[str, Any], after:
     assert replayed(a_broker(), record).brokers.get(1) == before._replace(**after)
 
 
-def test_the_old_records_fence_and_unfence() -> None:
+def test_legacy_fence_and_unfence_records_are_applied() -> None:
     records = [a_broker(), UnfenceBrokerRecord(id=1, epoch=5)]
     assert [broker.id for broker in replayed(*records).brokers.alive()] == [1]
     assert replayed(*records, FenceBrokerRecord(id=1, epoch=5)).brokers.alive() == []
@@ -136,7 +136,7 @@ def test_an_unregistered_broker_is_removed() -> None:
 
 
 @pytest.mark.parametrize("epoch", [4, 6])
-def test_records_about_another_incarnation_of_a_broker_stop_replay(epoch: int) -> None:
+def test_records_for_another_broker_incarnation_stop_replay(epoch: int) -> None:
     for record in (
         UnregisterBrokerRecord(broker_id=1, broker_epoch=epoch),
         BrokerRegistrationChangeRecord(broker_id=1, broker_epoch=epoch),
@@ -147,7 +147,7 @@ def test_records_about_another_incarnation_of_a_broker_stop_replay(epoch: int) -
             replayed(a_broker(), record)
 
 
-def test_records_about_an_unknown_broker_stop_replay() -> None:
+def test_records_for_an_unknown_broker_stop_replay() -> None:
     with pytest.raises(ReplayError, match="UnregisterBrokerRecord: broker 2 is not registered"):
         replayed(a_broker(), UnregisterBrokerRecord(broker_id=2, broker_epoch=5))
 
@@ -172,14 +172,14 @@ def test_replicas_are_online_in_online_or_unassigned_directories() -> None:
     assert online == [DIR_A, ZERO, UNASSIGNED_DIRECTORY]
 
 
-def test_without_reported_directories_all_but_lost_ones_are_online() -> None:
+def test_without_reported_directories_only_lost_directories_are_offline() -> None:
     broker = replayed(a_broker(log_dirs=[])).brokers.get(1)
     assert broker is not None
     assert broker.has_online_directory(DIR_B)
     assert not broker.has_online_directory(LOST_DIRECTORY)
 
 
-def test_a_broker_with_every_directory_cordoned_has_none_left() -> None:
+def test_a_fully_cordoned_broker_has_no_uncordoned_directory() -> None:
     broker = replayed(a_broker(cordoned_log_dirs=[DIR_A])).brokers.get(1)
     assert broker is not None
     assert not broker.has_uncordoned_directory
@@ -200,7 +200,7 @@ def test_removing_a_topic_removes_its_partitions_and_configurations() -> None:
     assert replayed(*a_topic(), config, RemoveTopicRecord(topic_id=FOO)) == EMPTY
 
 
-def test_a_topic_can_be_created_again_with_another_id() -> None:
+def test_a_topic_can_be_recreated_with_a_new_id() -> None:
     again = replayed(*a_topic(), RemoveTopicRecord(topic_id=FOO), TopicRecord(name="foo", topic_id=BAR))
     found = again.topics.by_name("foo")
     assert found is not None
@@ -225,13 +225,13 @@ def test_topics_are_listed_by_name() -> None:
         (ClearElrRecord(topic_name="bar"), "no topic is named bar"),
     ],
 )
-def test_a_record_that_contradicts_the_topics_stops_replay(record: Message, rule: str) -> None:
+def test_a_record_that_conflicts_with_existing_topics_stops_replay(record: Message, rule: str) -> None:
     with pytest.raises(ReplayError, match=rule) as stopped:
         replayed(*a_topic(), record)
     assert stopped.value.record is record
 
 
-def test_eligible_replicas_are_cleared_for_one_topic_or_all() -> None:
+def test_the_elr_can_be_cleared_for_one_topic_or_all_topics() -> None:
     records: list[Message] = []
     for name, topic_id in (("foo", FOO), ("bar", BAR)):
         records += [
@@ -258,18 +258,18 @@ def test_a_resource_without_overrides_is_removed() -> None:
     assert replayed(record, record_null) == EMPTY
 
 
-def test_a_resource_without_overrides_has_empty_ones() -> None:
+def test_a_resource_without_overrides_returns_an_empty_config() -> None:
     configs = EMPTY.configs
     assert not configs.get(ConfigResource(ConfigResourceType.GROUP, "g"))
     assert not configs.topic("foo")
 
 
-def test_a_configuration_of_an_unknown_resource_type_stops_replay() -> None:
+def test_a_config_for_an_unknown_resource_type_stops_replay() -> None:
     with pytest.raises(ReplayError, match="3 is not a resource type"):
         replayed(ConfigRecord(resource_type=3, resource_name="x", name="a", value="1"))
 
 
-def test_the_parts_of_a_quota_entity_have_no_order() -> None:
+def test_the_order_of_quota_entity_components_does_not_matter() -> None:
     parts = [
         EntityData(entity_type="user", entity_name=None),
         EntityData(entity_type="client-id", entity_name="c"),
@@ -310,7 +310,7 @@ def test_scram_credentials_are_stored_by_mechanism() -> None:
         replayed(UserScramCredentialRecord(name="alice", mechanism=3))
 
 
-def test_the_text_of_a_credential_hides_its_secrets() -> None:
+def test_the_repr_of_a_credential_hides_its_secrets() -> None:
     image = replayed(
         UserScramCredentialRecord(
             name="alice", mechanism=1, salt=b"spice", stored_key=b"spice", server_key=b"spice"
@@ -329,6 +329,6 @@ def test_a_replay_error_names_the_record_type_and_hides_the_fields() -> None:
     assert str(stopped.value) == "Unable to replay RemoveUserScramCredentialRecord: 9 is no SCRAM mechanism"
 
 
-def test_a_transaction_can_be_named_or_not() -> None:
+def test_a_transaction_name_is_optional() -> None:
     with pytest.raises(ReplayError, match="BeginTransactionRecord"):
         apply(EMPTY, BeginTransactionRecord(name=None))

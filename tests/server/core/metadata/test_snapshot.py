@@ -47,7 +47,7 @@ def test_an_image_survives_a_snapshot(seed: int, length: int) -> None:
 
 
 @given(st.integers(0, 100_000), st.integers(1, 60), st.integers(0, 60))
-def test_a_snapshot_with_the_rest_of_the_log_gives_the_same_image_as_the_whole_log(
+def test_a_snapshot_plus_the_remaining_log_yields_the_same_image_as_the_whole_log(
     seed: int, length: int, rest: int
 ) -> None:
     records = history(seed, length + rest)
@@ -57,7 +57,7 @@ def test_a_snapshot_with_the_rest_of_the_log_gives_the_same_image_as_the_whole_l
 
 
 @given(st.integers(0, 100_000))
-def test_records_have_the_order_of_kafka_with_the_metadata_version_first(seed: int) -> None:
+def test_records_follow_kafka_order_with_the_metadata_version_first(seed: int) -> None:
     records = [record.message for record in records_of(image_of(history(seed, 120)))]
     assert records[0] == FeatureLevelRecord(name="metadata.version", feature_level=30)
     kinds = [type(record).__name__.replace("PartitionRecord", "TopicRecord") for record in records]
@@ -73,7 +73,7 @@ def test_the_metadata_version_determines_the_record_versions(level: int, broker:
 
 
 @given(st.integers(0, 100_000), st.sampled_from([7, 11, 14, 15, 17, 23, 29]))
-def test_a_snapshot_leaves_out_data_that_its_metadata_version_does_not_support(seed: int, level: int) -> None:
+def test_a_snapshot_omits_data_that_its_metadata_version_does_not_support(seed: int, level: int) -> None:
     image = image_of(history(seed, 120))
     old = image._replace(features=FeaturesImage(metadata_version=level))
     again = image_of(through_bytes(old))

@@ -28,13 +28,13 @@ def quotas(*entities: QuotaEntity) -> ClientQuotasImage:
 
 
 @pytest.mark.parametrize("first", range(len(LEVELS)))
-def test_the_most_specific_quota_counts(first: int) -> None:
+def test_the_most_specific_quota_wins(first: int) -> None:
     entities = [entity for entity, _, _ in LEVELS[first:]]
     _, user, client_id = LEVELS[first]
     assert find_quota(quotas(*entities), PRODUCED_BYTES, "ana", "app") == Quota(user, client_id, first)
 
 
-def test_a_quota_for_something_else_does_not_hide_a_general_one() -> None:
+def test_a_quota_of_another_type_does_not_hide_a_more_general_quota() -> None:
     general, special = LEVELS[5][0], LEVELS[2][0]
     image = quotas(general).set(special, PersistentMap([("consumer_byte_rate", 1.0)]))
     found = find_quota(image, PRODUCED_BYTES, "ana", "app")
@@ -46,7 +46,7 @@ def test_a_client_without_a_quota_has_no_limit() -> None:
     assert find_quota(quotas(LEVELS[0][0]), PRODUCED_BYTES, "ben", "app") is None
 
 
-def test_an_address_has_its_own_limit_or_the_default() -> None:
+def test_an_address_uses_its_own_limit_or_the_default() -> None:
     image: ClientQuotasImage = PersistentMap(
         [
             ((("ip", "10.0.0.1"),), PersistentMap([("connection_creation_rate", 5.0)])),

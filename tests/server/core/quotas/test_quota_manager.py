@@ -1,4 +1,4 @@
-"""The memory for the quotas of clients is bounded, although clients invent their ids."""
+"""Quota memory stays bounded even if clients make up arbitrary ids."""
 
 import tracemalloc
 from typing import Any

@@ -1,4 +1,4 @@
-"""Batches of metadata records, to propose them to a quorum."""
+"""Builds batches of metadata records to propose to a quorum."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""One random history of a quorum: first with faults and proposals, then without faults until it recovers."""
+"""A random quorum history: faults and proposals first, then a fault-free period until it recovers."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""Invariants of every history of a quorum."""
+"""Invariants that every quorum history must keep."""
 
 from collections.abc import Iterable, Sequence
 

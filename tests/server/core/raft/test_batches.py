@@ -1,4 +1,4 @@
-"""Batches have the format of Kafka's quorum, and damaged ones are detected."""
+"""Batches use Kafka's quorum format, and corrupt batches are detected."""
 
 import struct
 from zlib import crc32
@@ -37,14 +37,14 @@ from tests.server.core.raft.test_voters import voter
 VALUES = st.lists(st.binary(min_size=1, max_size=50), min_size=1, max_size=20)
 
 
-def test_a_no_op_batch_is_the_72_bytes_that_kafka_writes() -> None:
+def test_a_no_op_batch_matches_the_72_bytes_that_kafka_writes() -> None:
     batch = metadata_batch([(NoOpRecord(), 0)], 1_000)
     assert len(batch.data) == 72
     assert batch.data.endswith(bytes.fromhex("14 00 00 00 01 08 01 14 00 00 00"))
 
 
 @given(VALUES, st.integers(0, 2**40), st.integers(0, 2**30))
-def test_values_are_read_at_the_offsets_that_the_leader_has_set(
+def test_values_are_read_at_the_offsets_assigned_by_the_leader(
     values: list[bytes], offset: int, epoch: int
 ) -> None:
     batch = data_batch(values, 5)
@@ -76,7 +76,7 @@ def test_an_incomplete_last_batch_is_ignored() -> None:
 
 
 @given(st.integers(0, 10**6), st.integers(1, 255))
-def test_damage_is_detected(at: int, flip: int) -> None:
+def test_corruption_is_detected(at: int, flip: int) -> None:
     batch = bytearray(data_batch([b"some", b"records"], 5).at(7, 1))
     # The checksum does not include offset, length and epoch.
     at = 16 + at % (len(batch) - 16)
@@ -95,25 +95,25 @@ def test_damage_is_detected(at: int, flip: int) -> None:
     ],
     ids=["headers", "no value", "empty value", "timestamp delta"],
 )
-def test_a_record_that_raft_forbids_is_refused(content: list[Record]) -> None:
+def test_a_record_that_raft_forbids_is_rejected(content: list[Record]) -> None:
     (view,) = read_batches(build_batch(content, leader_epoch=1))
     with pytest.raises(InvalidBatch):
         list(read_records(view))
 
 
-def test_a_batch_with_gaps_is_refused() -> None:
+def test_a_batch_with_gaps_is_rejected() -> None:
     with pytest.raises(InvalidBatch, match="has offsets without records"):
         list(read_batches(build_batch([Record(0, 5, None, b"a")], leader_epoch=1, last_offset=3)))
 
 
-def test_a_batch_of_another_format_is_refused() -> None:
+def test_a_batch_in_another_format_is_rejected() -> None:
     message = b"\x01" + bytes(17)  # magic, attributes, timestamp, and sizes of key and value
     data = struct.pack(">qiI", 0, 4 + len(message), crc32(message)) + message
     with pytest.raises(InvalidBatch, match="magic version 1"):
         list(read_batches(data))
 
 
-def test_a_batch_that_claims_more_records_than_it_has_is_refused() -> None:
+def test_a_batch_that_overstates_its_record_count_is_rejected() -> None:
     batch = bytearray(data_batch([b"a", b"b"], 5).at(0, 1))
     batch[57:61] = (3).to_bytes(4, "big")
     batch[23:27] = (2).to_bytes(4, "big")

@@ -1,4 +1,4 @@
-"""A peer gets one request at a time, with a timeout, and a backoff after failures."""
+"""Each peer has at most one request in flight, with a timeout and a backoff after failures."""
 
 from ottla.server.core.raft.connections import Connections
 from ottla.server.core.raft.voters import Node
@@ -20,7 +20,7 @@ def test_a_peer_is_busy_until_it_responds() -> None:
     assert peers.peer_of(asked) is None
 
 
-def test_after_a_failure_a_peer_gets_no_request_during_the_backoff() -> None:
+def test_no_request_is_sent_to_a_failed_peer_during_the_backoff() -> None:
     peers = connections()
     peers.finish(peers.start_request(PEER, 0), 50, succeeded=False)
     assert peers.is_backing_off(2, 69)
@@ -38,7 +38,7 @@ def test_a_late_response_is_ignored_after_the_next_request() -> None:
     assert (peers.peer_of(asked), peers.peer_of(again)) == (None, 2)
 
 
-def test_the_first_timeout_of_all_peers_is_known() -> None:
+def test_the_earliest_request_timeout_across_peers_is_tracked() -> None:
     peers = connections()
     assert peers.in_flight_until(0) is None
     peers.start_request(PEER, 0)

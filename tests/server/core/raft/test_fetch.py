@@ -1,4 +1,4 @@
-"""Fetch on the leader: responses, parked requests, and the progress of followers."""
+"""Tests for Fetch on the leader: responses, parked requests and follower progress."""
 
 from typing import Any
 
@@ -40,7 +40,7 @@ def partition_of(response: Any) -> Any:
     return response.responses[0].partitions[0]
 
 
-def test_a_fetch_gets_all_records_up_to_the_log_end_immediately() -> None:
+def test_a_fetch_returns_all_records_up_to_the_log_end_immediately() -> None:
     leader = a_leader_of_records()
     (response,) = leader.ask(fetch_request(3, 1, last_epoch=1))
     assert isinstance(response, RespondFromLog)
@@ -55,7 +55,7 @@ def test_a_fetch_at_the_log_end_waits_for_records() -> None:
     assert [effect.offset for effect in effects if isinstance(effect, RespondFromLog)] == [4]
 
 
-def test_a_fetch_at_the_log_end_gets_an_empty_response_after_its_timeout() -> None:
+def test_a_fetch_at_the_log_end_returns_empty_after_its_timeout() -> None:
     leader = a_leader_of_records()
     leader.ask(fetch_request(3, 4, last_epoch=1, high_watermark=4))
     assert leader.core.next_deadline() == leader.now_ms + 500
@@ -65,7 +65,7 @@ def test_a_fetch_at_the_log_end_gets_an_empty_response_after_its_timeout() -> No
     assert (partition.error_code, partition.records, partition.high_watermark) == (0, b"", 4)
 
 
-def test_a_fetch_that_times_out_does_not_update_the_progress_of_its_follower() -> None:
+def test_a_fetch_that_times_out_does_not_update_follower_progress() -> None:
     leader = a_leader_of_records()
     leader.ask(fetch_request(2, 4, last_epoch=1, high_watermark=4))
     state = leader.core.replica.state
@@ -84,7 +84,7 @@ def test_a_snapshot_older_than_the_log_start_is_removed() -> None:
     assert leader.core.replica.log.snapshot_sizes == {newer: 100}
 
 
-def test_a_follower_without_the_high_watermark_gets_it_immediately() -> None:
+def test_a_follower_with_a_stale_high_watermark_is_answered_immediately() -> None:
     leader = a_leader_of_records()
     (response,) = leader.ask(fetch_request(3, 4, last_epoch=1, high_watermark=3))
     assert isinstance(response, Respond)
@@ -99,12 +99,12 @@ def test_a_waiting_fetch_completes_when_the_high_watermark_advances() -> None:
     assert [type(effect) for effect in effects[1:]] == [Respond, Respond]
 
 
-def test_the_high_watermark_is_unknown_until_a_record_of_the_epoch_is_committed() -> None:
+def test_the_high_watermark_is_unknown_until_a_record_from_the_current_epoch_commits() -> None:
     leader = a_leader()
     assert partition_of(leader.response_to(fetch_request(9, 0))).high_watermark == -1
 
 
-def test_records_of_a_majority_are_below_the_high_watermark() -> None:
+def test_the_high_watermark_covers_records_replicated_to_a_majority() -> None:
     leader = a_leader(voter_ids=(1, 2, 3))
     leader.ask(fetch_request(2, 1, last_epoch=1, max_wait_ms=0))
     leader.step(Proposed(leader.ticket(), 1, (records("a", "b"),)))
@@ -129,7 +129,7 @@ def test_a_follower_with_a_diverging_log_gets_the_diverging_epoch() -> None:
     assert partition.error_code == ErrorCode.NONE
 
 
-def test_the_records_of_a_diverging_log_do_not_count() -> None:
+def test_records_in_a_diverging_log_do_not_advance_the_high_watermark() -> None:
     leader = a_leader()
     leader.response_to(fetch_request(2, 9, last_epoch=1))
     assert leader.core.high_watermark is None
@@ -166,7 +166,7 @@ def test_the_response_to_an_invalid_fetch_contains_the_leader(request_: Any, err
     assert [(node.node_id, node.host) for node in response.node_endpoints] == [(1, "host1")]
 
 
-def test_the_response_of_a_follower_contains_the_leader() -> None:
+def test_a_response_from_a_follower_names_the_leader() -> None:
     response = a_follower(leader_id=2)[0].response_to(fetch_request(3, 0))
     assert partition_of(response).error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
     assert [(node.node_id, node.host) for node in response.node_endpoints] == [(2, "host2")]
@@ -183,7 +183,7 @@ def test_a_fetch_for_another_topic_or_cluster_gets_a_top_level_error() -> None:
     assert a_leader().response_to(request).error_code == ErrorCode.INVALID_REQUEST
 
 
-def test_waiting_fetches_are_refused_when_the_leader_resigns_or_leaves() -> None:
+def test_waiting_fetches_are_rejected_when_the_leader_resigns_or_leaves() -> None:
     for event in (ResignRequested(1), ShutdownRequested(1_000)):
         leader = a_leader_of_records()
         leader.ask(fetch_request(3, 4, last_epoch=1, high_watermark=4))
@@ -193,7 +193,7 @@ def test_waiting_fetches_are_refused_when_the_leader_resigns_or_leaves() -> None
         ]
 
 
-def test_responses_contain_endpoints_from_version_17_on() -> None:
+def test_responses_include_endpoints_since_version_17() -> None:
     for version in range(13, 19):
         response = a_leader().response_to(fetch_request(9, 0), version)
         assert [node.node_id for node in response.node_endpoints] == ([1] if version >= 17 else [])

@@ -81,7 +81,7 @@ def error_of(replica: ReplicaInMemory, request: Any) -> int:
     return int(replica.response_to(request).topics[0].partitions[0].error_code)
 
 
-def test_a_controller_can_write_when_a_record_of_its_epoch_is_committed() -> None:
+def test_a_controller_can_write_once_a_record_from_its_epoch_is_committed() -> None:
     leader = a_leader()
     assert leader.core.high_watermark is None
     effects = leader.ask(fetch_request(2, 1, last_epoch=1))
@@ -128,14 +128,14 @@ def test_a_leader_that_shuts_down_resigns_and_waits_for_the_next_leader() -> Non
     assert ShutdownCompleted(in_order=True) in effects
 
 
-def test_a_leader_without_successor_shuts_down_after_the_timeout() -> None:
+def test_a_leader_without_a_successor_shuts_down_after_the_timeout() -> None:
     leader = a_leader()
     leader.step(ShutdownRequested(5_000))
     assert ShutdownCompleted(in_order=True) not in leader.step(Ticked(), at_ms=leader.now_ms + 4_999)
     assert ShutdownCompleted(in_order=False) in leader.step(Ticked(), at_ms=leader.now_ms + 1)
 
 
-def test_a_restarted_leader_is_resigned_and_later_starts_a_new_epoch() -> None:
+def test_a_restarted_leader_comes_up_resigned_and_later_starts_a_new_epoch() -> None:
     leader = a_leader()
     leader.restart()
     assert isinstance(leader.core.replica.state, Resigned)
@@ -149,7 +149,7 @@ def test_a_voter_follows_the_sender_of_begin_quorum_epoch() -> None:
     assert (replica.core.epoch, replica.core.leader_id) == (4, 3)
 
 
-def test_without_endpoints_in_the_request_those_of_the_voter_set_are_used() -> None:
+def test_voter_set_endpoints_are_used_if_the_request_has_none() -> None:
     replica = ReplicaInMemory(1, (1, 2, 3))
     replica.start()
     (fetch,) = sent(replica.ask(begin(2, 1)), FetchRequest)
@@ -163,31 +163,31 @@ def test_a_leader_without_an_address_is_not_followed() -> None:
     assert isinstance(replica.core.replica.state, Unattached)
 
 
-def test_requests_of_an_old_leader_are_fenced() -> None:
+def test_requests_from_an_old_leader_are_fenced() -> None:
     replica, _ = a_follower(epoch=4)
     assert error_of(replica, begin(3, 3)) == ErrorCode.FENCED_LEADER_EPOCH
     assert error_of(replica, end(3, 3)) == ErrorCode.FENCED_LEADER_EPOCH
 
 
-def test_a_request_for_another_voter_is_refused_but_its_leader_is_followed() -> None:
+def test_a_request_for_another_voter_is_rejected_but_its_leader_is_followed() -> None:
     replica, _ = a_follower(epoch=4)
     assert error_of(replica, begin(3, 5, voter_id=2)) == ErrorCode.INVALID_VOTER_KEY
     assert replica.core.leader_id == 3
 
 
-def test_a_second_leader_of_an_epoch_is_refused() -> None:
+def test_a_second_leader_in_the_same_epoch_is_rejected() -> None:
     replica, _ = a_follower(leader_id=2, epoch=4)
     assert error_of(replica, begin(3, 4, host="host3")) == ErrorCode.INVALID_REQUEST
     assert error_of(replica, end(3, 4)) == ErrorCode.INVALID_REQUEST
     assert replica.core.leader_id == 2
 
 
-def test_a_request_can_t_make_its_receiver_the_leader() -> None:
+def test_a_request_cannot_make_its_receiver_the_leader() -> None:
     replica, _ = a_follower(leader_id=2, epoch=4)
     assert error_of(replica, begin(1, 5, host="host1")) == ErrorCode.INVALID_REQUEST
 
 
-def test_a_response_with_a_second_leader_of_the_epoch_stops_the_node() -> None:
+def test_a_response_naming_a_second_leader_in_the_same_epoch_stops_the_node() -> None:
     replica, fetch = a_follower(leader_id=2, epoch=4)
     told = fetch_response(3, 4, error_code=ErrorCode.FENCED_LEADER_EPOCH)
     with pytest.raises(DivergedHistory, match="inconsistent with current leader 2 and epoch 4"):
@@ -234,14 +234,14 @@ def test_a_request_for_another_quorum_gets_a_top_level_error() -> None:
 
 
 @pytest.mark.parametrize("request_", [begin(2, 1), end(2, 1)])
-def test_responses_have_the_fields_of_their_version(request_: Any) -> None:
+def test_response_fields_depend_on_the_version(request_: Any) -> None:
     for version in (0, 1):
         response = a_follower()[0].response_to(request_, version)
         response.write(bytearray(), version)
         assert [node.node_id for node in response.node_endpoints] == ([2] if version else [])
 
 
-def test_a_follower_learns_the_address_of_its_leader_on_the_listener_that_it_uses_now() -> None:
+def test_a_follower_learns_the_leader_address_for_its_current_listener() -> None:
     """The voter set has only the address on another listener, if the operator has replaced the listener."""
     replica = a_follower()[0].core.replica
     epoch, leader_id = replica.state.epoch, replica.state.leader_id

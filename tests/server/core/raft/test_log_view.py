@@ -1,4 +1,4 @@
-"""The offsets, epochs and snapshots of a log, and its comparison with another log."""
+"""Tests for a log's offsets, epochs and snapshots, and for comparing it with another log."""
 
 import pytest
 
@@ -16,7 +16,7 @@ def a_log(**changes: object) -> LogView:
     return log
 
 
-def test_the_log_with_the_later_epoch_or_else_the_larger_offset_is_more_up_to_date() -> None:
+def test_logs_are_compared_by_epoch_and_then_by_offset() -> None:
     assert EpochAndOffset(epoch=2, offset=1) > EpochAndOffset(epoch=1, offset=9)
     assert EpochAndOffset(epoch=2, offset=2) > EpochAndOffset(epoch=2, offset=1)
 
@@ -62,7 +62,7 @@ def test_a_follower_before_the_log_start_needs_a_snapshot(offset: int, epoch: in
     assert compare_position(log, offset, epoch) == result
 
 
-def test_an_empty_log_is_sent_a_snapshot_even_if_all_records_are_there() -> None:
+def test_an_empty_follower_is_sent_a_snapshot_even_if_all_records_are_available() -> None:
     assert compare_position(a_log(snapshot_sizes={EARLY: 1}), 0, 0) == NeedsSnapshot(EARLY)
 
 
@@ -92,7 +92,7 @@ def test_cleaning_advances_the_log_start_and_removes_older_snapshots() -> None:
     assert log.end == EpochAndOffset(4, 60)
 
 
-def test_a_log_that_is_cleaned_to_its_end_keeps_the_snapshots_epoch() -> None:
+def test_a_fully_cleaned_log_keeps_the_snapshot_epoch() -> None:
     end = EpochAndOffset(4, 60)
     log = a_log(snapshot_sizes={end: 1})
     log.delete_before(end)

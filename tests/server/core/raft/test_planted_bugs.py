@@ -1,4 +1,4 @@
-"""The invariants of the simulation detect bugs: each planted bug is found with its seed."""
+"""The simulation's invariants detect each planted bug when run with that bug's seed."""
 
 from typing import Any
 
@@ -122,7 +122,7 @@ def test_a_planted_bug_is_found(bug: PlantedBug) -> None:
 
 
 @pytest.mark.parametrize("seed", sorted({bug.seed for bug in BUGS}))
-def test_its_seed_passes_without_the_bug(seed: int) -> None:
+def test_the_same_seed_passes_without_the_bug(seed: int) -> None:
     run_three(seed)
 
 

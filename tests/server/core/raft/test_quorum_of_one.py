@@ -44,7 +44,7 @@ def test_nothing_is_committed_before_it_is_synced() -> None:
     assert HighWatermarkAdvanced(1) in replica.step(Fsynced())
 
 
-def test_a_proposal_gets_its_offsets_immediately_and_is_committed_by_the_sync() -> None:
+def test_a_proposal_is_assigned_offsets_immediately_and_committed_after_the_fsync() -> None:
     replica = ReplicaInMemory()
     replica.start()
     effects = replica.step(Proposed(replica.ticket(), 1, (records("a", "b"), records("c"))))
@@ -84,7 +84,7 @@ def test_a_restart_starts_a_new_epoch() -> None:
     assert replica.core.high_watermark == 3
 
 
-def test_a_proposal_of_an_old_epoch_is_refused() -> None:
+def test_a_proposal_from_an_old_epoch_is_rejected() -> None:
     replica = ReplicaInMemory()
     replica.start()
     replica.restart()

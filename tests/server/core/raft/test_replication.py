@@ -1,4 +1,4 @@
-"""Fetch on the follower: records, truncation, snapshots and errors."""
+"""Tests for Fetch on the follower: records, truncation, snapshots and errors."""
 
 from typing import Any
 
@@ -82,13 +82,13 @@ def test_batches_are_appended_unchanged_and_synced_before_the_next_fetch() -> No
     assert position(again) == (3, 1, 2)
 
 
-def test_the_high_watermark_of_a_follower_is_at_most_its_log_end() -> None:
+def test_the_follower_high_watermark_never_exceeds_its_log_end() -> None:
     replica, fetch = a_follower()
     replica.respond(fetch, fetch_response(records=batch(0, "a"), high_watermark=100))
     assert replica.core.high_watermark == 1
 
 
-def test_a_response_without_high_watermark_does_not_lower_it() -> None:
+def test_a_response_without_a_high_watermark_does_not_lower_it() -> None:
     replica, fetch = a_follower()
     fetch = next_fetch(replica, fetch, fetch_response(records=batch(0, "a"), high_watermark=1))
     next_fetch(replica, fetch, fetch_response(high_watermark=-1))
@@ -104,7 +104,7 @@ def test_a_response_without_high_watermark_does_not_lower_it() -> None:
     ],
     ids=["gap", "epoch", "damage"],
 )
-def test_batches_that_do_not_follow_the_log_are_fetched_again(data: bytes) -> None:
+def test_non_contiguous_batches_are_fetched_again(data: bytes) -> None:
     replica, fetch = a_follower()
     effects = replica.respond(fetch, fetch_response(records=data + batch(1, "behind")))
     assert any(isinstance(effect, BatchesRejected) for effect in effects)
@@ -144,7 +144,7 @@ def test_a_follower_follows_the_leader_of_a_newer_epoch() -> None:
     assert (again.destination.node_id, replica.core.epoch) == (3, 4)
 
 
-def test_a_response_of_an_earlier_epoch_is_ignored() -> None:
+def test_a_response_from_an_earlier_epoch_is_ignored() -> None:
     replica, fetch = a_follower(leader_id=2, epoch=4)
     replica.respond(fetch, fetch_response(2, 3, records=batch(0, "a", epoch=3)))
     assert replica.core.log_end_offset == 0
@@ -187,7 +187,7 @@ def test_a_voter_waits_a_second_after_the_leader_has_closed_the_connection() -> 
     assert sent(replica.step(Ticked(), at_ms=1_000), VoteRequest)
 
 
-def test_without_detection_of_dead_leaders_a_voter_waits_for_the_fetch_timeout() -> None:
+def test_without_dead_leader_detection_a_voter_waits_for_the_fetch_timeout() -> None:
     for error, detects in ((ErrorCode.REQUEST_TIMED_OUT, True), (ErrorCode.BROKER_NOT_AVAILABLE, False)):
         replica, fetch = a_follower(detects_dead_leader=detects)
         (again,) = sent(replica.respond(fetch, fetch_response()), FetchRequest)
@@ -272,14 +272,14 @@ def test_a_snapshot_is_fetched_in_parts_and_replaces_the_log() -> None:
 
 
 @pytest.mark.parametrize("error", [ErrorCode.SNAPSHOT_NOT_FOUND, ErrorCode.POSITION_OUT_OF_RANGE])
-def test_the_download_of_a_deleted_snapshot_is_cancelled(error: ErrorCode) -> None:
+def test_downloading_a_deleted_snapshot_is_cancelled(error: ErrorCode) -> None:
     replica, asked = told_of_snapshot()
     effects = replica.respond(asked, chunk(b"", 0, 0, error_code=error))
     assert DiscardSnapshot(SNAPSHOT) in effects
     assert sent(effects, FetchRequest)
 
 
-def test_the_download_of_a_damaged_snapshot_is_cancelled() -> None:
+def test_downloading_a_corrupt_snapshot_is_cancelled() -> None:
     replica, asked = told_of_snapshot()
     content = bytearray(a_snapshot())
     content[30] ^= 1

@@ -1,4 +1,4 @@
-"""FetchSnapshot, DescribeQuorum and UpdateRaftVoter on the leader."""
+"""Tests for FetchSnapshot, DescribeQuorum and UpdateRaftVoter on the leader."""
 
 from typing import Any
 
@@ -60,7 +60,7 @@ def fetch_snapshot(
     )
 
 
-def test_a_part_of_a_snapshot_starts_at_the_requested_position() -> None:
+def test_a_snapshot_chunk_starts_at_the_requested_position() -> None:
     leader = leader_with_snapshot()
     (response,) = leader.ask(fetch_snapshot(position=30))
     assert isinstance(response, RespondFromSnapshot)
@@ -85,7 +85,7 @@ def test_a_part_of_a_snapshot_starts_at_the_requested_position() -> None:
         (fetch_snapshot(index=1), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
     ],
 )
-def test_an_invalid_request_is_refused(request_: Any, error: ErrorCode) -> None:
+def test_an_invalid_request_is_rejected(request_: Any, error: ErrorCode) -> None:
     response = leader_with_snapshot().response_to(request_)
     assert response.topics[0].partitions[0].error_code == error
     for version in (0, 1):
@@ -99,7 +99,7 @@ def describe(topic: str = METADATA_TOPIC) -> describe_messages.DescribeQuorumReq
     )
 
 
-def test_the_description_of_the_quorum_has_the_progress_of_all_replicas() -> None:
+def test_describe_quorum_reports_the_progress_of_all_replicas() -> None:
     leader = leader_with_snapshot()
     leader.ask(fetch_request(9, 1, last_epoch=1, max_wait_ms=0))
     response = leader.response_to(describe())
@@ -131,7 +131,7 @@ def test_only_the_leader_describes_the_quorum() -> None:
 
 
 @pytest.mark.parametrize("version", [0, 1, 2])
-def test_descriptions_have_the_fields_of_their_version(version: int) -> None:
+def test_describe_quorum_fields_depend_on_the_version(version: int) -> None:
     leader = leader_with_snapshot()
     leader.ask(fetch_request(9, 1, last_epoch=1, max_wait_ms=0))
     frame = bytearray()
@@ -182,9 +182,9 @@ def test_the_leader_stores_the_endpoints_that_a_voter_sends() -> None:
         (update(epoch=0), ErrorCode.FENCED_LEADER_EPOCH),
     ],
 )
-def test_an_invalid_update_is_refused(request_: Any, error: ErrorCode) -> None:
+def test_an_invalid_update_is_rejected(request_: Any, error: ErrorCode) -> None:
     assert leader_with_snapshot().response_to(request_).error_code == error
 
 
-def test_an_update_is_refused_until_a_record_of_the_epoch_is_committed() -> None:
+def test_an_update_is_rejected_until_a_record_from_the_current_epoch_is_committed() -> None:
     assert a_leader().response_to(update()).error_code == ErrorCode.REQUEST_TIMED_OUT

@@ -1,4 +1,4 @@
-"""Random histories of quorums with faults keep Raft's guarantees, and recover when the faults end."""
+"""Random quorum histories with faults keep Raft's guarantees and recover once the faults stop."""
 
 import pytest
 
@@ -35,6 +35,6 @@ def test_hundreds_of_histories_keep_the_invariants(block: int) -> None:
         run_history(seed, 1 + seed % 3, observers=2, dynamic=True)
 
 
-def test_the_same_seed_gives_the_same_history() -> None:
+def test_the_same_seed_produces_the_same_history() -> None:
     one, two = run_history(7, 3), run_history(7, 3)
     assert (one.steps, one.invariants.committed) == (two.steps, two.invariants.committed)

@@ -1,4 +1,4 @@
-"""Snapshots have Kafka's names and format, damaged ones are detected, and old ones are deleted."""
+"""Snapshots use Kafka's names and format, corrupt ones are detected, and old ones are deleted."""
 
 from typing import Any
 
@@ -57,7 +57,7 @@ def read(data: bytes, size: int) -> tuple[SnapshotReader, list[Message]]:
     return reader, found
 
 
-def test_snapshots_have_kafka_s_names() -> None:
+def test_snapshot_file_names_match_kafka() -> None:
     assert snapshot_name(SNAPSHOT) == "00000000000000012345-0000000007.checkpoint"
     assert parse_snapshot_name(snapshot_name(SNAPSHOT)) == SnapshotFile(
         snapshot_name(SNAPSHOT), SNAPSHOT, True
@@ -79,7 +79,7 @@ def test_a_snapshot_can_be_read_in_pieces_of_any_size(count: int, size: int) -> 
     assert reader.last_contained_log_timestamp_ms == 3
 
 
-def test_the_batches_of_a_snapshot_are_small() -> None:
+def test_snapshot_batches_are_limited_in_size() -> None:
     versioned = [(record, 0) for record in records(200)]
     batches = snapshot_content(
         SNAPSHOT, versioned, last_contained_log_timestamp_ms=3, now_ms=9, batch_bytes=300
@@ -87,19 +87,19 @@ def test_the_batches_of_a_snapshot_are_small() -> None:
     assert max(len(batch) for batch in batches) <= 300
 
 
-def test_from_kraft_version_1_on_a_snapshot_starts_with_the_voters() -> None:
+def test_a_snapshot_starts_with_the_voters_since_kraft_version_1() -> None:
     reader, _ = read(content(1, kraft_version=1, voters=VoterSet.of(voter(1))), 100)
     assert [type(record) for record in reader.control_records[1:]] == [KRaftVersionRecord, VotersRecord]
 
 
-def test_a_truncated_snapshot_is_refused() -> None:
+def test_a_truncated_snapshot_is_rejected() -> None:
     whole = content(10)
     for cut in range(0, len(whole), 7):
         with pytest.raises(InvalidBatch):
             read(whole[:cut], 64)
 
 
-def test_a_snapshot_without_header_or_with_records_after_its_footer_is_refused() -> None:
+def test_a_snapshot_with_no_header_or_with_records_after_its_footer_is_rejected() -> None:
     footer = control_records_batch([SnapshotFooterRecord()], 1).at(0, 7)
     with pytest.raises(InvalidBatch, match="not a snapshot header"):
         read(footer, 100)
@@ -133,7 +133,7 @@ def test_a_snapshot_is_due_after_the_configured_time_if_there_are_new_records() 
         ({OLDER: 10, SNAPSHOT: 10, NEWER: 10}, 900, 0, None),
     ],
 )
-def test_the_log_starts_at_the_next_snapshot_if_it_is_too_large_or_too_old(
+def test_the_log_start_advances_to_the_next_snapshot_if_the_log_is_too_large_or_old(
     sizes: dict[EpochAndOffset, int], oldest_ms: int, log_size: int, start: EpochAndOffset | None
 ) -> None:
     retention = SnapshotRetention(bytes_max=100, ms_max=100)
@@ -145,7 +145,7 @@ def test_without_limits_no_snapshot_is_deleted() -> None:
     assert retention.new_start({OLDER: 1, SNAPSHOT: 1}, 0, 10**12, now_ms=10**12) is None
 
 
-def test_a_starting_node_keeps_complete_snapshots_from_the_log_start_on() -> None:
+def test_startup_keeps_only_complete_snapshots_at_or_after_the_log_start() -> None:
     names = [
         snapshot_name(OLDER),
         snapshot_name(SNAPSHOT),
@@ -160,13 +160,13 @@ def test_a_starting_node_keeps_complete_snapshots_from_the_log_start_on() -> Non
     )
 
 
-def test_a_log_that_ends_before_its_snapshot_restarts_after_it() -> None:
+def test_a_log_that_ends_before_its_snapshot_is_reset_to_the_snapshot_end() -> None:
     names = [snapshot_name(SNAPSHOT), snapshot_name(NEWER)]
     found = recover_snapshots(names, 12_345, EpochAndOffset(epoch=7, offset=13_000))
     assert (found.kept, found.restart_at) == ((NEWER,), NEWER)
     assert found.unneeded == (snapshot_name(SNAPSHOT),)
 
 
-def test_a_log_start_without_a_snapshot_is_refused() -> None:
+def test_a_log_start_without_a_snapshot_is_rejected() -> None:
     with pytest.raises(InconsistentSnapshots, match="Inconsistent snapshot state: there must be a snapshot"):
         recover_snapshots([snapshot_name(OLDER)], 12_345, EpochAndOffset(epoch=7, offset=13_000))

@@ -1,4 +1,4 @@
-"""Votes and pre-votes in each role (KIP-595, KIP-996)."""
+"""Tests for votes and pre-votes in each role (KIP-595, KIP-996)."""
 
 from collections.abc import Callable
 from typing import Any
@@ -118,7 +118,7 @@ def resigned() -> ReplicaInMemory:
         (resigned, True, False),
     ],
 )
-def test_each_role_grants_votes_by_its_rule(
+def test_votes_are_granted_according_to_the_current_role(
     state: Callable[[], ReplicaInMemory], pre_vote: bool, vote: bool
 ) -> None:
     """Request the vote for node 3, whose log is always up to date."""
@@ -132,7 +132,7 @@ def test_each_role_grants_votes_by_its_rule(
         assert granted(state(), vote_request(epoch, candidate=3, last=last)) is vote
 
 
-def test_a_candidate_with_an_older_log_gets_neither_vote_nor_pre_vote() -> None:
+def test_a_candidate_with_an_older_log_is_denied_votes_and_pre_votes() -> None:
     replica = a_leader()
     replica.step(ResignRequested(1))
     assert not granted(replica, vote_request(2, pre_vote=True, last=(1, 0)))
@@ -140,7 +140,7 @@ def test_a_candidate_with_an_older_log_gets_neither_vote_nor_pre_vote() -> None:
     assert granted(replica, vote_request(2, last=(1, 1)))
 
 
-def test_a_vote_is_on_disk_before_the_response_and_is_granted_again() -> None:
+def test_a_vote_is_persisted_before_the_response_and_granted_again_on_retry() -> None:
     replica = unattached()
     effects = replica.ask(vote_request(1))
     kinds = [type(effect).__name__ for effect in effects]
@@ -151,7 +151,7 @@ def test_a_vote_is_on_disk_before_the_response_and_is_granted_again() -> None:
     assert granted(replica, vote_request(1))
 
 
-def test_a_vote_is_kept_over_a_restart() -> None:
+def test_a_vote_survives_a_restart() -> None:
     replica = voted()
     replica.restart()
     assert granted(replica, vote_request(1, candidate=2))
@@ -209,7 +209,7 @@ def test_requests_without_voter_id_and_cluster_id_are_valid() -> None:
     assert granted(unattached(), vote_request(5, voter_id=-1, voter_directory=bytes(16), cluster=None))
 
 
-def test_vote_responses_contain_the_leader_and_from_version_1_on_its_address() -> None:
+def test_vote_responses_include_the_leader_and_its_address_since_version_1() -> None:
     replica = fresh_follower()
     for version in (0, 1, 2):
         response: Any = replica.response_to(vote_request(1, pre_vote=version == 2), version)
@@ -288,7 +288,7 @@ def _refusal(leader_id: int) -> Any:
 @pytest.mark.parametrize(
     ("rival", "last", "goes_first"), [(0, (0, 0), True), (2, (0, 0), False), (2, (0, 1), True)]
 )
-def test_of_two_prospective_voters_the_better_one_starts_its_election_first(
+def test_the_better_of_two_prospective_voters_starts_its_election_first(
     rival: int, last: tuple[int, int], goes_first: bool
 ) -> None:
     replica = unattached()

@@ -111,7 +111,7 @@ def test_a_request_that_does_not_wait_for_the_commit_gets_an_earlier_response() 
     assert told(leader.respond(asked, supports(0, 1))) == [(0, None)]
 
 
-def test_a_change_of_voters_times_out() -> None:
+def test_a_voter_change_times_out() -> None:
     leader = a_dynamic_leader(1)
     observed(leader)
     leader.ask(add())
@@ -237,7 +237,7 @@ def test_a_leader_that_removes_itself_leads_until_that_is_committed() -> None:
     assert LostLeadership(1) in effects
 
 
-def test_a_pending_change_of_voters_is_refused_when_the_leader_resigns() -> None:
+def test_a_pending_voter_change_is_rejected_when_the_leader_resigns() -> None:
     leader = a_dynamic_leader(1, 2, 3)
     leader.ask(remove(3))
     effects = leader.step(ShutdownRequested(1_000))
