@@ -1,11 +1,11 @@
-"""Select the suite of a run, and give each test its time limit.
+"""Select which test suites run, and give each test a time limit.
 
 - Quick tests need only Python. They run by default.
 - Integration tests (`--integration`) use Apache Kafka or other clients, or start many processes.
-- Slow tests (`--slow`, which runs all three suites) take long.
+- Slow tests (`--slow`, which runs all three suites) take a long time.
 
-If the command line names files or folders, their quick and integration tests both run. A test that needs a
-missing tool is skipped, or fails the run if OTTLA_REQUIRE_ALL is set.
+If the command line names files or directories, both their quick and integration tests run. A test that needs
+a missing tool is skipped, or fails the run if OTTLA_REQUIRE_ALL is set.
 """
 
 import gc

@@ -1,4 +1,4 @@
-"""`make budgets` fails when it should, and says what to do."""
+"""Tests that `make budgets` fails on a regression and explains what to do."""
 
 import os
 import platform
@@ -33,14 +33,14 @@ def failure_with_planted(name: str) -> str:
     "name",
     [pytest.param(name, marks=() if name in ("produce", "start") else pytest.mark.slow) for name in NAMES],
 )
-def test_a_tenth_more_calls_or_modules_fail_their_budget(name: str) -> None:
+def test_ten_percent_more_calls_or_modules_exceeds_the_budget(name: str) -> None:
     [percent] = re.findall(rf"FAIL {name} .*\((\S+)%\)", failure_with_planted(name))
     assert 5 < float(percent) < 15
 
 
 @pytest.mark.integration
 @needs_the_images_python
-def test_a_node_with_30_mb_more_fails_the_budget_for_memory() -> None:
+def test_an_extra_30_mb_per_node_exceeds_the_memory_budget() -> None:
     assert re.findall(r"FAIL (\w+)", failure_with_planted("memory")) == ["memory"]
 
 
@@ -60,11 +60,11 @@ def test_every_recorded_budget_is_checked() -> None:
     assert set(read_budgets()) == set(NAMES)
 
 
-def test_the_counts_are_for_the_python_of_the_image() -> None:
+def test_the_budgets_use_the_same_python_version_as_the_docker_image() -> None:
     assert f"ARG BASE=python:{PYTHON}" in (ROOT / "Dockerfile").read_text()
 
 
-def test_another_python_is_refused_with_the_command_to_run(
+def test_another_python_version_is_rejected_with_a_suggested_command(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(platform, "python_version", lambda: "3.11.2")

@@ -1,4 +1,4 @@
-"""The order of measurements is fair."""
+"""Tests that benchmark measurements run in a fair order."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -11,7 +11,7 @@ from bench.figures import TIME, Figures
 from bench.results import KAFKA, OURS
 
 
-def test_cases_that_run_alone_share_a_set_up_only_within_a_repetition(tmp_path: Path) -> None:
+def test_isolated_cases_share_a_setup_only_within_one_repetition(tmp_path: Path) -> None:
     starts = []
 
     @contextmanager

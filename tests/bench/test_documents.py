@@ -1,4 +1,4 @@
-"""`make bench ARGS=--docs` writes what was measured, and claims no more."""
+"""Tests that `make bench ARGS=--docs` reports the measurements without overstating them."""
 
 import shutil
 from pathlib import Path
@@ -49,19 +49,19 @@ def written(results: Results, root: Path) -> dict[str, str]:
     return {page: (root / page).read_text("utf-8") for page in PAGES}
 
 
-def test_the_hospital_has_ratios_except_for_the_idle_time(tmp_path: Path) -> None:
+def test_the_hospital_table_shows_ratios_except_for_idle_time(tmp_path: Path) -> None:
     page = written(results_of(hospital(SMALL, 30, 20)), tmp_path)["docs/performance.md"]
     assert "| Ottla / Kafka | **1.50** | **1.50** | **1.50** | **1.50** | **1.50** |  |\n" in page
 
 
-def test_a_peer_that_fell_behind_gets_no_ratio_and_the_pages_say_why(tmp_path: Path) -> None:
+def test_the_pages_omit_the_ratio_for_a_lagging_peer_and_explain_why(tmp_path: Path) -> None:
     pages = written(results_of(hospital(SMALL, 30, 20, "it fell behind")), tmp_path)
     assert not any("1.50" in page or "1,50" in page for page in pages.values())
     assert f"- {SMALL}, Apache Kafka: it fell behind\n" in pages["docs/performance.md"]
     assert "A ratio is omitted if" in pages["docs/index.md"]
 
 
-def test_the_hospital_has_the_range_of_its_starts(tmp_path: Path) -> None:
+def test_hospital_results_show_the_range_across_runs(tmp_path: Path) -> None:
     results = results_of(hospital(SMALL, 30, 20))
     results.rows[0].by.update({OURS: Summary.of([60, 66, 63]), KAFKA: Summary.of([100, 60, 80])})
     pages = written(results, tmp_path)
@@ -70,7 +70,7 @@ def test_the_hospital_has_the_range_of_its_starts(tmp_path: Path) -> None:
         assert text in pages["docs/index.md"]
 
 
-def test_the_variants_of_a_work_count_once_with_the_worst_for_ottla() -> None:
+def test_workload_variants_count_once_using_the_worst_result_for_ottla() -> None:
     commits = "offset commit, 8 connections"
     rows = [
         row("Single requests", commits, CPU_PER_REQUEST, 30, 20),
@@ -79,13 +79,13 @@ def test_the_variants_of_a_work_count_once_with_the_worst_for_ottla() -> None:
     assert "better in 2 of 3 workloads, and its peer in 1." in documents.summary(results_of(rows))
 
 
-def test_the_readmes_have_their_figures_with_the_command_and_the_date(tmp_path: Path) -> None:
+def test_the_readmes_show_figures_with_the_command_and_date(tmp_path: Path) -> None:
     pages = written(results_of([]), tmp_path)
     assert "4.00 s and 1,200 MB\n(`make bench`, [2030-01-02]" in pages["README.md"]
     assert "4,00 s y 1.200 MB\n(`make bench`, [2030-01-02]" in pages["README.es.md"]
 
 
-def test_the_pages_give_a_time_as_its_range(tmp_path: Path) -> None:
+def test_the_pages_show_times_as_ranges(tmp_path: Path) -> None:
     results = results_of([])
     results.rows[0].by[OURS] = Summary.of([0.4, 0.3, 0.5])
     pages = written(results, tmp_path)
@@ -99,7 +99,7 @@ def test_the_page_names_a_peer_that_was_skipped(tmp_path: Path) -> None:
     assert "- Quix Streams: it is not installed\n" in written(results, tmp_path)["docs/performance.md"]
 
 
-def test_a_page_that_has_lost_its_marks_is_an_error(tmp_path: Path) -> None:
+def test_a_page_with_missing_markers_is_an_error(tmp_path: Path) -> None:
     written(results_of([]), tmp_path)
     (tmp_path / "README.md").write_text("It is light.")
     with pytest.raises(ValueError, match=r"README\.md has 0 sections"):

@@ -1,4 +1,4 @@
-"""The pages name cases that exist."""
+"""Tests that the benchmark cases named in the docs exist."""
 
 from bench.highlights import HIGHLIGHTS, START
 from bench.sections import DEFAULT, chosen

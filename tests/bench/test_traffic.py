@@ -1,11 +1,11 @@
-"""What the nodes of a simulated cluster send to each other grows no faster than the cluster."""
+"""Tests that traffic between simulated nodes grows at most linearly with the cluster size."""
 
 import pytest
 from bench.traffic import measure
 
 
 @pytest.mark.slow
-def test_with_twice_the_brokers_a_broker_has_the_same_traffic_and_the_controller_twice_as_much() -> None:
+def test_doubling_the_brokers_keeps_per_broker_traffic_flat_and_doubles_controller_traffic() -> None:
     small, large = (measure(brokers, replicas=30, partitions=5) for brokers in (6, 12))
     growth = {
         (phase, node, unit): sum(counts[index] for counts in large[phase, node].values())

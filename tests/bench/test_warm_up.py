@@ -1,4 +1,4 @@
-"""A JVM is judged by the pass whose figures are reported."""
+"""Tests that JVM warm-up is checked on the pass whose results are reported."""
 
 import os
 import subprocess
@@ -26,7 +26,9 @@ def jvm() -> Iterator[int]:
 
 
 @pytest.mark.parametrize(("behind_in", "flaws"), [(1, []), (2, ["it fell behind"])])
-def test_only_a_flaw_of_the_reported_pass_counts(jvm: int, behind_in: int, flaws: list[str]) -> None:
+def test_only_problems_in_the_reported_pass_cause_warnings(
+    jvm: int, behind_in: int, flaws: list[str]
+) -> None:
     passes = iter((1, 2))
 
     def measure() -> int:
@@ -39,6 +41,6 @@ def test_only_a_flaw_of_the_reported_pass_counts(jvm: int, behind_in: int, flaws
     assert [str(warning.message) for warning in warned] == flaws
 
 
-def test_only_the_threads_of_compilers_count_as_compiling(jvm: int) -> None:
+def test_only_compiler_threads_count_toward_compile_time(jvm: int) -> None:
     assert compiling_s(jvm) > 0
     assert compiling_s(os.getpid()) == 0

@@ -1,4 +1,4 @@
-"""Asks for shell completions without a shell."""
+"""Helper that requests shell completions without running a shell."""
 
 from ottla.cli.commands.completion import completions
 from ottla.cli.root import ROOT

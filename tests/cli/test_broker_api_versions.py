@@ -27,7 +27,7 @@ def test_an_unknown_api_is_printed_with_its_key() -> None:
     assert version_lines_of(k999=(0, 2)) == ["UNKNOWN(999): 0 to 2"]
 
 
-def test_an_api_that_the_node_does_not_support_is_printed_too() -> None:
+def test_apis_that_the_node_does_not_support_are_also_printed() -> None:
     lines = list(version_lines({}))
     assert "Produce(0): UNSUPPORTED" in lines
     assert not any(line.startswith("Vote(") for line in lines)

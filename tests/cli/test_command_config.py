@@ -1,4 +1,4 @@
-"""Every tool reads the security settings of its client from a file."""
+"""Tests that every tool reads its client security settings from a file."""
 
 from pathlib import Path
 
@@ -47,7 +47,7 @@ TOOLS = [
 
 
 @pytest.mark.parametrize("command", TOOLS)
-def test_a_tool_reads_the_security_settings_in_its_file(
+def test_a_tool_reads_security_settings_from_its_config_file(
     command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file, json = tmp_path / "client.properties", tmp_path / "offsets.json"

@@ -29,12 +29,12 @@ def test_values_in_brackets_may_contain_commas(text: str, added: dict[str, str])
 
 
 @pytest.mark.parametrize("text", ["a", "a=1,b", "a=1=2", ""])
-def test_invalid_pairs_are_refused(text: str) -> None:
+def test_invalid_pairs_are_rejected(text: str) -> None:
     with pytest.raises(IllegalArgument, match="Invalid entity config: all configs to be added must be"):
         asked("--add-config", text)
 
 
-def test_invalid_characters_in_a_key_are_refused() -> None:
+def test_invalid_characters_in_a_key_are_rejected() -> None:
     with pytest.raises(IllegalArgument, match="Invalid character found for config key: a b"):
         asked("--add-config", "a b=1")
 
@@ -46,5 +46,5 @@ def test_the_command_line_overrides_the_file(tmp_path: Path) -> None:
     assert found.added == {"a": "1", "b": "3"}
 
 
-def test_deleted_keys_may_be_a_list_or_repeated_options() -> None:
+def test_delete_config_accepts_a_list_or_repeated_options() -> None:
     assert asked("--delete-config", "a, b,", "--delete-config", "c").deleted == ["a", "b", "c"]

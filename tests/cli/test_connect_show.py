@@ -1,4 +1,4 @@
-"""The screen of `ottla connect`."""
+"""Tests for the `ottla connect` output."""
 
 from ottla.cli.commands.connect.show import screen
 from ottla.cli.toolkit.output import render
@@ -22,7 +22,7 @@ def test_a_stalled_task_also_shows_its_last_error() -> None:
     assert "last error: It returned 502." in shown(trace="It is stalled.", last_error="It returned 502.")
 
 
-def test_a_running_task_with_a_trace_is_stuck_only_if_it_is_stalled() -> None:
+def test_a_running_task_with_a_trace_is_shown_as_stuck_only_if_stalled() -> None:
     assert "WARNING" in shown(trace="A copy may differ.")
     assert "STUCK" in shown(trace="It is stalled.", is_stalled=True)
 

@@ -1,4 +1,4 @@
-"""In a broker's container, commands use the listener on which the brokers reach each other."""
+"""Tests that commands in a broker container default to the inter-broker listener."""
 
 from pathlib import Path
 
@@ -38,12 +38,12 @@ def test_the_inter_broker_listener_is_the_default_if_it_is_plaintext(protocol: s
     assert resolve_target({}).bootstrap == f"localhost:{port}"
 
 
-def test_a_named_address_wins() -> None:
+def test_an_explicit_address_takes_precedence() -> None:
     configure()
     assert resolve_target({"bootstrap_server": "localhost:9092"}).bootstrap == "localhost:9092"
 
 
-def test_a_client_with_tls_keeps_the_usual_default(tmp_path: Path) -> None:
+def test_a_tls_client_keeps_the_usual_default(tmp_path: Path) -> None:
     configure()
     (tmp_path / "client").write_text("security.protocol=SSL")
     assert resolve_target({"command_config": str(tmp_path / "client")}).bootstrap == "localhost:9092"

@@ -1,4 +1,4 @@
-"""Certificates and passwords of a container, in the files that Kafka's image reads."""
+"""Tests for loading container certificates and passwords from the files that Kafka's image uses."""
 
 from pathlib import Path
 
@@ -37,7 +37,7 @@ def test_client_certificates_need_a_truststore(secrets: Path) -> None:
         use_secrets(environment, secrets)
 
 
-def test_a_missing_file_is_named(tmp_path: Path) -> None:
+def test_a_missing_file_is_reported(tmp_path: Path) -> None:
     with pytest.raises(CannotSetUp, match="keys file does not exist"):
         use_secrets(LISTENER | KEYS, tmp_path)
 
@@ -48,7 +48,7 @@ def test_a_container_without_tls_needs_no_secrets(tmp_path: Path) -> None:
     assert len(environment) == 1
 
 
-def test_other_variables_can_name_the_key_store(tmp_path: Path) -> None:
+def test_other_variables_can_set_the_keystore_location(tmp_path: Path) -> None:
     environment = LISTENER | {"KAFKA_SSL_KEYSTORE_LOCATION": "/keys.pem"}
     use_secrets(environment, tmp_path)
     assert environment["KAFKA_SSL_KEYSTORE_LOCATION"] == "/keys.pem"

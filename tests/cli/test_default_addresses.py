@@ -1,4 +1,4 @@
-"""The local registry belongs to the local broker, and to no other."""
+"""Tests that the local registry is the default only when the local broker is used."""
 
 import pytest
 
@@ -19,7 +19,7 @@ from ottla.cli.toolkit.addresses import REGISTRY, resolve_target
         ({"bootstrap_server": "broker:9092"}, None),
     ],
 )
-def test_only_default_addresses_keep_the_default_registry(
+def test_the_default_registry_is_used_only_with_default_addresses(
     options: dict[str, str], registry: str | None
 ) -> None:
     assert resolve_target(dict(options)).find(REGISTRY) == registry

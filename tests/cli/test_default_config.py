@@ -1,4 +1,4 @@
-"""`OTTLA_COMMAND_CONFIG` names a default file, whose login never goes to another address."""
+"""Tests for the `OTTLA_COMMAND_CONFIG` default file, whose credentials never go to other addresses."""
 
 from pathlib import Path
 from typing import Any
@@ -53,7 +53,9 @@ def test_the_file_applies_to_its_own_addresses(options: dict[str, Any]) -> None:
         "backup run backup test:9092",
     ],
 )
-def test_an_option_with_another_address_is_refused(line: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_option_with_a_different_address_is_rejected(
+    line: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(line.split()) == 1
     error = capsys.readouterr().err
     assert "doesn't contain that address. Choose the file for it with --command-config" in error
@@ -61,13 +63,15 @@ def test_an_option_with_another_address_is_refused(line: str, capsys: pytest.Cap
 
 
 @pytest.mark.parametrize("variable", ["KAFKA_BOOTSTRAP_SERVERS", "SCHEMA_REGISTRY_URL", "CONNECT_URL"])
-def test_a_variable_with_another_address_is_refused(variable: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_variable_with_a_different_address_is_rejected(
+    variable: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv(variable, "test:1")
     with pytest.raises(click.ClickException, match=f"{variable} names test:1"):
         resolve_target({})
 
 
-def test_the_option_replaces_the_variable(tmp_path: Path, file: Path) -> None:
+def test_the_option_overrides_the_variable(tmp_path: Path, file: Path) -> None:
     file.unlink()
     (other := tmp_path / "test.properties").write_text("client.id=test")
     target = resolve_target({"command_config": str(other), "bootstrap_server": "test:9092"})
@@ -75,7 +79,7 @@ def test_the_option_replaces_the_variable(tmp_path: Path, file: Path) -> None:
 
 
 @pytest.mark.parametrize("text", [None, "sasl.password=production", "bootstrap.servers="])
-def test_the_file_must_exist_and_name_its_brokers(text: str | None, file: Path) -> None:
+def test_the_file_must_exist_and_list_its_brokers(text: str | None, file: Path) -> None:
     file.unlink()
     if text:
         file.write_text(text)
@@ -88,7 +92,7 @@ def test_an_empty_variable_counts_as_unset(monkeypatch: pytest.MonkeyPatch) -> N
     assert resolve_target({}).bootstrap == "localhost:9092"
 
 
-def test_the_local_worker_in_a_file_is_found_but_not_required() -> None:
+def test_the_local_worker_is_available_by_default_but_does_not_count_as_specified() -> None:
     target = resolve_target({})
     assert (target.find(CONNECT), target.names(CONNECT)) == ("http://localhost:8083", False)
     assert resolve_target({"connect": "localhost:8083"}).names(CONNECT)
@@ -100,7 +104,7 @@ def test_services_ignore_the_variable() -> None:
 
 
 @pytest.mark.parametrize("line", ["backup run backup --follow", "health missing.properties", "topics --list"])
-def test_continuous_backups_health_checks_and_kafkas_tools_ignore_the_variable(
+def test_continuous_backups_health_checks_and_kafka_tools_ignore_the_variable(
     line: str, file: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file.unlink()

@@ -1,4 +1,4 @@
-"""Message formatters of the console consumer."""
+"""Tests for the console consumer's message formatters."""
 
 import pytest
 
@@ -24,7 +24,7 @@ def test_only_the_value_is_printed_by_default() -> None:
     assert printed() == b"value\n"
 
 
-def test_all_parts_are_printed_in_the_order_of_kafka() -> None:
+def test_all_parts_are_printed_in_the_same_order_as_in_kafka() -> None:
     parts = ("timestamp", "partition", "offset", "delivery", "epoch", "headers", "key", "value")
     everything = {f"print_{name}": "true" for name in parts}
     assert printed(RECORD, DEFAULT_FORMATTER, **everything) == (
@@ -38,7 +38,7 @@ def test_a_log_append_time_is_labelled() -> None:
     assert printed(record, print_timestamp="true", print_value="false") == b"LogAppendTime:1000\n"
 
 
-def test_separators_can_be_chosen() -> None:
+def test_separators_are_configurable() -> None:
     text = printed(
         print_key="true",
         print_headers="true",
@@ -50,7 +50,7 @@ def test_separators_can_be_chosen() -> None:
     assert text == b"h:1&i:- | key | value;"
 
 
-def test_null_is_printed_as_the_chosen_text() -> None:
+def test_null_is_printed_as_the_configured_literal() -> None:
     empty = RECORD._replace(key=None, value=None, headers=())
     assert printed(empty, print_key="true", print_headers="true") == b"NO_HEADERS\tnull\tnull\n"
 
@@ -64,7 +64,7 @@ def test_binary_data_is_printed_unchanged() -> None:
     assert printed(RECORD._replace(value=b"\xff\xfe")) == b"\xff\xfe\n"
 
 
-def test_an_unknown_formatter_class_has_no_formatter() -> None:
+def test_looking_up_an_unknown_formatter_class_returns_none() -> None:
     assert formatter("com.example.Mine", {}) is None
     assert formatter("org.apache.kafka.tools.consumer.Absent", {}) is None
 
@@ -87,7 +87,7 @@ def test_values_are_printed_by_their_deserializer(name: str, data: bytes, text: 
     assert read(data) == text
 
 
-def test_a_number_of_the_wrong_size_is_refused() -> None:
+def test_a_number_of_the_wrong_size_is_rejected() -> None:
     read = deserializer("org.apache.kafka.common.serialization.LongDeserializer")
     assert read is not None
     with pytest.raises(JavaException, match="Size of data received by LongDeserializer is not 8"):

@@ -1,4 +1,4 @@
-"""`ottla health`: what it says about secure nodes, and when it can't find the node."""
+"""Tests for `ottla health` with secured nodes and with nodes that it cannot find."""
 
 import asyncio
 import gc
@@ -36,17 +36,19 @@ def check_secure_node(directory: Path, protocol: str, *options: str) -> int:
     return asyncio.run(check())
 
 
-def test_a_node_with_encryption_and_logins_is_healthy(tmp_path: Path) -> None:
+def test_a_node_with_tls_and_sasl_is_healthy(tmp_path: Path) -> None:
     assert check_secure_node(tmp_path, "SASL_SSL") == 0
 
 
-def test_a_node_that_requires_a_certificate_gets_the_one_of_the_command_config(tmp_path: Path) -> None:
+def test_the_client_certificate_from_the_command_config_is_used_for_mtls(tmp_path: Path) -> None:
     file = create_client_properties(str(tmp_path), "node")
     assert check_secure_node(tmp_path, "SSL", "--command-config", file) == 0
 
 
 @pytest.mark.parametrize(("password", "exit_code"), [("secret", 0), ("wrong", 1)])
-def test_the_login_of_the_command_config_is_checked(password: str, exit_code: int, tmp_path: Path) -> None:
+def test_the_credentials_in_the_command_config_are_checked(
+    password: str, exit_code: int, tmp_path: Path
+) -> None:
     file = tmp_path / "client.properties"
     file.write_text(
         f"security.protocol=SASL_SSL\nssl.truststore.location={tmp_path / AUTHORITY}\nsasl.mechanism=PLAIN\n"
@@ -55,7 +57,7 @@ def test_the_login_of_the_command_config_is_checked(password: str, exit_code: in
     assert check_secure_node(tmp_path, "SASL_SSL", f"--command-config={file}") == exit_code
 
 
-def test_no_socket_stays_open_if_the_node_does_not_confirm_the_end_of_tls(tmp_path: Path) -> None:
+def test_no_socket_leaks_if_the_node_does_not_acknowledge_tls_shutdown(tmp_path: Path) -> None:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(create_certificate(str(tmp_path), "node", ["127.0.0.1"], int(time.time() * 1000)))
     file = tmp_path / "client.properties"
@@ -78,14 +80,14 @@ def test_no_socket_stays_open_if_the_node_does_not_confirm_the_end_of_tls(tmp_pa
     gc.collect()  # an open socket raises a ResourceWarning
 
 
-def test_the_error_without_a_properties_file_explains_how_to_name_a_node(
+def test_without_a_properties_file_the_error_explains_how_to_specify_a_node(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["health", str(tmp_path / "server.properties")]) == 1
     assert "health HOST:PORT" in capsys.readouterr().err
 
 
-def test_a_node_that_does_not_trust_its_own_certificate_is_healthy_by_its_properties_file(
+def test_a_node_that_distrusts_its_own_certificate_is_healthy_when_checked_via_its_properties_file(
     tmp_path: Path,
 ) -> None:
     now_ms, file = int(time.time() * 1000), tmp_path / "server.properties"

@@ -1,4 +1,4 @@
-"""Numbers, times, uuids, patterns and the order of maps are the same as in Java."""
+"""Tests that numbers, times, UUIDs, patterns and map ordering behave as in Java."""
 
 import pytest
 from hypothesis import given
@@ -19,7 +19,7 @@ from ottla.protocol.ids import TopicPartition
     ("text", "value"),
     [("", 0), ("a", 97), ("topic", 110546223), ("polygenelubricants", -(2**31)), ("😀", 1772899)],
 )
-def test_a_string_has_the_same_hash_as_in_java(text: str, value: int) -> None:
+def test_string_hashes_match_java(text: str, value: int) -> None:
     assert string_hash(text) == value
 
 
@@ -34,7 +34,7 @@ def test_duplicate_keys_are_returned_once(keys: list[str]) -> None:
     assert sorted(hash_order(keys)) == sorted(set(keys))
 
 
-def test_numbers_out_of_range_are_refused() -> None:
+def test_out_of_range_numbers_are_rejected() -> None:
     assert number("-2147483648") == -(2**31)
     assert number("+9223372036854775807", LONG) == 2**63 - 1
     assert not is_number("9223372036854775808", LONG)
@@ -47,7 +47,7 @@ def test_numbers_out_of_range_are_refused() -> None:
     ("text", "parts"),
     [("a,b", ["a", "b"]), ("a,,b,,", ["a", "", "b"]), ("", [""]), (",", []), (",a", ["", "a"])],
 )
-def test_empty_parts_at_the_end_of_a_list_are_dropped(text: str, parts: list[str]) -> None:
+def test_trailing_empty_list_items_are_dropped(text: str, parts: list[str]) -> None:
     assert split(text, ",") == parts
 
 
@@ -60,7 +60,7 @@ def test_empty_parts_at_the_end_of_a_list_are_dropped(text: str, parts: list[str
         ("2024-02-29T12:30:15.250-0230", 1_709_218_815_250),
     ],
 )
-def test_a_date_is_parsed_with_milliseconds(text: str, milliseconds: int) -> None:
+def test_a_date_is_parsed_to_milliseconds(text: str, milliseconds: int) -> None:
     assert date_time_ms(text) == milliseconds
 
 
@@ -77,7 +77,7 @@ def test_a_date_is_parsed_with_milliseconds(text: str, milliseconds: int) -> Non
         "2020-01-01T00:01:00",
     ],
 )
-def test_invalid_dates_are_refused(text: str) -> None:
+def test_invalid_dates_are_rejected(text: str) -> None:
     with pytest.raises(JavaException) as raised:
         date_time_ms(text)
     assert raised.value.thrown == "java.text.ParseException"
@@ -94,23 +94,23 @@ def test_invalid_dates_are_refused(text: str) -> None:
         ("pt2m", 120_000),
     ],
 )
-def test_a_duration_is_parsed_with_milliseconds(text: str, milliseconds: int) -> None:
+def test_a_duration_is_parsed_to_milliseconds(text: str, milliseconds: int) -> None:
     assert duration_ms(text) == milliseconds
 
 
 @pytest.mark.parametrize("text", ["", "P", "PT", "1D", "P1", "P1DT"])
-def test_invalid_durations_are_refused(text: str) -> None:
+def test_invalid_durations_are_rejected(text: str) -> None:
     with pytest.raises(JavaException):
         duration_ms(text)
 
 
-def test_an_invalid_uuid_is_refused() -> None:
+def test_an_invalid_uuid_is_rejected() -> None:
     assert len(uuid_argument("AAAAAAAAAAAAAAAAAAAAAQ")) == 16
     with pytest.raises(JavaException):
         uuid_argument("AAAAAAAAAAAAAAAAAAAAA!")
 
 
-def test_a_list_of_topics_is_a_pattern() -> None:
+def test_a_topic_list_is_treated_as_a_pattern() -> None:
     include = IncludeList("'a.*, b'")
     assert include.regex == "a.*|b"
     assert [name for name in ("a", "ab", "b", "bc") if include.allows(name, exclude_internal=False)] == [
@@ -127,10 +127,10 @@ def test_internal_topics_can_be_excluded() -> None:
 
 
 @pytest.mark.parametrize("text", ["host:1", "a:1,b:2", "[::1]:9092", "PLAINTEXT://h:1"])
-def test_a_list_of_addresses_is_valid(text: str) -> None:
+def test_a_valid_address_list_is_accepted(text: str) -> None:
     assert bootstrap_error(text) is None
 
 
 @pytest.mark.parametrize("text", ["host", "host:", "a:1,b", ":x"])
-def test_a_list_with_an_invalid_address_is_invalid(text: str) -> None:
+def test_a_list_with_an_invalid_address_is_rejected(text: str) -> None:
     assert bootstrap_error(text) is not None

@@ -14,7 +14,7 @@ def read(line: str, **properties: str) -> Line:
 
 
 @given(st.text(alphabet=st.characters(exclude_categories=["Cs"])))
-def test_a_line_is_a_value(text: str) -> None:
+def test_the_whole_line_is_the_value_by_default(text: str) -> None:
     assert read(text) == Line(None, text.encode(), ())
 
 
@@ -29,18 +29,18 @@ def test_headers_come_before_the_key() -> None:
     assert line == Line(b"k", b"v", (("a", b"1"), ("b", b"2")))
 
 
-def test_the_separator_of_headers_is_a_regular_expression() -> None:
+def test_the_header_separator_is_a_regular_expression() -> None:
     line = read("a:1;;b:2\tv", parse_headers="true", headers_separator=";+")
     assert line.headers == (("a", b"1"), ("b", b"2"))
 
 
-def test_the_null_marker_gives_null() -> None:
+def test_the_null_marker_is_parsed_as_null() -> None:
     properties = {"parse_key": "true", "parse_headers": "true", "null_marker": "NULL"}
     assert read("NULL\tNULL\tNULL", **properties) == Line(None, None, ())
     assert read("a:NULL\tk\tv", **properties).headers == (("a", None),)
 
 
-def test_the_error_for_a_missing_separator_has_the_line_number() -> None:
+def test_the_missing_separator_error_includes_the_line_number() -> None:
     reader = LineReader({"parse.key": "true"})
     reader.read("a\tb")
     with pytest.raises(JavaException, match="No key separator found on line number 2: 'ab'"):
@@ -55,7 +55,7 @@ def test_the_error_for_a_missing_separator_has_the_line_number() -> None:
         ("N:1\tv", "Header keys should not be equal to the null marker 'N' as they can't be null"),
     ],
 )
-def test_invalid_headers_are_refused(line: str, message: str) -> None:
+def test_invalid_headers_are_rejected(line: str, message: str) -> None:
     with pytest.raises(JavaException) as raised:
         read(line, parse_headers="true", null_marker="N")
     assert str(raised.value) == message
@@ -77,6 +77,6 @@ def test_errors_can_be_ignored() -> None:
         ({"null_marker": ":"}, "null.marker and headers.key.separator"),
     ],
 )
-def test_equal_separators_are_refused(properties: dict[str, str], names: str) -> None:
+def test_identical_separators_are_rejected(properties: dict[str, str], names: str) -> None:
     with pytest.raises(JavaException, match=f"{names} may not be equal"):
         read("line", **properties)

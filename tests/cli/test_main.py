@@ -1,4 +1,4 @@
-"""The command `ottla` with its version, help and unknown commands."""
+"""Tests for the `ottla` entry point: version, help and unknown commands."""
 
 import os
 import shlex
@@ -22,7 +22,7 @@ def test_the_version_is_printed(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 @pytest.mark.parametrize(("typed", "meant"), [("topic", "topics"), ("consumer-group", "consumer-groups")])
-def test_the_right_command_is_suggested_for_a_misspelt_one(
+def test_a_misspelled_command_gets_a_suggestion(
     typed: str, meant: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run([typed]) == 2
@@ -30,17 +30,19 @@ def test_the_right_command_is_suggested_for_a_misspelt_one(
 
 
 @pytest.mark.parametrize("word", ["cluster", "doctor", "explain"])
-def test_other_words_for_diagnosis_lead_to_status(word: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_diagnostic_synonyms_suggest_the_status_command(
+    word: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run([word, "localhost:9092"]) == 2
     assert "ottla status?" in capsys.readouterr().err
 
 
-def test_the_word_consume_leads_to_tail(capsys: pytest.CaptureFixture[str]) -> None:
+def test_consume_suggests_the_tail_command(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["consume", "vitals"]) == 2
     assert "ottla tail?" in capsys.readouterr().err
 
 
-def test_the_help_leaves_out_the_commands_of_the_image(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_help_omits_container_only_commands(capsys: pytest.CaptureFixture[str]) -> None:
     run(["--help"])
     listed = {line.split()[0] for line in capsys.readouterr().out.splitlines() if line}
     assert listed & {"status", "container", "health"} == {"status"}
@@ -51,7 +53,7 @@ def test_the_help_fits_on_one_screen(capsys: pytest.CaptureFixture[str]) -> None
     assert len(capsys.readouterr().out.splitlines()) <= 45
 
 
-def test_each_module_of_commands_is_in_the_catalogue() -> None:
+def test_every_command_module_is_in_the_catalogue() -> None:
     modules = (ROOT / "src/ottla/cli/commands").glob("[a-z]*")
     assert {module.stem.replace("_", "-") for module in modules} == set(OWN_MODULES)
 
@@ -88,7 +90,7 @@ def test_a_value_may_follow_an_equals_sign(capsys: pytest.CaptureFixture[str]) -
     assert "no  " in capsys.readouterr().out
 
 
-def test_a_tool_of_kafka_imports_neither_click_nor_rich() -> None:
+def test_a_kafka_tool_imports_neither_click_nor_rich() -> None:
     command = [sys.executable, "-v", "-m", "ottla", "topics", "--list"]
     imports = subprocess.run(command, cwd=ROOT / "src", capture_output=True, text=True).stderr
     assert "import 'ottla.cli.kafka.topics.main'" in imports
@@ -105,7 +107,7 @@ def test_a_closed_pipe_is_not_an_error() -> None:
     assert (done.returncode, done.stderr) == (0, "")
 
 
-def test_a_closed_pipe_hides_no_failure(tmp_path: Path) -> None:
+def test_a_closed_pipe_does_not_hide_a_failure(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "ottla", "storage", "info", "--config", str(properties(tmp_path))]
     reader, writer = os.pipe()
     os.close(reader)
@@ -114,7 +116,7 @@ def test_a_closed_pipe_hides_no_failure(tmp_path: Path) -> None:
     assert (done.returncode, done.stderr) == (1, b"")
 
 
-def test_a_missing_package_is_named_with_the_command_that_installs_it() -> None:
+def test_a_missing_package_is_reported_with_its_install_command() -> None:
     without_packages = [sys.executable, "-S", "-m", "ottla", "start", "--temporary", "--port", "0"]
     source = str(LAUNCHER.parents[1] / "src")
     done = subprocess.run(
@@ -126,7 +128,7 @@ def test_a_missing_package_is_named_with_the_command_that_installs_it() -> None:
     assert "Traceback" not in done.stderr
 
 
-def test_the_launcher_imports_nothing_from_the_current_folder(tmp_path: Path) -> None:
+def test_the_launcher_imports_nothing_from_the_current_directory(tmp_path: Path) -> None:
     for name in ("http", "ottla"):
         (tmp_path / f"{name}.py").write_text("raise SystemExit(3)")
     assert subprocess.run([LAUNCHER, "--version"], cwd=tmp_path, capture_output=True).returncode == 0

@@ -1,4 +1,4 @@
-"""Command lines are parsed like by joptsimple."""
+"""Tests that command lines are parsed the way joptsimple parses them."""
 
 import pytest
 
@@ -33,14 +33,14 @@ def test_a_value_may_be_empty() -> None:
     assert parsed("--topic=", "--group", "").texts("topic") == [""]
 
 
-def test_a_value_may_be_missing_only_at_the_end() -> None:
+def test_a_missing_value_is_an_error_only_at_the_end_of_the_line() -> None:
     assert refused("--topic") == (
         "Option topic requires an argument",
         "joptsimple.OptionMissingRequiredArgumentException",
     )
 
 
-def test_unknown_options_are_refused() -> None:
+def test_unknown_options_are_rejected() -> None:
     assert refused("--bogus") == (
         "bogus is not a recognized option",
         "joptsimple.UnrecognizedOptionException",
@@ -48,11 +48,11 @@ def test_unknown_options_are_refused() -> None:
     assert refused("-bogus")[0] == "b is not a recognized option"
 
 
-def test_short_options_are_refused() -> None:
+def test_abbreviated_options_are_rejected() -> None:
     assert refused("--top", "t")[0] == "top is not a recognized option"
 
 
-def test_several_values_of_a_single_option_are_refused() -> None:
+def test_multiple_values_for_a_single_valued_option_are_rejected() -> None:
     options = parsed("--topic", "a", "--topic", "b")
     assert options.texts("topic") == ["a", "b"]
     with pytest.raises(OptionFailure, match="Found multiple arguments for option topic, but you asked"):
@@ -68,13 +68,13 @@ def test_numbers_are_parsed_on_access() -> None:
             options.number("partition")
 
 
-def test_other_words_are_kept() -> None:
+def test_positional_arguments_are_kept() -> None:
     options = parsed("a", "--from-beginning", "b", "--", "--topic")
     assert options.has("from-beginning")
     assert options.rest == ["a", "b", "--topic"]
 
 
-def test_the_next_option_is_not_taken_for_an_optional_value() -> None:
+def test_the_next_option_is_not_consumed_as_an_optional_value() -> None:
     usage = Usage(consumer_groups.__file__)
     assert usage.parse(["--state", "Stable"]).text("state") == "Stable"
     assert usage.parse(["--state", "--list"]).texts("state") == []

@@ -1,4 +1,4 @@
-"""Tables of the overview commands."""
+"""Tests for the tables that the overview commands print."""
 
 import pytest
 
@@ -22,7 +22,7 @@ def test_data_is_printed_unchanged(cell: str) -> None:
     assert lines == ["NAME", cell, cell, cell]
 
 
-def test_a_cell_cannot_control_the_terminal() -> None:
+def test_terminal_control_characters_in_a_cell_are_escaped() -> None:
     assert render([table(["NAME"], [["\x1b[2J\n"]])]) == "NAME\n\\x1b[2J\\n"
 
 
@@ -33,16 +33,16 @@ def test_a_size_has_three_digits_and_a_unit(size: int, text: str) -> None:
     assert size_text(size) == text
 
 
-def test_the_screen_of_a_healthy_cluster_shows_no_problems() -> None:
+def test_a_healthy_cluster_shows_no_problems() -> None:
     assert "No problems found." in render(screen(cluster()))
 
 
-def test_the_screen_makes_suggested_commands_runnable() -> None:
+def test_suggested_commands_are_printed_in_runnable_form() -> None:
     *_, suggestion = render(screen(cluster(leader=2))).splitlines()
     assert f"now for orders-0: {ottla_command('leader-election')} --bootstrap-server a:9092" in suggestion
 
 
-def test_the_json_output_has_the_findings() -> None:
+def test_the_json_output_includes_the_findings() -> None:
     output = as_json(cluster(leader=None, isr=()))
     assert output["partitions"]["offline"] == ["orders-0"]
     assert output["findings"][0]["severity"] == "critical"

@@ -1,4 +1,4 @@
-"""Messages contain no passwords."""
+"""Tests that passwords are hidden in messages."""
 
 import pytest
 
@@ -28,7 +28,7 @@ def test_passwords_are_hidden(text: str, shown: str) -> None:
 @pytest.mark.parametrize(
     "key", [key.name for key in BROKER if key.is_sensitive and "certificate" not in key.name]
 )
-def test_the_value_of_each_secret_configuration_is_hidden(key: str) -> None:
+def test_the_value_of_every_secret_setting_is_hidden(key: str) -> None:
     assert without_passwords(f"{key}=canary,a=1") == f"{key}=[hidden],a=1"
 
 
@@ -39,5 +39,5 @@ def test_the_value_of_each_secret_configuration_is_hidden(key: str) -> None:
         ("plain.sasl.jaas.config", '[Module required user_ana="a,b=c";]'),
     ],
 )
-def test_a_secret_of_several_words_is_hidden_completely(key: str, value: str) -> None:
+def test_a_multi_word_secret_is_hidden_completely(key: str, value: str) -> None:
     assert without_passwords(f"{key}={value} --alter") == f"{key}=[hidden] --alter"

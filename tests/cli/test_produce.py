@@ -57,7 +57,7 @@ def test_an_invalid_topic_setting_is_reported(ottla: Ottla) -> None:
     assert (code, "retention.ms" in output) == (1, True)
 
 
-def test_a_topic_is_deleted_only_with_a_confirmation(ottla: Ottla, kafka: Kafka) -> None:
+def test_deleting_a_topic_requires_confirmation(ottla: Ottla, kafka: Kafka) -> None:
     topic = kafka.topic()
     assert ottla(f"topics delete {topic}")[0] == 1
     assert ottla(f"topics delete {topic} --yes")[1].endswith(f"Deleted topic {topic}.\n")
@@ -81,17 +81,17 @@ def test_an_oversized_line_is_reported_with_its_number(ottla: Ottla, kafka: Kafk
     assert [record.value for record in kafka.read(topic)] == [b"a"]
 
 
-def test_nobody_is_advised_to_create_an_internal_topic(ottla: Ottla) -> None:
+def test_creating_an_internal_topic_is_never_suggested(ottla: Ottla) -> None:
     code, output = ottla("topics describe __share_group_state")
     assert (code, "topics create" in output) == (1, False)
 
 
-def test_json_is_encoded_with_the_schema_of_the_topic(ottla: Ottla, kafka: Kafka, avro_topic: str) -> None:
+def test_json_is_encoded_with_the_topic_schema(ottla: Ottla, kafka: Kafka, avro_topic: str) -> None:
     assert ottla(f"produce {avro_topic} --registry {REGISTRY}", b'{"bpm": 1}')[0] == 0
     assert [record.value for record in kafka.read(avro_topic)] == [b"\0\0\0\0\1\2"]
 
 
-def test_further_lines_are_encoded_without_asking_the_registry_again(kafka: Kafka) -> None:
+def test_later_lines_are_encoded_without_another_registry_request(kafka: Kafka) -> None:
     with schema_registry(kafka) as url:
         schemas = Schemas(SchemaRegistry(url, timeout_ms=30_000))
         id_ = SchemaRegistry(url).register_blocking("pulse-value", ResolvedSchema("AVRO", '"int"'))
@@ -107,7 +107,7 @@ def test_writing_stops_at_the_first_invalid_line(ottla: Ottla, kafka: Kafka, avr
     assert (code, len(kafka.read(avro_topic))) == (1, 1)
 
 
-def test_a_record_that_the_broker_refuses_fails_the_command(ottla: Ottla, kafka: Kafka) -> None:
+def test_the_command_fails_if_the_broker_rejects_a_record(ottla: Ottla, kafka: Kafka) -> None:
     assert ottla(f"produce {kafka.topic(cleanup_policy='compact')}", b"no key")[0] == 1
 
 
@@ -117,7 +117,7 @@ def test_a_missing_topic_is_not_created(ottla: Ottla) -> None:
 
 
 @pytest.mark.parametrize("options", ["", "--registry mock://another"])
-def test_plain_data_needs_an_option_after_a_record_with_a_schema(
+def test_writing_plain_data_after_a_record_with_a_schema_requires_no_schema_flag(
     ottla: Ottla, kafka: Kafka, options: str
 ) -> None:
     topic = kafka.topic()
@@ -134,7 +134,7 @@ def test_a_tombstone_has_a_key_and_a_null_value(ottla: Ottla, kafka: Kafka) -> N
     assert [(record.key, record.value) for record in kafka.read(topic)] == [(b"a", None), (b"b", None)]
 
 
-def test_a_tombstone_also_goes_to_each_other_partition_that_holds_its_key(ottla: Ottla, kafka: Kafka) -> None:
+def test_a_tombstone_is_written_to_every_partition_that_holds_its_key(ottla: Ottla, kafka: Kafka) -> None:
     topic = kafka.topic(6)
     held = {(b"patient-%d" % number, number // step % 6) for number in range(12) for step in (1, 2)}
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:
@@ -169,7 +169,7 @@ def test_a_decoded_record_is_written_only_with_a_schema(ottla: Ottla, kafka: Kaf
 
 
 @pytest.mark.parametrize("line", [b"text", b'{"key": "a"}', b'{"value": "!", "valueFormat": "binary"}'])
-def test_a_line_that_is_no_record_is_refused(ottla: Ottla, kafka: Kafka, line: bytes) -> None:
+def test_a_line_that_is_not_a_record_is_rejected(ottla: Ottla, kafka: Kafka, line: bytes) -> None:
     assert "Line 1: " in ottla(f"produce {kafka.topic()} --json", line)[1]
 
 
@@ -197,14 +197,16 @@ def aged(kafka: Kafka) -> str:
         ("delete", 10),
     ],
 )
-def test_a_preview_counts_the_records_that_go(ottla: Ottla, aged: str, change: str, count: int) -> None:
+def test_a_preview_counts_the_records_that_would_be_deleted(
+    ottla: Ottla, aged: str, change: str, count: int
+) -> None:
     before = ottla(f"topics describe {aged}")
     assert json.loads(ottla(f"topics {change} {aged} --dry-run --json")[1])["recordsDeleted"] == count
     assert ottla(f"topics describe {aged}") == before
 
 
 @pytest.mark.parametrize("setting", ["retention.ms=30", "retention.ms=3M", "retention.bytes=5d"])
-def test_a_retention_with_an_unclear_unit_is_refused(ottla: Ottla, kafka: Kafka, setting: str) -> None:
+def test_a_retention_with_an_ambiguous_unit_is_rejected(ottla: Ottla, kafka: Kafka, setting: str) -> None:
     assert (
         "needs one of these units" in ottla(f"topics alter-config {kafka.topic()} --set {setting} --yes")[1]
     )
@@ -227,7 +229,7 @@ def test_a_reset_commits_the_chosen_offset(ottla: Ottla, aged: str, option: str,
     )
 
 
-def test_a_reset_creates_a_group_only_if_it_names_a_topic(ottla: Ottla, aged: str) -> None:
+def test_a_reset_creates_a_group_only_if_a_topic_is_given(ottla: Ottla, aged: str) -> None:
     reset = f"groups reset-offsets new-{aged} --to-offset 7 --yes"
     assert ottla(reset)[0] == 1
     assert "has no offsets for" in ottla(f"{reset} --topic {aged}")[1]
@@ -235,7 +237,9 @@ def test_a_reset_creates_a_group_only_if_it_names_a_topic(ottla: Ottla, aged: st
     assert group["partitions"][0]["committed"] == 7
 
 
-def test_a_reset_counts_the_skipped_records_of_partitions_without_a_commit(ottla: Ottla, aged: str) -> None:
+def test_a_reset_counts_skipped_records_in_partitions_without_a_committed_offset(
+    ottla: Ottla, aged: str
+) -> None:
     _, output = ottla(f"groups reset-offsets new-{aged} --topic {aged} --to-offset 7 --dry-run --json")
     assert json.loads(output)["skipped"] == 7
 
@@ -246,7 +250,7 @@ def test_a_reset_can_add_a_topic_to_a_group(ottla: Ottla, kafka: Kafka, aged: st
     assert topic in ottla(f"groups describe {aged}")[1]
 
 
-def test_a_group_is_deleted_only_with_a_confirmation(ottla: Ottla, aged: str) -> None:
+def test_deleting_a_group_requires_confirmation(ottla: Ottla, aged: str) -> None:
     assert [ottla(f"groups delete {aged} {option}")[0] for option in ("", "--yes", "--yes")] == [1, 0, 1]
 
 

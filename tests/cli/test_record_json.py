@@ -1,4 +1,4 @@
-"""Messages as JSON, like in Kafka's tools."""
+"""Tests that messages are rendered as JSON the way Kafka's tools render them."""
 
 import json
 
@@ -14,25 +14,25 @@ from ottla.protocol.wire.messages.topic_record import TopicRecord
 KEY = bytes.fromhex("0001") + b"\0\1g\0\1t" + bytes.fromhex("00000003")
 
 
-def test_fields_have_the_names_and_order_of_kafka() -> None:
+def test_field_names_and_order_match_kafka() -> None:
     value = OffsetCommitValue(offset=5, leader_epoch=2, metadata="m", commit_timestamp=9)
     assert json_text(message_json(value, 3)) == (
         '{"offset":5,"leaderEpoch":2,"metadata":"m","commitTimestamp":9}'
     )
 
 
-def test_a_field_that_the_version_does_not_have_is_left_out() -> None:
+def test_fields_outside_the_message_version_are_omitted() -> None:
     value = OffsetCommitValue(offset=5, leader_epoch=2, metadata="m", commit_timestamp=9)
     assert "leaderEpoch" not in message_json(value, 0)
     assert message_json(value, 1)["expireTimestamp"] == -1
 
 
-def test_uuids_are_text() -> None:
+def test_uuids_are_rendered_as_strings() -> None:
     record = TopicRecord(name="t", topic_id=bytes(15) + b"\1")
     assert message_json(record, 0) == {"name": "t", "topicId": "AAAAAAAAAAAAAAAAAAAAAQ"}
 
 
-def test_a_tagged_field_with_its_default_is_left_out() -> None:
+def test_a_tagged_field_with_its_default_value_is_omitted() -> None:
     assert "leaderRecoveryState" not in message_json(PartitionRecord(), 0)
     assert message_json(PartitionRecord(leader_recovery_state=1), 0)["leaderRecoveryState"] == 1
 
@@ -42,7 +42,7 @@ def test_text_is_not_escaped() -> None:
     assert json.loads(json_text({"a": "ä\n"})) == {"a": "ä\n"}
 
 
-def test_a_record_of_a_coordinator_has_a_key_and_a_value() -> None:
+def test_a_coordinator_record_has_a_key_and_a_value() -> None:
     value = bytearray(b"\0\3")
     OffsetCommitValue(offset=5).write(value, 3)
     record = read_record("group", KEY, bytes(value))
@@ -70,7 +70,7 @@ def test_an_unknown_record_type_is_reported() -> None:
         (KEY[:-1], b"\0\3", "Could not read record with version 1 from key's buffer due to"),
     ],
 )
-def test_invalid_records_are_refused(key: bytes, value: bytes, message: str) -> None:
+def test_invalid_records_are_rejected(key: bytes, value: bytes, message: str) -> None:
     with pytest.raises(Unreadable) as raised:
         read_record("group", key, value)
     assert str(raised.value).startswith(message)

@@ -1,4 +1,4 @@
-"""A command never reports success for a change that the brokers have refused."""
+"""Tests that a command never reports success for a change that the brokers rejected."""
 
 import re
 from collections.abc import Iterator
@@ -51,14 +51,12 @@ def kafka() -> Iterator[Kafka]:
         "produce ward --key bed-1 --tombstone --no-schema",
     ],
 )
-def test_a_change_without_permission_fails(
-    kafka: Kafka, capsys: pytest.CaptureFixture[str], line: str
-) -> None:
+def test_an_unauthorized_change_fails(kafka: Kafka, capsys: pytest.CaptureFixture[str], line: str) -> None:
     assert run([*line.split(), kafka.bootstrap]) == 1
     assert re.search("(?i)authorization failed|not authorized|needs the permission", capsys.readouterr().err)
 
 
-def test_a_tombstone_without_the_permission_to_find_its_key_is_reported_as_incomplete(
+def test_a_tombstone_is_reported_as_incomplete_if_the_key_lookup_is_unauthorized(
     kafka: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:

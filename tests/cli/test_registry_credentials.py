@@ -139,7 +139,7 @@ def fail(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Capture
     return run_failing
 
 
-def test_every_subcommand_of_schemas_is_covered() -> None:
+def test_every_schemas_subcommand_is_covered() -> None:
     assert {line.split()[1] for line in COMMANDS if line.startswith("schemas")} == set(
         schemas_command.commands
     )
@@ -147,7 +147,7 @@ def test_every_subcommand_of_schemas_is_covered() -> None:
 
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("kind", PASSWORDS)
-def test_only_the_chosen_credentials_arrive(kind: str, command: str, brokers: Brokers, fail: Fail) -> None:
+def test_only_the_chosen_credentials_are_sent(kind: str, command: str, brokers: Brokers, fail: Fail) -> None:
     settings, user_info, expected = PASSWORDS[kind]
     with running_registry() as registry:
         url = f"schema.registry.url=http://{user_info}{registry.address}\n"
@@ -175,7 +175,7 @@ def test_a_password_that_breaks_its_url_is_not_printed(password: str, fail: Fail
 
 @pytest.mark.parametrize("command", SOME_COMMANDS)
 @pytest.mark.parametrize("kind", ["no opt-in", "inherited", "own provider"])
-def test_a_token_from_an_identity_provider_arrives_only_on_request(
+def test_an_identity_provider_token_is_sent_only_after_opting_in(
     kind: str, command: str, brokers: Brokers, fail: Fail, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     token = IdentityProvider().new_token()
@@ -196,7 +196,7 @@ def test_a_token_from_an_identity_provider_arrives_only_on_request(
 
 
 @pytest.mark.parametrize("command", SOME_COMMANDS)
-def test_tls_uses_only_the_settings_for_the_registry(
+def test_tls_uses_only_the_registry_settings(
     command: str, brokers: Brokers, fail: Fail, certificates: Certificates
 ) -> None:
     trust = f"ssl.truststore.location={certificates.authority}\n"
@@ -210,7 +210,9 @@ def test_tls_uses_only_the_settings_for_the_registry(
         assert registry.logins == {None}
 
 
-def test_a_missing_client_certificate_names_its_setting(fail: Fail, certificates: Certificates) -> None:
+def test_the_error_for_a_missing_client_certificate_names_the_setting(
+    fail: Fail, certificates: Certificates
+) -> None:
     with running_registry(certificates) as registry:
         error = fail(
             f"schemas list --registry=https://{registry.address}",
@@ -220,7 +222,7 @@ def test_a_missing_client_certificate_names_its_setting(fail: Fail, certificates
 
 
 @pytest.mark.parametrize("command", COMMANDS[:2] + COMMANDS[4:5])
-def test_a_publicly_trusted_registry_works_next_to_brokers_with_a_private_authority(
+def test_a_publicly_trusted_registry_works_alongside_brokers_with_a_private_ca(
     command: str, brokers: Brokers, fail: Fail, certificates: Certificates, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SSL_CERT_FILE", str(certificates.authority))

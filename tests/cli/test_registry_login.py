@@ -1,4 +1,4 @@
-"""Commands send a user's Kafka login to a registry only on request, and only with TLS or on loopback."""
+"""Tests that Kafka credentials go to a registry only on request, and only over TLS or loopback."""
 
 from collections.abc import Callable
 from email.message import Message
@@ -43,12 +43,12 @@ def logins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Logins:
 
 
 @pytest.mark.parametrize("url", ["https://registry.example", "http://localhost:1", "http://[::1]:1"])
-def test_a_private_connection_gets_the_kafka_login(url: str, logins: Logins) -> None:
+def test_kafka_credentials_are_sent_over_a_private_connection(url: str, logins: Logins) -> None:
     assert logins(url) == [Credentials("ana", "secret").authorization]
 
 
 @pytest.mark.parametrize("url", ["http://registry.example", "https://a.example, http://b.example"])
-def test_an_unencrypted_registry_is_asked_without_the_kafka_login(url: str, logins: Logins) -> None:
+def test_kafka_credentials_are_not_sent_to_an_unencrypted_registry(url: str, logins: Logins) -> None:
     assert logins(url) == [None]
 
 
@@ -56,7 +56,7 @@ def test_a_typed_password_is_not_sent_unencrypted(logins: Logins) -> None:
     assert logins("http://registry.example", "--user=ana") == []
 
 
-def test_a_login_that_is_configured_for_the_registry_is_always_sent(logins: Logins) -> None:
+def test_registry_specific_credentials_are_always_sent(logins: Logins) -> None:
     sent = logins("http://registry.example", settings=f"{SASL}basic.auth.user.info=own:key")
     assert sent == [Credentials("own", "key").authorization]
 
@@ -74,7 +74,7 @@ def test_a_login_that_is_configured_for_the_registry_is_always_sent(logins: Logi
         ("basic.auth.credentials.source=SASL_INHERIT", "needs a Kafka login"),
     ],
 )
-def test_a_source_that_does_not_fit_the_login_is_refused(
+def test_a_credentials_source_that_does_not_match_the_settings_is_rejected(
     settings: str, advice: str, logins: Logins, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert logins("https://registry.example", settings=settings) == []

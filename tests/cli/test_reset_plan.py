@@ -1,4 +1,4 @@
-"""Plans for resetting offsets as CSV."""
+"""Tests for offset reset plans in CSV format."""
 
 from pathlib import Path
 
@@ -20,7 +20,7 @@ a_group = st.text(st.characters(exclude_categories=["Cs", "Cc"]), min_size=1, ma
 
 
 @given(st.dictionaries(a_group, some_offsets, min_size=1, max_size=3))
-def test_a_plan_of_several_groups_survives_writing_and_reading(
+def test_a_multi_group_plan_survives_a_round_trip(
     tmp_path_factory: pytest.TempPathFactory, plan: Plan
 ) -> None:
     path = tmp_path_factory.mktemp("plan") / "plan.csv"
@@ -28,7 +28,7 @@ def test_a_plan_of_several_groups_survives_writing_and_reading(
     assert read_plan(str(path), None) == plan
 
 
-def test_a_plan_of_one_group_may_omit_the_group(tmp_path: Path) -> None:
+def test_a_single_group_plan_may_omit_the_group(tmp_path: Path) -> None:
     plan = {"g": {TopicPartition("t", 0): 7, TopicPartition("t", 1): 8}}
     text = plan_text(plan, with_group=False)
     assert text == "t,0,7\nt,1,8\n"
@@ -37,7 +37,7 @@ def test_a_plan_of_one_group_may_omit_the_group(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("line", ["t,0,soon", "t,0,1_000", "t,0,9999999999999999999", "t,0"])
-def test_an_invalid_line_is_refused(tmp_path: Path, line: str) -> None:
+def test_an_invalid_line_is_rejected(tmp_path: Path, line: str) -> None:
     path = tmp_path / "plan.csv"
     path.write_text(f"{line}\n")
     with pytest.raises(JavaException, match=f"Invalid line in the reset plan: {line}"):

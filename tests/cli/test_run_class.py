@@ -30,11 +30,11 @@ def test_a_class_runs_with_its_arguments(capsys: pytest.CaptureFixture[str]) -> 
     assert capsys.readouterr().out.startswith(KAFKA_VERSION)
 
 
-def test_an_unknown_class_has_javas_error_message(capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_unknown_class_prints_the_same_error_as_java(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["run-class", "some.Class"]) == 1
     assert "Could not find or load main class some.Class" in capsys.readouterr().err
 
 
-def test_jmx_is_refused_with_alternatives(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_jmx_tool_is_rejected_with_suggested_alternatives(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["run-class", "org.apache.kafka.tools.JmxTool", "--jmx-url", "x"]) == 1
     assert "ottla status" in capsys.readouterr().err

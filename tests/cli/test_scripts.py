@@ -1,4 +1,4 @@
-"""Every command for a tool of Kafka has a script with the tool's name."""
+"""Tests that every Kafka tool command has a script named after the tool."""
 
 import re
 
@@ -12,5 +12,5 @@ NAMED = [(name, tool) for name in TOOL_MODULES for tool in re.findall(r"kafka-[\
 
 
 @pytest.mark.parametrize(("command", "tool"), NAMED)
-def test_a_tool_has_its_script(command: str, tool: str) -> None:
+def test_every_tool_has_a_script(command: str, tool: str) -> None:
     assert f'/ottla" {command} "$@"' in (BIN / f"{tool}.sh").read_text()

@@ -1,4 +1,4 @@
-"""`ottla server-stop`."""
+"""Tests for `ottla server-stop`."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from ottla.cli.kafka.server_stop.main import run
 
 
 @pytest.mark.parametrize("option", ["--help", "-h"])
-def test_help_stops_no_node(
+def test_help_does_not_stop_any_node(
     option: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("PATH", "")  # without `ps` no node is found, should this test ever fail
@@ -14,7 +14,7 @@ def test_help_stops_no_node(
     assert capsys.readouterr().out.startswith("Stop the nodes on this machine")
 
 
-def test_the_error_without_ps_names_its_package(
+def test_the_error_for_a_missing_ps_names_the_package_to_install(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("PATH", "")

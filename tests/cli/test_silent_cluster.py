@@ -1,4 +1,4 @@
-"""A tool says how to find out why a cluster does not respond, before its call times out."""
+"""Tests that a tool suggests how to diagnose an unresponsive cluster before its call times out."""
 
 import socket
 from pathlib import Path
@@ -9,7 +9,7 @@ from ottla.cli.main import run
 from ottla.cli.shared import cluster_connection
 
 
-def test_a_silent_cluster_leads_to_status(
+def test_the_status_command_is_suggested_for_an_unresponsive_cluster(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(cluster_connection, "_SILENCE_S", 0.05)

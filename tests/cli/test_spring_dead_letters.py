@@ -1,4 +1,4 @@
-"""The dead letters of Spring's applications are counted and described."""
+"""Tests for counting and describing dead letters from Spring applications."""
 
 from collections.abc import Iterator
 
@@ -59,7 +59,7 @@ def test_dead_letter_topics_are_counted_but_retry_topics_are_not(
 
 
 @pytest.mark.parametrize("prefix", PREFIXES)
-def test_a_dead_letter_has_its_first_origin_and_the_cause_of_its_error(prefix: str) -> None:
+def test_a_dead_letter_reports_its_original_source_and_error_cause(prefix: str) -> None:
     letter = letter_with(*headers(prefix), *headers(prefix, b"visits-retry"))
     assert (str(letter.origin), letter.number("offset"), letter.reader) == ("visits-2", 300, "group:billing")
     assert (letter.error_class, letter.message) == ("IllegalStateException", "no such ward")
@@ -70,6 +70,6 @@ def test_no_replay_is_offered() -> None:
 
 
 @pytest.mark.parametrize("prefix", PREFIXES)
-def test_masks_know_the_origin_and_the_error_message(prefix: str) -> None:
+def test_masking_recognizes_the_origin_and_error_message_headers(prefix: str) -> None:
     assert f"{prefix}original-topic" in ORIGIN_HEADERS
     assert can_quote_record(f"{prefix}exception-message")

@@ -31,7 +31,7 @@ def responds(host: str, port: int) -> bool:
         return len(connection.recv(8)) == 8
 
 
-def test_without_arguments_a_node_uses_the_directory_data(tmp_path: Path) -> None:
+def test_the_default_data_directory_is_named_data(tmp_path: Path) -> None:
     port, _ = free_ports(2)
     with started(["--port", str(port)], tmp_path) as process:
         assert (tmp_path / "data/meta.properties").exists()
@@ -90,7 +90,7 @@ def test_a_signal_stops_a_node_cleanly(tmp_path: Path, how: signal.Signals) -> N
 
 
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGINT])
-def test_a_signal_during_the_start_stops_a_node_cleanly(tmp_path: Path, how: signal.Signals) -> None:
+def test_a_signal_during_startup_stops_a_node_cleanly(tmp_path: Path, how: signal.Signals) -> None:
     arguments = ["--port", "0", "--override", "num.io.threads=3"]
     with started(arguments, tmp_path, until="Ignored num.io.threads") as process:
         time.sleep(0.05)
@@ -108,12 +108,12 @@ def output(tmp_path_factory: pytest.TempPathFactory) -> str:
     return (directory / "out").read_text()
 
 
-def test_log_lines_have_the_format_of_kafka(output: str) -> None:
+def test_log_lines_use_the_kafka_format(output: str) -> None:
     pattern = r"\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}\] (INFO|WARN) .* \([\w.]+\)"
     assert all(re.fullmatch(pattern, line) for line in output.splitlines()), output
 
 
-def test_a_node_says_that_it_is_ready_without_a_terminal(output: str) -> None:
+def test_a_node_announces_readiness_without_a_terminal(output: str) -> None:
     assert re.search(r"is ready: Kafka clients connect to localhost:\d+", output)
 
 
@@ -152,7 +152,7 @@ def test_log_lines_are_json_on_request(tmp_path: Path) -> None:
     assert all({"time", "level", "logger", "message"} <= line.keys() for line in lines)
 
 
-def test_log_levels_are_set_by_the_variables_of_the_kafka_image(tmp_path: Path) -> None:
+def test_the_kafka_image_variables_set_the_log_levels(tmp_path: Path) -> None:
     levels = {"KAFKA_LOG4J_ROOT_LOGLEVEL": "ERROR", "KAFKA_LOG4J_LOGGERS": "kafka.server=INFO"}
     with started(["--port", "0"], tmp_path, **levels) as process:
         stop(process)
@@ -218,7 +218,7 @@ def test_the_error_for_an_invalid_properties_file_names_the_file(tmp_path: Path)
     )
 
 
-def test_directories_of_a_properties_file_are_not_formatted(tmp_path: Path) -> None:
+def test_directories_from_a_properties_file_are_not_formatted_automatically(tmp_path: Path) -> None:
     path = properties(tmp_path)
     error = refused([str(path)], tmp_path)
     assert "meta.properties" in error
@@ -229,7 +229,7 @@ def test_directories_of_a_properties_file_are_not_formatted(tmp_path: Path) -> N
     assert (tmp_path / "logs/meta.properties").exists()
 
 
-def test_configurations_without_effect_are_logged_once(tmp_path: Path) -> None:
+def test_ignored_settings_are_logged_once(tmp_path: Path) -> None:
     arguments = ["--port", "0", "--override", "num.io.threads=3", "--override", "made.up=1"]
     with started(arguments, tmp_path):
         output = (tmp_path / "out").read_text()
@@ -247,9 +247,7 @@ def test_an_interrupted_log_recovery_is_not_a_clean_shutdown(tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize("listener", ["PLAINTEXT", "CONTROLLER"])
-def test_a_metrics_port_that_a_listener_also_uses_is_named_in_the_error(
-    listener: str, tmp_path: Path
-) -> None:
+def test_a_port_conflict_between_metrics_and_a_listener_is_reported(listener: str, tmp_path: Path) -> None:
     ports = dict(zip(("PLAINTEXT", "CONTROLLER"), free_ports(2), strict=True))
     settings = [*both_listeners(*ports.values()), f"ottla.metrics.listener=127.0.0.1:{ports[listener]}"]
     error = refused([f"--override={setting}" for setting in settings], tmp_path)

@@ -1,4 +1,4 @@
-"""`ottla start` with the user's listeners: it keeps its controller, and never opens one without a login."""
+"""Tests that `ottla start` keeps its controller with custom listeners and never leaves it unauthenticated."""
 
 import shlex
 from pathlib import Path
@@ -31,7 +31,7 @@ def pasted(error: str) -> list[str]:
     return shlex.split(error.partition("Add these options: ")[2])
 
 
-def test_the_two_settings_for_clients_suffice_also_after_an_earlier_start(tmp_path: Path) -> None:
+def test_the_two_client_listener_settings_suffice_even_after_an_earlier_run(tmp_path: Path) -> None:
     port, next_port = consecutive_free_ports(2)
     with started(["--port", str(port)], tmp_path) as process:
         assert stop(process) == 0
@@ -41,7 +41,7 @@ def test_the_two_settings_for_clients_suffice_also_after_an_earlier_start(tmp_pa
         send_and_commit(f"127.0.0.1:{next_port}")
 
 
-def test_listeners_with_names_of_their_own_need_only_their_protocols(tmp_path: Path) -> None:
+def test_custom_listener_names_need_only_a_protocol_mapping(tmp_path: Path) -> None:
     host, containers = free_ports(2)
     settings = overrides(
         f"listeners=HOST://127.0.0.1:{host},CONTAINERS://127.0.0.1:{containers}",
@@ -53,7 +53,7 @@ def test_listeners_with_names_of_their_own_need_only_their_protocols(tmp_path: P
     assert "doesn't require authentication" not in (tmp_path / "out").read_text()
 
 
-def test_a_node_with_a_login_gets_a_controller_with_a_login_to_paste(tmp_path: Path) -> None:
+def test_a_sasl_node_suggests_pasteable_options_for_a_sasl_controller(tmp_path: Path) -> None:
     arguments = overrides(
         f"listeners=SASL_PLAINTEXT://127.0.0.1:{free_ports(1)[0]}",
         "sasl.enabled.mechanisms=PLAIN",
@@ -67,7 +67,7 @@ def test_a_node_with_a_login_gets_a_controller_with_a_login_to_paste(tmp_path: P
         pass
 
 
-def test_a_secure_node_stays_secure_with_the_pasted_options(tmp_path: Path) -> None:
+def test_a_secure_node_stays_secure_with_the_suggested_options(tmp_path: Path) -> None:
     arguments = ["--secure", "--port", "0", *overrides(f"listeners=CLIENTS://localhost:{free_ports(1)[0]}")]
     error = refused(arguments, tmp_path)
     assert "CONTROLLER:SASL_SSL" in error
@@ -75,11 +75,11 @@ def test_a_secure_node_stays_secure_with_the_pasted_options(tmp_path: Path) -> N
         pass
 
 
-def test_a_listener_that_needs_a_certificate_gets_no_controller_without_one(tmp_path: Path) -> None:
+def test_the_suggested_controller_requires_mtls_if_the_listener_does(tmp_path: Path) -> None:
     settings = overrides("listeners=SSL://127.0.0.1:9", "listener.name.ssl.ssl.client.auth=required")
     assert "listener.name.controller.ssl.client.auth=required" in pasted(refused(settings, tmp_path))
 
 
-def test_a_node_with_a_quorum_of_others_is_told_to_be_a_broker(tmp_path: Path) -> None:
+def test_the_broker_role_is_suggested_for_a_node_outside_the_quorum(tmp_path: Path) -> None:
     settings = overrides("listeners=PLAINTEXT://127.0.0.1:9", "controller.quorum.voters=5@controller:9093")
     assert "process.roles=broker" in pasted(refused(settings, tmp_path))

@@ -1,4 +1,4 @@
-"""`ottla status` prints answers with commands that work."""
+"""Tests that `ottla status` prints diagnoses and suggests commands that work."""
 
 import asyncio
 import json
@@ -68,7 +68,7 @@ def test_the_suggested_command_ends_a_hanging_transaction(
     assert "No open transaction is blocking them." in capsys.readouterr().out
 
 
-def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_group_name_may_look_like_an_address(node: Kafka, capsys: pytest.CaptureFixture[str]) -> None:
     topic = node.topic()
     node.produce(topic, b"waits")
     with Admin(bootstrap_servers=node.bootstrap) as admin:
@@ -90,27 +90,27 @@ def test_a_group_may_be_called_like_an_address(node: Kafka, capsys: pytest.Captu
         ("topic nothing", 1, "There is no topic nothing."),
     ],
 )
-def test_a_mistake_gets_advice(
+def test_a_usage_mistake_prints_a_hint(
     node: Kafka, capsys: pytest.CaptureFixture[str], words: str, code: int, message: str
 ) -> None:
     assert run(["status", node.bootstrap, *words.split()]) == code
     assert message in capsys.readouterr().err
 
 
-def test_subjects_and_topics_are_completed(node: Kafka) -> None:
+def test_subjects_and_topics_have_shell_completion(node: Kafka) -> None:
     topic = node.topic(2)
     assert candidates(["ottla", "status", ""]) == ["group", "topic"]
     assert candidates(["ottla", "status", node.bootstrap, "topic", topic]) == [topic]
 
 
-def test_a_client_id_cannot_control_the_terminal() -> None:
+def test_terminal_control_characters_in_a_client_id_are_escaped() -> None:
     hostile = Text("{client}", client="\x1b[2J")
     explanation = Explanation("member-stuck", None, hostile, hostile, (hostile,), ())
     assert "\x1b" not in render(screen([explanation]))
 
 
 @pytest.mark.parametrize("name", ["-h", "--json"])
-def test_a_name_that_looks_like_an_option_reaches_the_suggested_commands(
+def test_suggested_commands_work_with_names_that_look_like_options(
     node: Kafka, name: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with Admin(bootstrap_servers=node.bootstrap) as admin:
@@ -130,7 +130,7 @@ def test_a_name_that_looks_like_an_option_reaches_the_suggested_commands(
         assert [each for each in ("usage:", "Usage:") if each in printed] == []
 
 
-def test_the_steps_of_a_working_connection_are_not_shown(
+def test_connection_steps_are_hidden_when_the_connection_works(
     node: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["status", f"127.0.0.1:1,{node.bootstrap}"]) == 0
@@ -165,7 +165,7 @@ def test_a_file_that_other_commands_accept_is_accepted(node: Kafka, tmp_path: Pa
     assert [run([command, "--command-config", str(config)]) for command in ("groups", "status")] == [0, 0]
 
 
-def test_a_misspelt_setting_gets_a_warning(
+def test_a_misspelled_setting_triggers_a_warning(
     node: Kafka, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     config = tmp_path / "client.properties"

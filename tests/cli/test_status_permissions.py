@@ -1,4 +1,4 @@
-"""`ottla status` works with few permissions, and does not take what it may not see for a problem."""
+"""Tests that `ottla status` works with few permissions and doesn't report hidden resources as problems."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -43,7 +43,9 @@ def hide_cluster(node: Kafka) -> None:
     wait_until(lambda: run(["acls", "--bootstrap-server", node.bootstrap, "--list"]) != 0)
 
 
-def test_describe_on_a_topic_shows_its_partitions(node: Kafka, capsys: pytest.CaptureFixture[str]) -> None:
+def test_describe_permission_on_a_topic_is_enough_to_show_its_partitions(
+    node: Kafka, capsys: pytest.CaptureFixture[str]
+) -> None:
     allow_only(node, "Describe", "--topic=visits")
     allow_only(node, "DescribeConfigs", "--topic=*", "--group=*")
     hide_cluster(node)
@@ -68,7 +70,7 @@ def test_the_lag_in_a_hidden_topic_is_unknown(
     check()
 
 
-def test_a_stalled_group_is_printed_by_each_form_but_fails_only_its_own(
+def test_a_stalled_group_is_always_shown_but_fails_only_the_group_check(
     node: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
     allow_only(node, "Describe", "--topic=visits", "--group=ward")
@@ -80,7 +82,7 @@ def test_a_stalled_group_is_printed_by_each_form_but_fails_only_its_own(
         assert "No problems" not in printed
 
 
-def test_a_transaction_whose_id_is_hidden_is_not_called_hanging(
+def test_a_transaction_with_a_hidden_id_is_not_reported_as_hanging(
     node: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with Producer(bootstrap_servers=node.bootstrap, transactional_id="billing") as producer:

@@ -10,7 +10,7 @@ from tests.sim.small_cluster import SmallCluster, in_a_cluster
 pytestmark = pytest.mark.integration
 
 
-def test_a_stopped_broker_is_named_once_as_the_cause() -> None:
+def test_a_stopped_broker_is_reported_once_as_the_cause() -> None:
     async def check(cluster: SmallCluster) -> None:
         for factor in (1, 2, 3):
             await cluster.client.call(create_topic(f"factor-{factor}", 3, factor))

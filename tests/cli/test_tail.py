@@ -1,4 +1,4 @@
-"""`ottla tail`."""
+"""Tests for `ottla tail`."""
 
 import asyncio
 import json
@@ -66,7 +66,7 @@ def stay(kafka: Kafka) -> list[str]:
     return ["tail", kafka.bootstrap, "--no-follow"]
 
 
-def test_a_pattern_merges_topics_by_time_and_names_the_skipped_ones(stay: list[str], capsys: Output) -> None:
+def test_a_pattern_merges_topics_by_time_and_lists_skipped_topics(stay: list[str], capsys: Output) -> None:
     assert run([*stay, "stay-*", "--key", "p1", "--fields", "step"]) == 0
     output = capsys.readouterr()
     assert re.findall(r"(stay\S+) .* p1 +(.*)", output.out) == [
@@ -120,23 +120,23 @@ def test_an_unsuccessful_search_is_explained(
     assert message in capsys.readouterr().err
 
 
-def test_a_field_is_not_called_missing_because_no_key_matches(stay: list[str], capsys: Output) -> None:
+def test_a_field_is_not_reported_missing_when_no_key_matches(stay: list[str], capsys: Output) -> None:
     run([*stay, "stay-bills", "--key=p2", "--where=step=1"])
     assert "field" not in capsys.readouterr().err
 
 
-def test_a_match_beyond_the_printed_part_of_a_value_is_shown(kafka: Kafka, capsys: Output) -> None:
+def test_a_match_in_the_truncated_part_of_a_value_is_shown(kafka: Kafka, capsys: Output) -> None:
     kafka.produce(name := kafka.topic(), json.dumps({"scan": "a" * 20_000, "note": "seen\nP-4"}).encode())
     run(["tail", name, kafka.bootstrap, "--no-follow", "--word", "P-4"])
     assert re.search("Match: ….*seen ⏎ P-4", capsys.readouterr().out)
 
 
-def test_the_time_of_a_record_names_its_zone(kafka: Kafka, topic: str, capsys: Output) -> None:
+def test_record_timestamps_include_the_time_zone(kafka: Kafka, topic: str, capsys: Output) -> None:
     run(["tail", topic, kafka.bootstrap, "--no-follow"])
     assert re.search(r":\d\d\.\d{3} \S+  partition", capsys.readouterr().out)
 
 
-def test_a_record_can_not_control_the_terminal(kafka: Kafka, capsys: Output) -> None:
+def test_terminal_control_characters_in_a_record_are_escaped(kafka: Kafka, capsys: Output) -> None:
     kafka.produce(kafka_topic := kafka.topic(), b"a\x1b[2J\nb", key=b"\x1b]0;k")
     run(["tail", kafka_topic, kafka.bootstrap, "--no-follow"])
     assert capsys.readouterr().out.endswith("offset 0  key \\u001b]0;k\n  a\\u001b[2J\n  b\n")
@@ -157,13 +157,13 @@ def test_a_mistyped_topic_gets_a_suggestion(kafka: Kafka, topic: str, capsys: Ou
     assert f"Did you mean {topic}?" in capsys.readouterr().err
 
 
-def test_a_wrong_time_is_explained(capsys: Output) -> None:
+def test_an_invalid_time_is_reported(capsys: Output) -> None:
     assert run(["tail", "t", "--since", "noon"]) == 2
     assert "Invalid time" in capsys.readouterr().err
 
 
 @pytest.mark.integration
-def test_it_follows_until_ctrl_c_and_leaves_no_group(kafka: Kafka) -> None:
+def test_tail_follows_until_ctrl_c_and_leaves_no_group_behind(kafka: Kafka) -> None:
     kafka.produce(kafka_topic := kafka.topic(), b"old")
     command = [sys.executable, "-m", "ottla", "tail", kafka_topic, kafka.bootstrap, "--json"]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as tail:
@@ -197,7 +197,7 @@ async def change_topic(kafka: Kafka, topic: str, *, exists: bool) -> None:
 
 
 @pytest.mark.integration
-def test_ctrl_c_ends_it_while_its_pipe_is_full(kafka: Kafka) -> None:
+def test_ctrl_c_stops_tail_while_its_pipe_is_full(kafka: Kafka) -> None:
     write(kafka.bootstrap, name := kafka.topic(), [(0, b"old")] * 2_000)
     with running_tail(kafka, name, "--from-beginning") as tail:
         tail.send_signal(signal.SIGINT)
@@ -205,7 +205,7 @@ def test_ctrl_c_ends_it_while_its_pipe_is_full(kafka: Kafka) -> None:
 
 
 @pytest.mark.integration
-def test_it_does_not_go_on_in_the_middle_of_a_new_topic(kafka: Kafka) -> None:
+def test_tail_does_not_resume_in_the_middle_of_a_recreated_topic(kafka: Kafka) -> None:
     write(kafka.bootstrap, name := kafka.topic(), [(0, b"old")] * 2_001)
     with running_tail(kafka, name, "--from-beginning", "--no-follow") as tail:
         for exists in (False, True):
@@ -216,7 +216,7 @@ def test_it_does_not_go_on_in_the_middle_of_a_new_topic(kafka: Kafka) -> None:
 
 
 @pytest.mark.integration
-def test_it_waits_for_a_deleted_topic(kafka: Kafka) -> None:
+def test_tail_waits_for_a_deleted_topic_to_be_recreated(kafka: Kafka) -> None:
     kafka.produce(name := kafka.topic(), b"old")
     with running_tail(kafka, name) as tail:
         asyncio.run(change_topic(kafka, name, exists=False))

@@ -1,4 +1,4 @@
-"""What Kafka's tools with subcommands accept beyond argparse. `kafka/test_golden.py` tests their options."""
+"""Tests for subcommand parsing beyond argparse. `kafka/test_golden.py` covers the tools' options."""
 
 import pytest
 
@@ -17,10 +17,10 @@ from ottla.cli.shared.tool_parser import with_full_command
         ("--config", "--config"),
     ],
 )
-def test_only_a_unique_prefix_of_a_command_is_expanded(given: str, expanded: str) -> None:
+def test_only_an_unambiguous_command_prefix_is_expanded(given: str, expanded: str) -> None:
     assert with_full_command(given.split(), ["list", "describe", "describe-producers"]) == expanded.split()
 
 
-def test_the_version_needs_no_other_option(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_version_flag_needs_no_other_option(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["transactions-tool", "--version"]) == 0
     assert capsys.readouterr().out.startswith(KAFKA_VERSION)

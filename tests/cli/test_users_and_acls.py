@@ -151,13 +151,15 @@ def test_the_suggested_commands_delete_a_user_that_is_not_a_broker_after_all(she
         ("acls delete ana --yes", "", 1, "No ACL matches"),
     ],
 )
-def test_a_mistake_changes_nothing(shell: Shell, line: str, stdin: str, code: int, message: str) -> None:
+def test_an_invalid_command_changes_nothing(
+    shell: Shell, line: str, stdin: str, code: int, message: str
+) -> None:
     assert message in shell.run(line, stdin, code)
     shell.listed("acls", 0)
     shell.listed("users", 2)
 
 
-def test_every_field_of_a_rule_has_an_option(shell: Shell) -> None:
+def test_every_acl_field_has_an_option(shell: Shell) -> None:
     shell.run(
         "acls allow ana all --topic 't*' --group g --transactional-id x --delegation-token d --user User:u "
         "--cluster --literal --host 10.0.0.7 --yes"
@@ -194,7 +196,7 @@ def test_your_own_acls_are_not_deleted(shell: Shell) -> None:
     assert "lock you out" in shell.run("acls delete --cluster --yes", code=1)
 
 
-def test_the_command_that_status_suggests_grants_the_permission(shell: Shell) -> None:
+def test_the_command_suggested_by_status_grants_the_permission(shell: Shell) -> None:
     shell.log_in("ana")
     suggested = shell.run("status group 'night shift'", code=1).partition("ottla acls ")[2].splitlines()[0]
     shell.log_in("root")
@@ -203,11 +205,11 @@ def test_the_command_that_status_suggests_grants_the_permission(shell: Shell) ->
 
 
 @pytest.mark.parametrize("command", ["users delete", "acls allow"])
-def test_user_names_are_completed(shell: Shell, command: str) -> None:
+def test_user_names_have_shell_completion(shell: Shell, command: str) -> None:
     assert candidates(["ottla", *command.split(), "--command-config", str(shell.config), "a"]) == ["ana"]
 
 
-def test_a_rule_for_consuming_and_producing_is_refused_with_two_commands_that_work(shell: Shell) -> None:
+def test_a_combined_consume_and_produce_rule_is_rejected_with_two_working_alternatives(shell: Shell) -> None:
     line = "acls allow ward read,write --topic vitals --group ward --transactional-id ward --host 10.0.0.1"
     for suggestion in re.findall(r"To allow \w+: .*? (acls .*)", shell.run(line, code=2)):
         shell.run(suggestion)
@@ -221,7 +223,7 @@ def test_a_rule_for_consuming_and_producing_is_refused_with_two_commands_that_wo
 
 
 @pytest.mark.parametrize("user", ["ana", "User:40417"])
-def test_the_acls_for_everyone_are_listed_for_a_user_but_not_deleted(user: str, shell: Shell) -> None:
+def test_wildcard_acls_are_listed_for_a_user_but_not_deleted(user: str, shell: Shell) -> None:
     for principal in ("'*'", user, "other"):
         shell.run(f"acls allow {principal} read --topic vitals")
     shell.listed("acls", 3)
@@ -243,7 +245,7 @@ def test_the_acls_for_everyone_are_listed_for_a_user_but_not_deleted(user: str, 
         ("produce beds --tombstone", "read", "write"),
     ],
 )
-def test_a_denied_command_prints_the_acl_that_helps(
+def test_a_denied_command_prints_the_missing_acl(
     line: str, granted: str | None, missing: str, node: Broker, shell: Shell
 ) -> None:
     with suppress(TopicAlreadyExists):

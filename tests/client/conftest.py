@@ -1,4 +1,4 @@
-"""The same tests for Ottla's client run against Ottla and against Apache Kafka."""
+"""Fixtures that run the client tests against both Ottla and Apache Kafka."""
 
 from collections.abc import Iterator
 from typing import NamedTuple

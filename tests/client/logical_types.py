@@ -1,4 +1,4 @@
-"""Each logical type of Avro 1.12, with its stored value, its Python object and its form in JSON."""
+"""Each Avro 1.12 logical type, with its stored value, Python object and JSON form."""
 
 from datetime import UTC, date, datetime, time
 from decimal import Decimal

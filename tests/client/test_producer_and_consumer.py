@@ -1,4 +1,4 @@
-"""Producer and consumer of `ottla.client`."""
+"""Tests for the `ottla.client` producer and consumer."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from ottla.client import Admin, Consumer, Producer, RecordMetadata, Topic, Topic
 from tests.client.running import run
 
 
-def test_records_have_the_types_of_their_topic(bootstrap: str, topic: str) -> None:
+def test_records_use_the_types_that_their_topic_declares(bootstrap: str, topic: str) -> None:
     async def work() -> None:
         pulse = Topic(topic, key=str, value=int)
         async with Producer(bootstrap_servers=bootstrap) as producer:
@@ -46,7 +46,7 @@ def test_a_producer_uses_new_partitions(ottla_servers: str, topic: str) -> None:
     run(work)
 
 
-def test_a_read_committed_consumer_gets_all_records_of_a_transaction_or_none(
+def test_a_read_committed_consumer_sees_a_transaction_completely_or_not_at_all(
     bootstrap: str, topic: str
 ) -> None:
     async def fail(producer: Producer) -> None:

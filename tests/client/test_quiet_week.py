@@ -1,4 +1,4 @@
-"""Clients that an application drives itself survive all that the brokers let expire."""
+"""Tests that manually driven clients survive every kind of broker-side expiry."""
 
 import asyncio
 
@@ -20,7 +20,7 @@ async def write(producer: Producer, number: int) -> None:
         await producer.enqueue(ORDERS, number, key="ana")
 
 
-def test_an_idempotent_producer_goes_on() -> None:
+def test_an_idempotent_producer_keeps_working() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.producer.send(ORDERS, 1, key="ana")
         await asyncio.sleep(WEEK_S)
@@ -30,7 +30,7 @@ def test_an_idempotent_producer_goes_on() -> None:
     with_a_node(check, SHORT_EXPIRY)
 
 
-def test_the_first_transaction_after_the_expiry_of_its_id_commits() -> None:
+def test_the_first_transaction_commits_after_the_transactional_id_expires() -> None:
     async def check(node: SimulatedNode) -> None:
         async with Producer(bootstrap_servers=SERVERS, transactional_id="billing") as producer:
             await write(producer, 1)
@@ -75,7 +75,7 @@ def test_a_manual_commit_neither_expires_nor_moves(*, joins: bool) -> None:
     with_a_node(check, SHORT_EXPIRY)
 
 
-def test_of_two_producers_whose_id_has_expired_only_the_newer_one_renews_it() -> None:
+def test_only_the_newer_of_two_producers_renews_an_expired_id() -> None:
     async def check(node: SimulatedNode) -> None:
         async with (
             Producer(bootstrap_servers=SERVERS, transactional_id="billing") as old,

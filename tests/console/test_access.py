@@ -1,4 +1,4 @@
-"""Who may use the console, and what the audit trail says about it."""
+"""Tests for console access control and the audit trail."""
 
 import asyncio
 import json
@@ -65,7 +65,7 @@ def allow(root: Visitor, operation: str, topic: str, type_: str = "TOPIC") -> No
     )
 
 
-def test_each_page_needs_the_login_of_the_cluster(stranger: Visitor) -> None:
+def test_every_page_requires_a_cluster_login(stranger: Visitor) -> None:
     assert {status_of(stranger, each) for each in _PRIVATE} == {401}
 
 
@@ -74,7 +74,7 @@ def test_a_user_without_permissions_gets_no_server_error(stranger: Visitor) -> N
     assert [each.path for each in _PRIVATE if status_of(ana, each) >= 500] == []
 
 
-def test_a_user_without_permissions_sees_no_false_problem(stranger: Visitor) -> None:
+def test_a_user_without_permissions_sees_no_false_alarms(stranger: Visitor) -> None:
     assert "No active controller is responding" not in logged_in(stranger, "ana").get("/").text
 
 
@@ -87,7 +87,7 @@ def test_a_user_sees_only_the_topics_that_kafka_allows(stranger: Visitor, guarde
         assert [name for name in (own, foreign) if name in ana.get(path).html] == [own]
 
 
-def test_messages_need_the_permission_to_read(stranger: Visitor, guarded: Guarded, audit: Audit) -> None:
+def test_viewing_messages_requires_read_permission(stranger: Visitor, guarded: Guarded, audit: Audit) -> None:
     guarded[0].produce(topic := guarded[0].topic(), b"private")
     allow(logged_in(stranger, "root"), "DESCRIBE", topic)
     ana, path = logged_in(stranger, "ana"), f"/topics/{topic}"
@@ -97,7 +97,7 @@ def test_messages_need_the_permission_to_read(stranger: Visitor, guarded: Guarde
     assert audit()[-1]["error"] == "TOPIC_AUTHORIZATION_FAILED"
 
 
-def test_a_lag_of_one_that_a_user_may_not_read_is_called_uncertain(
+def test_a_lag_of_one_is_flagged_as_uncertain_without_read_permission(
     stranger: Visitor, guarded: Guarded
 ) -> None:
     guarded[0].produce(topic := guarded[0].topic(), b"private")
@@ -109,7 +109,9 @@ def test_a_lag_of_one_that_a_user_may_not_read_is_called_uncertain(
     assert "just be a transaction marker" not in root.get(f"/groups/{topic}").text
 
 
-def test_a_change_has_the_permissions_of_its_user(stranger: Visitor, guarded: Guarded, audit: Audit) -> None:
+def test_a_change_runs_with_the_permissions_of_its_user(
+    stranger: Visitor, guarded: Guarded, audit: Audit
+) -> None:
     topic = guarded[0].topic()
     assert logged_in(stranger, "ana").post(f"/topics/{topic}/delete", name=topic).status == 403
     assert (
@@ -136,13 +138,13 @@ def test_a_request_to_a_reader_needs_write_on_its_state_topic(stranger: Visitor,
     assert send().status == 303
 
 
-def test_a_wrong_password_is_audited_and_soon_limited(stranger: Visitor, audit: Audit) -> None:
+def test_wrong_passwords_are_audited_and_rate_limited(stranger: Visitor, audit: Audit) -> None:
     statuses = [stranger.post("/login", name="ana", password=f"guess-{n}").status for n in range(7)]
     assert (statuses[0], statuses[-1]) == (403, 429)
     assert "guess" not in str(audit())
 
 
-def test_a_cookie_is_useless_after_the_logout(stranger: Visitor) -> None:
+def test_a_cookie_is_invalid_after_logout(stranger: Visitor) -> None:
     ana = logged_in(stranger, "ana")
     stranger.cookies = dict(ana.cookies)
     ana.post("/logout")
@@ -152,11 +154,11 @@ def test_a_cookie_is_useless_after_the_logout(stranger: Visitor) -> None:
 @pytest.mark.parametrize(
     "back", ["//evil.example", "/\\evil.example", "https://evil.example", "/\t/evil.example"]
 )
-def test_a_login_does_not_lead_to_another_site(stranger: Visitor, back: str) -> None:
+def test_a_login_does_not_redirect_to_another_site(stranger: Visitor, back: str) -> None:
     assert stranger.post("/login", name="ana", password="secret", back=back).headers["Location"] == "/"
 
 
-def test_a_read_only_console_refuses_each_change(kafka: Kafka) -> None:
+def test_a_read_only_console_rejects_every_change(kafka: Kafka) -> None:
     with console(kafka.bootstrap, {"read.only": "true"}) as visitor:
         changes = [each for each in _PRIVATE if each.method == "POST" and not each.only_reads]
         assert {status_of(visitor, each) for each in changes} == {403}
@@ -172,7 +174,7 @@ def test_a_read_only_console_refuses_each_change(kafka: Kafka) -> None:
         {"Sec-Fetch-Site": "cross-site"},
     ],
 )
-def test_a_request_of_another_site_is_refused(visitor: Visitor, headers: dict[str, str]) -> None:
+def test_a_cross_site_request_is_rejected(visitor: Visitor, headers: dict[str, str]) -> None:
     assert visitor.post("/topics", headers, name="planted").status == 403
 
 
@@ -190,13 +192,13 @@ def test_the_audit_trail_can_be_a_topic(kafka: Kafka) -> None:
     assert (json.loads(entry)["action"], b"tell-nobody" in entry) == ("user.password", False)
 
 
-def test_all_links_stay_below_the_base_path(kafka: Kafka) -> None:
+def test_all_links_stay_under_the_base_path(kafka: Kafka) -> None:
     with console(kafka.bootstrap, {"base.path": "/kafka/"}) as visitor:
         html = visitor.get(f"/topics/{kafka.topic()}/settings").html
     assert html.count('="/') == html.count('="/kafka/') + html.count('keyshortcuts="/"')
 
 
-def test_a_misspelt_key_stops_the_start() -> None:
+def test_a_misspelled_setting_prevents_startup() -> None:
     with pytest.raises(ConfigException, match=r"Did you mean read\.only"):
         ConsoleConfig.of({"readonly": "true"})
 
@@ -215,7 +217,7 @@ def test_a_logout_and_a_wrong_password_in_a_header_are_audited(stranger: Visitor
     ]
 
 
-def test_guesses_through_a_proxy_do_not_lock_out_the_user(tmp_path: Path, audit: Audit) -> None:
+def test_password_guesses_through_a_proxy_do_not_lock_out_the_user(tmp_path: Path, audit: Audit) -> None:
     (tmp_path / "passwords").write_text("ana: secret")
     keys = {"rest.password.file": str(tmp_path / "passwords"), "audit.file": str(tmp_path / "audit")}
     with console("localhost:1", keys | {"proxy.addresses": "127.0.0.0/8"}) as visitor:
@@ -227,12 +229,12 @@ def test_guesses_through_a_proxy_do_not_lock_out_the_user(tmp_path: Path, audit:
     assert (last.status, own.status, audit()[-1]["address"]) == (429, 303, "10.0.0.7")
 
 
-def test_only_a_known_proxy_can_name_the_address(visitor: Visitor, audit: Audit) -> None:
+def test_only_a_trusted_proxy_can_set_the_client_address(visitor: Visitor, audit: Audit) -> None:
     visitor.get("/topics/missing/messages", {"X-Forwarded-For": "10.0.0.7"})
     assert audit()[-1]["address"] == "127.0.0.1"
 
 
-def test_a_login_ends_for_good_when_its_password_is_refused(
+def test_a_session_ends_permanently_when_its_password_is_rejected(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("ottla.web.sessions.SESSION_S", 0)
@@ -244,12 +246,12 @@ def test_a_login_ends_for_good_when_its_password_is_refused(
         assert ana.post("/login", name="ana", password="new").status == 303
 
 
-def test_a_script_does_not_make_the_browser_ask_for_a_password(stranger: Visitor) -> None:
+def test_a_script_request_does_not_trigger_the_browser_password_prompt(stranger: Visitor) -> None:
     refusal = stranger.post("/topics/t/export", {"Accept": "*/*", "X-Ottla-Script": "1"})
     assert (refusal.status, "WWW-Authenticate" in refusal.headers) == (401, False)
 
 
-def test_a_new_password_replaces_the_old_one_of_each_mechanism(stranger: Visitor, guarded: Guarded) -> None:
+def test_a_new_password_replaces_the_old_one_for_every_mechanism(stranger: Visitor, guarded: Guarded) -> None:
     root = logged_in(stranger, "root")
     root.post("/access/password", name="bo", password="old", mechanism="SCRAM-SHA-256")
     wait_until(lambda: "bo SCRAM-SHA-256" in root.get("/access").text, "the user")
@@ -281,7 +283,7 @@ _DENIAL = {
         {"resource_name": "*", "pattern_type": "PREFIXED"},
     ],
 )
-def test_an_acl_that_can_never_apply_is_refused(stranger: Visitor, change: dict[str, str]) -> None:
+def test_an_acl_that_can_never_apply_is_rejected(stranger: Visitor, change: dict[str, str]) -> None:
     assert logged_in(stranger, "root").post("/access/acls", **_DENIAL | change).status == 400
 
 
@@ -298,7 +300,7 @@ def test_a_name_with_a_colon_can_log_in(stranger: Visitor) -> None:
     assert logged_in(stranger, "ward:ana").get("/topics").status == 200
 
 
-def test_a_logout_frees_the_place_of_its_user(stranger: Visitor, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_logging_out_frees_a_user_slot(stranger: Visitor, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ottla.console.watching.watcher._USERS_MAX", 1)
     ana, root = logged_in(stranger, "ana"), logged_in(stranger, "root")
     assert (ana.get("/topics").status, root.get("/topics").status) == (200, 503)
@@ -306,7 +308,7 @@ def test_a_logout_frees_the_place_of_its_user(stranger: Visitor, monkeypatch: py
     assert root.get("/topics").status == 200
 
 
-def test_the_tokens_of_one_user_do_not_fill_the_console(kafka: Kafka) -> None:
+def test_tokens_from_one_user_cannot_use_up_all_console_slots(kafka: Kafka) -> None:
     config = ConsoleConfig.of({"kafka.bootstrap.servers": kafka.bootstrap})
     user, provider = User(), IdentityProvider()
     user.settings = config.client_settings()
@@ -321,13 +323,15 @@ def test_the_tokens_of_one_user_do_not_fill_the_console(kafka: Kafka) -> None:
     asyncio.run(visit())
 
 
-def test_a_name_that_no_login_checks_is_not_in_the_trail(visitor: Visitor, audit: Audit) -> None:
+def test_an_unverified_user_name_is_not_recorded_in_the_audit_trail(visitor: Visitor, audit: Audit) -> None:
     visitor.post("/login", name="root", password="any")
     assert audit()[-1]["user"] == "ANONYMOUS"
     assert user_name(Credentials("root", "any", subject="CN=ana"), is_verified=False, claim="sub") == "CN=ana"
 
 
-def test_a_token_names_its_user_and_ends_the_login(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_token_identifies_its_user_and_its_expiry_ends_the_session(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("KAFKA_OPTS", allowing(tmp_path / "keys"))
     provider, (plain, controller, sasl) = IdentityProvider(), free_ports(3)
     listeners = f"PLAINTEXT://127.0.0.1:{plain},CONTROLLER://127.0.0.1:{controller},LOGIN://127.0.0.1:{sasl}"

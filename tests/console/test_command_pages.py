@@ -19,5 +19,5 @@ from ottla.console.rendering.command_pages import page_of
         ("transactions --bootstrap-server a:1 find-hanging", None),
     ],
 )
-def test_a_command_that_only_shows_something_has_a_page(command: str, page: tuple[str, ...] | None) -> None:
+def test_a_read_only_command_maps_to_a_console_page(command: str, page: tuple[str, ...] | None) -> None:
     assert page_of(command.split(), "a:1") == page

@@ -10,7 +10,7 @@ from ottla.console.watching.connector_plugins import Definition, Setting, Value
 
 
 @pytest.mark.integration
-def test_each_of_ottla_s_connectors_has_a_description() -> None:
+def test_every_ottla_connector_has_a_description() -> None:
     plugins = Plugins()
     plugins.import_extras()
 

@@ -35,7 +35,7 @@ def open_count(visitor: Visitor, topic: str) -> int:
     return int(count)
 
 
-def test_the_list_has_origin_reason_and_warnings(visitor: Visitor, topic: str, audit: Audit) -> None:
+def test_the_list_shows_origin_reason_and_warnings(visitor: Visitor, topic: str, audit: Audit) -> None:
     assert topic in visitor.get("/dead-letters").text
     text = visitor.get(f"/dead-letters/{topic}").text
     for part in (
@@ -50,7 +50,7 @@ def test_the_list_has_origin_reason_and_warnings(visitor: Visitor, topic: str, a
     assert audit()[-1]["ids"] == ["0@0", "0@1", "0@2"]
 
 
-def test_all_means_the_dead_letters_that_the_user_has_seen(
+def test_discard_all_affects_only_the_dead_letters_that_the_user_has_seen(
     visitor: Visitor, kafka: Kafka, topic: str
 ) -> None:
     form = hidden_fields(visitor, topic)
@@ -73,7 +73,7 @@ def test_masks_and_read_only_mode_apply(kafka: Kafka, topic: str) -> None:
         assert visitor.post(f"/dead-letters/{topic}/discard", ids="0@0").status == 403
 
 
-def test_states_do_not_apply_to_a_topic_that_is_created_again(
+def test_dead_letter_states_do_not_carry_over_to_a_recreated_topic(
     visitor: Visitor, kafka: Kafka, topic: str
 ) -> None:
     form = hidden_fields(visitor, topic)
@@ -121,7 +121,7 @@ def test_a_change_prints_its_count_as_json(
     assert json.loads(capsys.readouterr().out)[field] == count
 
 
-def test_a_message_shows_what_each_reader_has_done_with_it(kafka: Kafka) -> None:
+def test_a_message_page_shows_how_each_reader_handled_it(kafka: Kafka) -> None:
     origin = kafka.topic(3)
     write_letters(kafka.bootstrap, f"{origin}.failed", None, None, origin=origin)
     with Admin(bootstrap_servers=kafka.bootstrap) as admin:
@@ -139,7 +139,7 @@ def test_a_message_shows_what_each_reader_has_done_with_it(kafka: Kafka) -> None
         assert "group:billing Failed, then replayed or discarded" in visitor.get(path).text
 
 
-def test_open_dead_letters_are_a_finding(
+def test_open_dead_letters_are_reported_as_a_finding(
     visitor: Visitor, kafka: Kafka, topic: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     finding = f"{topic} has 3 open dead letters."

@@ -67,24 +67,24 @@ def test_polls_do_not_repeat_a_denied_request(site: Site) -> None:
     assert site.denials()[len(first) :] == []
 
 
-def test_a_login_causes_no_denial(site: Site) -> None:
+def test_logging_in_causes_no_denials(site: Site) -> None:
     assert site.denials() == []
 
 
-def test_each_attempt_of_a_user_is_denied_by_the_brokers(site: Site) -> None:
+def test_every_explicit_user_attempt_reaches_the_brokers_and_is_denied(site: Site) -> None:
     for _ in range(3):
         site.ana.get("/access/acls")
     assert site.denials().count(("DescribeAcls", "Cluster:kafka-cluster")) == 3
 
 
-def test_a_page_that_shows_a_new_permission_keeps_it_in_its_updates(site: Site) -> None:
+def test_live_updates_use_a_new_permission_once_the_page_has_seen_it(site: Site) -> None:
     assert "retention.ms" not in site.ana.get("/topics/lab/settings", UPDATE).text
     allow(site.root, "DESCRIBE_CONFIGS", "lab")
     wait_until(lambda: "retention.ms" in site.ana.get("/topics/lab/settings").text)
     assert "retention.ms" in site.ana.get("/topics/lab/settings", UPDATE).text
 
 
-def test_polls_ask_again_after_the_back_off(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_polls_retry_after_the_backoff(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ottla.console.watching.denials._BACKOFF_S", 0)
     for _ in range(2):
         site.ana.get("/access/acls", UPDATE)

@@ -1,4 +1,4 @@
-"""What pages say while brokers or coordinators do not respond."""
+"""Tests for what pages show while brokers or coordinators are unresponsive."""
 
 import asyncio
 import subprocess
@@ -42,7 +42,7 @@ async def time_out(*_: object, **__: object) -> None:
     raise attempt.timed_out("listTransactions")
 
 
-def test_the_timeout_of_a_page_speaks_of_no_change(visitor: Visitor, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_page_timeout_does_not_mention_a_change(visitor: Visitor, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(transactions, "probe_brokers", time_out)
     shown = visitor.get("/transactions")
     assert shown.status == 504
@@ -51,7 +51,9 @@ def test_the_timeout_of_a_page_speaks_of_no_change(visitor: Visitor, monkeypatch
     assert "callName" not in shown.text
 
 
-def test_a_change_that_timed_out_may_take_effect(visitor: Visitor, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_timed_out_change_warns_that_it_may_still_take_effect(
+    visitor: Visitor, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("ottla.overview.offset_resets.fetch_groups", time_out)
     shown = visitor.post("/groups/ward/offsets", plan="orders:0::1")
     assert "The brokers did not respond in time. The change may still take effect." in shown.text
@@ -75,7 +77,7 @@ def test_a_transaction_whose_coordinator_has_lost_its_disk_is_still_shown(tmp_pa
 
 
 @pytest.mark.slow
-def test_a_controller_in_an_unknown_state_is_neither_counted_as_down_nor_free_to_stop(tmp_path: Path) -> None:
+def test_a_controller_in_an_unknown_state_is_neither_counted_as_down_nor_safe_to_stop(tmp_path: Path) -> None:
     with our_cluster(tmp_path, controllers=1, brokers=1) as cluster:
         cluster.nodes[101].kill()
         with console(cluster.bootstrap) as visitor:
@@ -86,7 +88,9 @@ def test_a_controller_in_an_unknown_state_is_neither_counted_as_down_nor_free_to
 
 
 @pytest.mark.integration
-def test_pages_say_loading_until_the_first_poll_ends(kafka: Kafka, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pages_show_loading_until_the_first_poll_finishes(
+    kafka: Kafka, monkeypatch: pytest.MonkeyPatch
+) -> None:
     may_poll = Future[None]()
 
     async def slow_snapshot(*arguments: Any) -> Snapshot:

@@ -1,4 +1,4 @@
-"""The figures of one page agree with each other."""
+"""Tests that the figures on a page are consistent with each other."""
 
 import re
 from collections.abc import Iterator
@@ -51,7 +51,7 @@ def test_the_overview_counts_internal_topics_and_their_partitions_separately(vis
     assert int(leads) == int(replicas) == 1 + int(internal)
 
 
-def test_the_sums_of_the_overview_follow_its_tables_at_once(kafka: Kafka, visitor: Visitor) -> None:
+def test_overview_totals_update_together_with_the_tables(kafka: Kafka, visitor: Visitor) -> None:
     visitor.get("/")
     write(kafka, 5)
     text = text_with(visitor, "/", "ward 0 11")
@@ -60,7 +60,7 @@ def test_the_sums_of_the_overview_follow_its_tables_at_once(kafka: Kafka, visito
     assert f"Size without internal topics {size}" in text
 
 
-def test_the_size_of_a_topic_follows_its_partitions_at_once(kafka: Kafka, visitor: Visitor) -> None:
+def test_the_topic_size_updates_together_with_its_partitions(kafka: Kafka, visitor: Visitor) -> None:
     visitor.get("/topics/vitals")
     write(kafka, 5)
     text = text_with(visitor, "/topics/vitals", "Messages 15")
@@ -68,14 +68,18 @@ def test_the_size_of_a_topic_follows_its_partitions_at_once(kafka: Kafka, visito
     assert f"Size {size}" in text
 
 
-def test_a_group_says_why_its_lag_is_less_than_its_offsets_suggest(admin: Admin, visitor: Visitor) -> None:
+def test_a_group_page_explains_why_lag_is_lower_than_the_offsets_suggest(
+    admin: Admin, visitor: Visitor
+) -> None:
     admin.delete_records({VITALS: 7})
     text = visitor.get("/groups/ward").text
     assert "unread messages 3" in text
     assert "deleted messages have offsets, but don't count as lag" in text
 
 
-def test_a_reset_skips_no_deleted_messages_in_its_rows_or_its_sum(admin: Admin, visitor: Visitor) -> None:
+def test_a_reset_preview_excludes_deleted_messages_from_its_rows_and_total(
+    admin: Admin, visitor: Visitor
+) -> None:
     admin.delete_records({VITALS: 7})
     text = visitor.get("/groups/ward/offsets", to="latest").text
     assert "Skips 3" in text

@@ -1,4 +1,4 @@
-"""The pages of groups, and the lag for Prometheus."""
+"""Tests for the group pages and the Prometheus lag metrics."""
 
 import html
 import re
@@ -55,7 +55,7 @@ def test_a_group_is_found_by_its_topic_with_its_lag_in_messages_and_time(visitor
     assert "It has no members, and 6 records are waiting." in visitor.get(f"/topics/{name}/why").text
 
 
-def test_each_target_of_a_reset_stays_within_the_partition(visitor: Visitor, name: str) -> None:
+def test_every_reset_target_stays_within_the_partition_range(visitor: Visitor, name: str) -> None:
     seventh = datetime.fromtimestamp(WRITTEN_S + 7, UTC).replace(tzinfo=None).isoformat()
     for query, offset in (
         ({"to": "earliest"}, 0),
@@ -69,7 +69,7 @@ def test_each_target_of_a_reset_stays_within_the_partition(visitor: Visitor, nam
         assert plan_of(visitor.get(f"/groups/{name}/offsets", **query)) == f"{name}:0:4:{offset}", query
 
 
-def test_a_reset_applies_the_preview_although_more_was_written(
+def test_a_reset_applies_the_previewed_offsets_despite_newer_records(
     visitor: Visitor, kafka: Kafka, admin: Admin, audit: Audit, name: str
 ) -> None:
     plan = plan_of(visitor.get(f"/groups/{name}/offsets", to="latest"))
@@ -80,13 +80,15 @@ def test_a_reset_applies_the_preview_although_more_was_written(
     assert (entry["action"], entry["offsets"]) == ("group.reset", {f"{name}-0": [4, 10]})
 
 
-def test_a_reset_is_not_taken_for_progress(visitor: Visitor, name: str) -> None:
+def test_a_reset_is_not_mistaken_for_progress(visitor: Visitor, name: str) -> None:
     assert visitor.post(f"/groups/{name}/offsets", plan=f"{name}:0:4:5").status == 303
     assert visitor.post(f"/groups/{name}/offsets", plan=f"{name}:0:5:6").status == 303
     assert "It has no members, and 4 records are waiting." in visitor.get(f"/groups/{name}").text
 
 
-def test_a_preview_is_void_once_the_group_has_moved(visitor: Visitor, admin: Admin, name: str) -> None:
+def test_a_preview_becomes_invalid_once_the_group_offsets_move(
+    visitor: Visitor, admin: Admin, name: str
+) -> None:
     plan = plan_of(visitor.get(f"/groups/{name}/offsets", to="earliest"))
     admin.alter_group_offsets(name, {TopicPartition(name, 0): 5})
     assert "have changed since the preview" in visitor.post(f"/groups/{name}/offsets", plan=plan).text
@@ -100,7 +102,7 @@ def test_a_group_with_members_is_neither_reset_nor_deleted(visitor: Visitor, kaf
         assert "Stop them first." in visitor.post(f"/groups/{name}/delete", name=name).text
 
 
-def test_bad_input_is_refused_with_advice(visitor: Visitor, name: str) -> None:
+def test_invalid_input_is_rejected_with_advice(visitor: Visitor, name: str) -> None:
     path = f"/groups/{name}/offsets"
     assert "Enter a date and a time." in visitor.get(path, to="time", time="noon").text
     assert "must be a whole number" in visitor.get(path, to="shift", shift="1e9").text
@@ -113,7 +115,7 @@ def test_bad_input_is_refused_with_advice(visitor: Visitor, name: str) -> None:
     assert visitor.get("/groups/nobody").status == visitor.get(f"/groups/{name}/topology").status == 404
 
 
-def test_a_read_only_console_changes_no_group(kafka: Kafka, name: str) -> None:
+def test_a_read_only_console_cannot_change_groups(kafka: Kafka, name: str) -> None:
     with console(kafka.bootstrap, {"read.only": "true"}) as visitor:
         assert "Reset offsets" not in visitor.get(f"/groups/{name}").text
         assert visitor.post(f"/groups/{name}/offsets", plan=f"{name}:0:4:0").status == 403
@@ -129,7 +131,7 @@ def samples(visitor: Visitor, topic: str) -> dict[str, float]:
     }
 
 
-def test_prometheus_gets_the_lag_in_records_and_seconds(visitor: Visitor, name: str) -> None:
+def test_prometheus_metrics_report_lag_in_records_and_seconds(visitor: Visitor, name: str) -> None:
     assert samples(visitor, name) == {
         "kafka_consumergroup_lag": 6,
         "kafka_consumergroup_current_offset": 4,
@@ -145,7 +147,7 @@ def test_prometheus_gets_the_lag_in_records_and_seconds(visitor: Visitor, name: 
     }
 
 
-def test_the_marker_of_a_transaction_is_no_lag_for_alerts(
+def test_a_transaction_marker_does_not_count_as_lag_for_alerts(
     visitor: Visitor, kafka: Kafka, admin: Admin
 ) -> None:
     topic = kafka.topic()
@@ -159,7 +161,7 @@ def test_the_marker_of_a_transaction_is_no_lag_for_alerts(
     wait_until(lambda: samples(visitor, topic).get("kafka_consumergroup_lag") == 0)
 
 
-def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_nothing() -> None:
+def test_a_describe_only_user_sees_the_lag_but_not_its_age_and_cannot_make_changes() -> None:
     with (
         guarded_broker() as (kafka, keys),
         console("", keys) as root,
@@ -190,7 +192,7 @@ def test_a_user_who_may_only_describe_sees_the_lag_but_not_its_age_and_changes_n
 
 
 @pytest.mark.parametrize("group", [".", "..", "..~"])
-def test_the_link_of_a_group_of_dots_leads_to_it(
+def test_the_link_to_a_group_named_only_with_dots_works(
     visitor: Visitor, admin: Admin, name: str, group: str
 ) -> None:
     admin.alter_group_offsets(group, {TopicPartition(name, 0): 4})

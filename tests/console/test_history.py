@@ -1,4 +1,4 @@
-"""The series of the charts."""
+"""Tests for the time series behind the charts."""
 
 from ottla.client.core.admin.groups import GroupListing, GroupState, GroupType
 from ottla.console.watching.history import History
@@ -7,7 +7,7 @@ from ottla.overview.groups import GroupProgress, PartitionProgress
 from tests.overview.states import ORDERS, cluster
 
 
-def test_a_group_that_is_created_again_between_two_samples_has_a_new_chart() -> None:
+def test_a_group_recreated_between_two_samples_gets_a_new_chart() -> None:
     history, listing = History(), GroupListing("ward", "", GroupType.CLASSIC, GroupState.EMPTY)
     ward = {"ward": GroupProgress(listing, (), {ORDERS: PartitionProgress(0, 9, 9, ())})}
     for at_ms, groups in ((0, ward), (1_000, {}), (5_000, ward)):

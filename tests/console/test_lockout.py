@@ -1,4 +1,4 @@
-"""The console has the same lockout guards as the commands, and names the way around each."""
+"""Tests that the console has the same lockout guards as the CLI, and explains how to override each."""
 
 from collections.abc import Iterator
 

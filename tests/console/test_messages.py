@@ -1,4 +1,4 @@
-"""The rules of the pages of messages: audit trail, masking and read-only mode."""
+"""Tests for the audit trail, masking and read-only mode on the message pages."""
 
 import html
 import json
@@ -40,7 +40,9 @@ def masked(kafka: Kafka) -> Iterator[tuple[Visitor, str]]:
         yield visitor, f"/topics/{topic}/messages"
 
 
-def test_each_use_of_records_is_audited_without_content(visitor: Visitor, kafka: Kafka, audit: Audit) -> None:
+def test_every_record_access_is_audited_without_its_content(
+    visitor: Visitor, kafka: Kafka, audit: Audit
+) -> None:
     topic = kafka.topic()
     path = f"/topics/{topic}/messages"
     visitor.post(f"{path}/new", key_format="text", key="Quixote", value_format="text", value="Quixote")
@@ -66,33 +68,37 @@ def test_each_use_of_records_is_audited_without_content(visitor: Visitor, kafka:
     assert "Quixote" not in json.dumps(audit())
 
 
-def test_no_page_has_a_masked_value(masked: tuple[Visitor, str]) -> None:
+def test_no_page_reveals_a_masked_value(masked: tuple[Visitor, str]) -> None:
     visitor, path = masked
     pages = [visitor.get(path), visitor.post(path.replace("messages", "export"))]
     pages += [visitor.get(f"{path}/0/{at}{end}") for at in (0, 1) for end in ("", "/download")]
     assert all(each.status == 200 and "Quixote" not in each.html for each in pages)
 
 
-def test_a_search_for_a_masked_value_looks_like_any_that_fails(masked: tuple[Visitor, str]) -> None:
+def test_a_search_for_a_masked_value_looks_like_any_search_without_matches(
+    masked: tuple[Visitor, str],
+) -> None:
     visitor, path = masked
     assert visitor.get(path, q="Quixote").text == visitor.get(path, q="Sancho").text
     assert "1 message" in visitor.get(path, q="72").text
 
 
-def test_the_stored_bytes_of_a_masked_topic_stay_there(masked: tuple[Visitor, str], kafka: Kafka) -> None:
+def test_raw_bytes_from_a_masked_topic_cannot_be_copied_or_downloaded(
+    masked: tuple[Visitor, str], kafka: Kafka
+) -> None:
     (visitor, path), other = masked, kafka.topic()
     assert visitor.post(f"{path}/0/0/copy", to=other).status == 403
     assert visitor.get(f"{path}/0/0/download", bytes="").status == 403
     assert kafka.read(other) == []
 
 
-def test_the_mask_is_not_produced_by_mistake(masked: tuple[Visitor, str]) -> None:
+def test_the_mask_placeholder_cannot_be_produced_by_mistake(masked: tuple[Visitor, str]) -> None:
     visitor, path = masked
     refused = visitor.post(f"{path}/new", key_format="null", value_format="json", value='{"name": "•••"}')
     assert "Replace each •••" in refused.text
 
 
-def test_a_list_of_shown_fields_holds_on_each_page(kafka: Kafka) -> None:
+def test_the_field_allowlist_applies_on_every_page(kafka: Kafka) -> None:
     topic, letters = kafka.topic(), kafka.topic()
     value, headers = b'{"pulse": 72, "Quixote": [["name", "Quixote"]]}', [("Quixote", b"Quixote")]
     for name, origin in ((topic, []), (letters, [("__connect.errors.topic", topic.encode())])):
@@ -116,17 +122,17 @@ def _cursor(page: str) -> str:
     return str(re.findall('data-cursor="(.*?)"', page)[0])
 
 
-def test_a_wrong_rule_stops_the_start() -> None:
+def test_an_invalid_rule_prevents_startup() -> None:
     with pytest.raises(ConfigException, match="'pid-5' is not a valid rule"):
         ConsoleConfig.of({"show.patients": "pid-5"})
 
 
-def test_a_list_of_hidden_fields_stops_the_start() -> None:
+def test_a_list_of_hidden_fields_prevents_startup() -> None:
     with pytest.raises(ConfigException, match="List the fields to show"):
         ConsoleConfig.of({"mask.patients": "name"})
 
 
-def test_a_read_only_console_reads_further_steps_and_writes_nothing(kafka: Kafka) -> None:
+def test_a_read_only_console_can_page_through_messages_but_not_write(kafka: Kafka) -> None:
     kafka.produce(topic := kafka.topic(), b"older", b"newer")
     with console(kafka.bootstrap, {"read.only": "true"}) as visitor:
         path = f"/topics/{topic}/messages"
@@ -135,7 +141,7 @@ def test_a_read_only_console_reads_further_steps_and_writes_nothing(kafka: Kafka
         assert visitor.post(f"{path}/0/0/copy", to=topic).status == 403
 
 
-def test_each_format_of_the_form_gives_its_bytes(visitor: Visitor, kafka: Kafka) -> None:
+def test_each_format_in_the_form_produces_the_expected_bytes(visitor: Visitor, kafka: Kafka) -> None:
     topic, hl7 = kafka.topic(), admission().decode().replace("\r", "\r\n")
     texts = {"text": "a\r\nb", "json": '{"a": 1.50}', "hl7": hl7, "base64": "AP8=", "null": "ignored"}
     for name, text in texts.items():
@@ -159,13 +165,13 @@ def test_each_format_of_the_form_gives_its_bytes(visitor: Visitor, kafka: Kafka)
         ({"cursor": "x"}, "Start again"),
     ],
 )
-def test_a_wrong_address_is_explained(masked: tuple[Visitor, str], query: dict[str, str], text: str) -> None:
+def test_an_invalid_url_is_explained(masked: tuple[Visitor, str], query: dict[str, str], text: str) -> None:
     visitor, path = masked
     assert text in visitor.get(path, **query).text
 
 
 @pytest.mark.parametrize("header", ["__connect.errors.topic", "__streams.errors.topic", "__dlq.errors.topic"])
-def test_a_dead_letter_has_the_mask_of_its_origin(
+def test_a_dead_letter_inherits_the_mask_of_its_original_topic(
     masked: tuple[Visitor, str], kafka: Kafka, header: str
 ) -> None:
     visitor, path = masked[0], f"/topics/dead{header}/messages"
@@ -181,7 +187,7 @@ def test_a_dead_letter_has_the_mask_of_its_origin(
 
 
 @pytest.mark.parametrize("path", ["/connectors", "/connectors/ward/config"])
-def test_a_console_with_masks_configures_no_connector(masked: tuple[Visitor, str], path: str) -> None:
+def test_a_console_with_masks_cannot_configure_connectors(masked: tuple[Visitor, str], path: str) -> None:
     assert "a connector could copy them" in masked[0].post(path, name="a", config="{}", shown="{}").text
 
 
@@ -189,7 +195,7 @@ def test_a_console_with_masks_shows_no_connector_form(masked: tuple[Visitor, str
     assert "a connector could copy them" in masked[0].get("/connectors/new/form").text
 
 
-def test_the_audit_topic_is_not_changed_and_attempts_are_in_it(kafka: Kafka) -> None:
+def test_the_audit_topic_cannot_be_changed_and_attempts_are_audited(kafka: Kafka) -> None:
     kafka.produce(topic := kafka.topic(), b"forged")
     with console(kafka.bootstrap, {"audit.topic": (trail := kafka.topic())}) as visitor:
         form = {"name": trail, "to": trail, "key": "retention.ms", "value": "1"}
@@ -223,7 +229,7 @@ def _fields(page: str) -> dict[str, str]:
     return {name: html.unescape(text) for name, text in fields}
 
 
-def test_the_id_of_a_schema_stays_in_its_header_until_a_schema_is_chosen(kafka: Kafka) -> None:
+def test_a_schema_id_stays_in_its_header_until_another_schema_is_chosen(kafka: Kafka) -> None:
     with schema_registry(kafka, kafka.topic() + "-schemas") as url:
         id_ = SchemaRegistry(url).register_blocking("any", ResolvedSchema("JSON", "{}")).number
         topic, headers = kafka.topic(), ((KEY_HEADER, id_prefix(id_)), (VALUE_HEADER, id_prefix(id_)))
@@ -245,12 +251,14 @@ async def _write(
 
 
 @pytest.mark.parametrize("topic", ["_schemas", "connect-configs"])
-def test_a_console_with_masks_writes_no_schema_or_connector(masked: tuple[Visitor, str], topic: str) -> None:
+def test_a_console_with_masks_cannot_write_schema_or_connector_records(
+    masked: tuple[Visitor, str], topic: str
+) -> None:
     assert (
         masked[0].post(f"/topics/{topic}/messages/new", key_format="null", value_format="null").status == 403
     )
 
 
-def test_a_cursor_far_larger_than_its_topic_is_refused(visitor: Visitor, kafka: Kafka) -> None:
+def test_a_cursor_far_larger_than_its_topic_is_rejected(visitor: Visitor, kafka: Kafka) -> None:
     cursor = Cursor(b"", False, True, {each: Range(0, 0) for each in range(20_000)}, 0)
     assert visitor.post(f"/topics/{kafka.topic()}/messages", cursor=cursor.to_text()).status == 400

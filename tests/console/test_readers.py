@@ -1,4 +1,4 @@
-"""The pages, the metric and the commands for a reader that waits."""
+"""Tests for the pages, metric and commands that report a blocked reader."""
 
 import json
 import re
@@ -62,7 +62,7 @@ def blocked(kafka: Kafka, visitor: Visitor) -> Iterator[Blocked]:
             serving.result()
 
 
-def test_pages_and_commands_name_the_offset_and_the_class_of_the_error(
+def test_pages_and_commands_show_the_offset_and_the_error_class(
     blocked: Blocked, visitor: Visitor, kafka: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
     paths = ("/", f"/groups/{blocked.topic}", f"/consumers/{blocked.reader}")
@@ -88,7 +88,7 @@ def test_the_suggested_command_skips_the_record(
     wait_until(lambda: blocked.handled, equals=[0, 2])
 
 
-def test_the_command_says_whether_the_reader_has_finished_the_records_that_it_sends_again(
+def test_the_reprocess_command_reports_whether_the_reader_has_finished(
     blocked: Blocked, kafka: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
     send = ["groups", "reprocess", blocked.topic, kafka.bootstrap, "--topic", blocked.topic, "--yes"]
@@ -100,7 +100,7 @@ def test_the_command_says_whether_the_reader_has_finished_the_records_that_it_se
     assert capsys.readouterr().out == "Requests cancelled: 1.\n"
 
 
-def test_a_group_that_does_not_exist_now_takes_requests_and_shows_them(
+def test_a_group_that_no_longer_exists_still_accepts_and_shows_requests(
     kafka: Kafka, capsys: pytest.CaptureFixture[str]
 ) -> None:
     topic = kafka.topic(1)
@@ -152,13 +152,15 @@ def test_each_command_leaves_an_audit_entry(blocked: Blocked, kafka: Kafka, has_
     assert (cancel["consumer"], bool(cancel["user"])) == (blocked.reader, True)
 
 
-def test_a_command_that_cannot_store_its_audit_entry_requests_nothing(blocked: Blocked, kafka: Kafka) -> None:
+def test_a_command_makes_no_request_if_its_audit_entry_cannot_be_stored(
+    blocked: Blocked, kafka: Kafka
+) -> None:
     skip = ["groups", "skip", blocked.reader, kafka.bootstrap, f"--at={blocked.topic}-0@1", "--yes"]
     assert run([*skip, "--audit-topic=missing"]) == 1
     assert blocked.handled == [0]
 
 
-def test_both_requests_are_in_the_audit_trail(blocked: Blocked, visitor: Visitor, audit: Audit) -> None:
+def test_skip_and_reprocess_requests_are_audited(blocked: Blocked, visitor: Visitor, audit: Audit) -> None:
     topic, reader, handled = blocked
     assert visitor.post("/skip", consumer=reader, topic=topic, partition="0", offset="1").status == 303
     wait_until(lambda: handled, equals=[0, 2])
@@ -168,7 +170,7 @@ def test_both_requests_are_in_the_audit_trail(blocked: Blocked, visitor: Visitor
     assert (skipped["origin"], sent["ranges"]) == (f"{topic}-0@1", ["0@0"])
 
 
-def test_a_read_only_console_refuses_both_requests(blocked: Blocked, kafka: Kafka) -> None:
+def test_a_read_only_console_rejects_skip_and_reprocess_requests(blocked: Blocked, kafka: Kafka) -> None:
     topic, reader, _ = blocked
     with console(kafka.bootstrap, {"read.only": "true"}) as visitor:
         assert "Skip the message" not in visitor.get(f"/consumers/{reader}").html

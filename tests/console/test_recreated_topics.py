@@ -1,4 +1,4 @@
-"""A topic is deleted and created again while a page is open."""
+"""Tests for a topic that is deleted and recreated while a page is open."""
 
 import html
 import re
@@ -37,7 +37,7 @@ def create_again(admin: Admin, topic: str) -> None:
 
 
 @pytest.mark.parametrize("action", ["delete", "settings", "partitions"])
-def test_a_dialog_does_not_change_a_new_topic_of_the_same_name(
+def test_a_stale_dialog_does_not_change_a_recreated_topic(
     kafka: Kafka, admin: Admin, visitor: Visitor, action: str
 ) -> None:
     topic = kafka.topic()
@@ -54,7 +54,7 @@ def test_a_dialog_does_not_change_a_new_topic_of_the_same_name(
     assert visitor.post(path, **(new | typed)).status == 303
 
 
-def test_a_reset_does_not_skip_messages_of_a_new_topic_of_the_same_name(
+def test_a_stale_reset_does_not_skip_messages_in_a_recreated_topic(
     kafka: Kafka, admin: Admin, visitor: Visitor
 ) -> None:
     topic = kafka.topic()
@@ -68,7 +68,9 @@ def test_a_reset_does_not_skip_messages_of_a_new_topic_of_the_same_name(
     assert visitor.post(path, **hidden_fields(visitor.get(path, to="latest"), path)).status == 303
 
 
-def test_the_lag_in_time_is_that_of_the_new_topic(kafka: Kafka, admin: Admin, visitor: Visitor) -> None:
+def test_the_time_lag_is_computed_from_the_recreated_topic(
+    kafka: Kafka, admin: Admin, visitor: Visitor
+) -> None:
     def shows(days: int) -> bool:
         visitor.get(f"/groups/{topic}/offsets", to="latest")  # waits for a poll, which may have begun earlier
         return f"No members 1 {days} d" in visitor.get("/groups", q=topic).text

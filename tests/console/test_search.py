@@ -42,7 +42,7 @@ def test_a_search_shows_the_last_hour_across_topics(visitor: Visitor, kafka: Kaf
     assert '"p-hour"' in visitor.get(f"/dead-letters/{failed}").text
 
 
-def test_each_link_of_an_old_message_finds_that_message(visitor: Visitor, kafka: Kafka) -> None:
+def test_every_link_for_an_old_message_finds_that_message(visitor: Visitor, kafka: Kafka) -> None:
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:
         producer.send(topic := kafka.topic(), '{"a": {"b": ["x&y", 1.50]}}', key='"k 1"', timestamp_ms=T0 - 1)
     links = re.findall(r'href="(/search\?.*?)"', visitor.get(f"/topics/{topic}/messages/0/0").html)
@@ -61,7 +61,7 @@ def test_an_hl7_row_shows_a_summary_or_the_chosen_columns(visitor: Visitor, kafk
     assert visitor.get("/search", where="a[0]=1").status == 400
 
 
-def test_the_main_box_highlights_a_word_wherever_it_is(visitor: Visitor, kafka: Kafka) -> None:
+def test_the_main_search_box_highlights_a_word_wherever_it_appears(visitor: Visitor, kafka: Kafka) -> None:
     topic = kafka.topic()
     with Producer(bootstrap_servers=kafka.bootstrap) as producer:
         producer.send(topic, "in the key", key="P-42")
@@ -104,7 +104,7 @@ def test_topics_are_counted_for_the_period_and_can_be_excluded(visitor: Visitor,
     ],
     ids=lambda text: text[:30],
 )
-def test_an_invalid_filter_is_shown_at_its_field(
+def test_a_filter_error_is_shown_next_to_its_field(
     visitor: Visitor, address: str, name: str, error: str
 ) -> None:
     page = visitor.get(address)
@@ -133,7 +133,7 @@ def test_a_hidden_key_is_neither_listed_nor_found(kafka: Kafka) -> None:
         assert right == wrong
 
 
-def test_a_search_uses_the_users_permissions_and_audits_each_topic(tmp_path: Path, audit: Audit) -> None:
+def test_a_search_runs_with_user_permissions_and_audits_each_topic(tmp_path: Path, audit: Audit) -> None:
     with (
         guarded_broker() as (_, settings),
         console("", settings | {"audit.file": str(tmp_path / "audit")}) as anonymous,

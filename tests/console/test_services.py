@@ -10,7 +10,7 @@ from ottla.console.watching.services import RestService
 
 
 @pytest.mark.parametrize("status", [409, 500])
-def test_a_read_waits_for_a_worker_of_apache_kafka_that_rebalances(status: int) -> None:
+def test_a_read_waits_for_a_rebalancing_apache_kafka_worker(status: int) -> None:
     refusal = '{"message": "Request cannot be completed because a rebalance is expected"}'
     responses = [(status, refusal), (200, '["archive"]')]
 

@@ -110,7 +110,7 @@ def test_the_audit_trail_records_the_name_and_the_sub(proxy: Visitor, audit: Aud
     assert {(entry["user"], entry["sub"]) for entry in audit()} == {("bo", "7f3a")}
 
 
-def test_a_header_with_a_user_name_is_never_trusted(proxy: Visitor, audit: Audit) -> None:
+def test_a_user_name_header_is_never_trusted(proxy: Visitor, audit: Audit) -> None:
     names = dict.fromkeys(("X-Forwarded-User", "X-Forwarded-Preferred-Username", "X-Forwarded-Email"), "root")
     page = proxy.get("/topics", names)
     assert (page.status, "did not include an access token" in page.text) == (401, True)
@@ -167,7 +167,7 @@ def test_other_sites_cannot_post(proxy: Visitor, guarded: Guarded) -> None:
         assert "planted" not in [topic.name for topic in admin.list_topics()]
 
 
-def test_a_page_at_the_same_host_but_with_another_scheme_cannot_post(proxy: Visitor) -> None:
+def test_a_page_on_the_same_host_with_another_scheme_cannot_post(proxy: Visitor) -> None:
     """Anyone on the network can forge the page at `http://HOST`, even if the proxy only serves HTTPS."""
     for site in ("cross-site", "same-site"):
         forged_page = {"Origin": proxy.url, "Sec-Fetch-Site": site}
@@ -256,7 +256,7 @@ def test_a_person_keeps_one_watcher_with_their_newest_token(guarded: Guarded) ->
     asyncio.run(visit())
 
 
-def test_namesakes_do_not_evict_each_other(guarded: Guarded) -> None:
+def test_users_with_the_same_name_do_not_evict_each_other(guarded: Guarded) -> None:
     config = ConsoleConfig.of(guarded[1])
 
     async def visit() -> None:
@@ -268,7 +268,7 @@ def test_namesakes_do_not_evict_each_other(guarded: Guarded) -> None:
     asyncio.run(visit())
 
 
-def test_polling_pauses_from_the_expiry_of_a_token_until_the_next_one(
+def test_polling_pauses_from_token_expiry_until_a_new_token_arrives(
     guarded: Guarded, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     config = ConsoleConfig.of(guarded[1])

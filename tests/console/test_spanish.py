@@ -1,4 +1,4 @@
-"""Each sentence of the console has its translation, and all Spanish addresses the reader as usted."""
+"""Tests that every console string has a Spanish translation that addresses the reader as usted."""
 
 import ast
 import re
@@ -46,7 +46,7 @@ def test_each_translation_is_used() -> None:
     assert not spanish().keys() - english()
 
 
-def test_a_translation_has_the_arguments_of_its_sentence() -> None:
+def test_a_translation_has_the_same_placeholders_as_the_original() -> None:
     for template, translation in spanish().items():
         assert set(re.findall(r"\{.*?\}", translation)) == set(re.findall(r"\{.*?\}", template)), template
 

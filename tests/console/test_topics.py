@@ -1,4 +1,4 @@
-"""The pages of topics."""
+"""Tests for the topic pages."""
 
 import re
 
@@ -11,22 +11,22 @@ from tests.support.console import Visitor
 pytestmark = pytest.mark.integration
 
 
-def test_the_page_of_a_topic_counts_its_messages(visitor: Visitor, kafka: Kafka) -> None:
+def test_the_topic_page_shows_the_message_count(visitor: Visitor, kafka: Kafka) -> None:
     topic = kafka.topic(2)
     kafka.produce(topic, b"1", b"2", b"3")
     assert "Messages 3 Partitions 2 Replicas 1" in visitor.get(f"/topics/{topic}").text
 
 
-def test_a_setting_shows_its_source_and_its_meaning(visitor: Visitor, kafka: Kafka) -> None:
+def test_a_setting_shows_its_source_and_a_readable_value(visitor: Visitor, kafka: Kafka) -> None:
     shown = visitor.get(f"/topics/{kafka.topic(retention_ms=3 * 86_400_000)}/settings")
     assert "retention.ms 259200000 (3 d) this topic" in shown.text
 
 
-def test_looking_at_an_unknown_topic_does_not_create_it(visitor: Visitor) -> None:
+def test_viewing_an_unknown_topic_does_not_create_it(visitor: Visitor) -> None:
     assert [visitor.get(f"/topics/missing{tab}").status for tab in ("", "/settings", "")] == [404] * 3
 
 
-def test_a_topic_stays_unless_its_name_is_typed(visitor: Visitor, kafka: Kafka) -> None:
+def test_deleting_a_topic_requires_typing_its_name(visitor: Visitor, kafka: Kafka) -> None:
     topic = kafka.topic()
     assert visitor.post(f"/topics/{topic}/delete", name="yes").status == 400
     assert visitor.get(f"/topics/{topic}").status == 200
@@ -42,7 +42,7 @@ def test_a_topic_stays_unless_its_name_is_typed(visitor: Visitor, kafka: Kafka) 
         {"configs": "retention.ms"},
     ],
 )
-def test_an_invalid_topic_is_refused(visitor: Visitor, form: dict[str, object]) -> None:
+def test_an_invalid_topic_is_rejected(visitor: Visitor, form: dict[str, object]) -> None:
     assert visitor.post("/topics", name="invalid", **form).status == 400
 
 
@@ -56,25 +56,27 @@ def test_a_failed_change_is_in_the_audit_trail_with_its_error(
     ]
 
 
-def test_the_reset_of_a_setting_needs_a_confirmation(visitor: Visitor, kafka: Kafka) -> None:
+def test_resetting_a_setting_requires_confirmation(visitor: Visitor, kafka: Kafka) -> None:
     page = visitor.get(f"/topics/{kafka.topic(retention_ms=-1)}/settings").html
     assert "<form" not in page.partition("<tbody>")[2].partition("</tbody>")[0]
 
 
-def test_the_preview_of_a_retention_counts_the_messages_that_go(visitor: Visitor, kafka: Kafka) -> None:
+def test_a_retention_preview_counts_the_messages_that_would_be_deleted(
+    visitor: Visitor, kafka: Kafka
+) -> None:
     topic = kafka.topic()
     kafka.produce(topic, b"1", b"2")
     shown = visitor.get(f"/topics/{topic}/settings/preview", key="retention.bytes", value="1 B")
     assert "deletes about 2 of 2 records" in shown.text
 
 
-def test_the_preview_of_a_deletion_counts_the_messages_that_go(visitor: Visitor, kafka: Kafka) -> None:
+def test_a_deletion_preview_counts_the_messages_that_would_be_deleted(visitor: Visitor, kafka: Kafka) -> None:
     topic = kafka.topic()
     kafka.produce(topic, b"1", b"2")
     assert "2 records are deleted" in visitor.get(f"/topics/{topic}/settings/delete").text
 
 
-def test_the_preview_of_more_partitions_warns_that_keys_move(visitor: Visitor, kafka: Kafka) -> None:
+def test_the_preview_for_adding_partitions_warns_that_keys_move(visitor: Visitor, kafka: Kafka) -> None:
     shown = visitor.get(f"/topics/{kafka.topic(2)}/settings/partitions", partitions="5")
     assert "from 2 to 5. Moves keys" in shown.text
 
@@ -88,12 +90,12 @@ def test_emptying_keeps_the_messages_that_arrive_after_the_preview(visitor: Visi
     assert [record.value for record in kafka.read(topic)] == [b"later"]
 
 
-def test_a_compacted_topic_says_why_it_cannot_be_emptied(visitor: Visitor, kafka: Kafka) -> None:
+def test_a_compacted_topic_explains_why_it_cannot_be_emptied(visitor: Visitor, kafka: Kafka) -> None:
     shown = visitor.get(f"/topics/{kafka.topic(cleanup_policy='compact')}/settings/empty")
     assert "only if its cleanup.policy includes delete" in shown.text
 
 
-def test_the_page_of_a_broker_has_the_defaults_of_topics(visitor: Visitor) -> None:
+def test_the_broker_page_shows_the_topic_defaults(visitor: Visitor) -> None:
     assert "log.retention.hours 168 default" in visitor.get("/brokers/1", q="retention").text
 
 
@@ -101,7 +103,7 @@ def test_the_page_of_a_broker_has_the_defaults_of_topics(visitor: Visitor) -> No
     ("language", "description"),
     [("en", "Age at which segments are deleted"), ("es", "Edad a la que se borran los segmentos")],
 )
-def test_a_setting_has_its_description(
+def test_a_setting_shows_its_description(
     language: str, description: str, kafka: Kafka, visitor: Visitor
 ) -> None:
     text = visitor.get(f"/topics/{kafka.topic()}/settings", {"Accept-Language": language}).text
@@ -109,7 +111,7 @@ def test_a_setting_has_its_description(
     assert "`" not in text
 
 
-def test_the_list_hides_the_internal_topics_of_applications(visitor: Visitor) -> None:
+def test_the_list_hides_internal_application_topics(visitor: Visitor) -> None:
     name = "billing-totals-changelog"
     visitor.post("/topics", name=name)
     assert name in visitor.get("/topics", q="billing", internal="on").text

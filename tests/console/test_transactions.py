@@ -1,4 +1,4 @@
-"""The page of open transactions."""
+"""Tests for the open transactions page."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""The image, for the tests that have a Docker engine."""
+"""The image fixture for tests that have a Docker engine."""
 
 import pytest
 

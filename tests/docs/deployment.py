@@ -1,4 +1,4 @@
-"""Operate a deployed cluster as its page says, while another client library writes transactions to it."""
+"""Operate a deployed cluster as documented, while another client library writes transactions to it."""
 
 import json
 import re

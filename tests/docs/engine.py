@@ -1,4 +1,4 @@
-"""The Docker engine and the Kubernetes that tests may change. Both must be given explicitly."""
+"""The Docker engine and Kubernetes cluster that tests may modify. Both must be specified explicitly."""
 
 import os
 import shutil

@@ -1,4 +1,4 @@
-"""Keep the topic `vitals` of a deployed cluster in an S3 server of this machine."""
+"""Tier a deployed cluster's `vitals` topic to a local S3 server."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""Run the README's commands in a new clone, as a new user does, and print their times.
+"""Run the README's commands in a fresh clone, as a new user would, and print how long they take.
 
     python3 -m tests.docs.newcomer [--at-once | --compiled] [--hospital]
 

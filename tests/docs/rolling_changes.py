@@ -1,4 +1,4 @@
-"""Another value for each variable of the Docker set-up, and each value of the chart that reaches a node."""
+"""Alternative values for each Docker setup variable and each chart value that affects a node."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Repeat a `console` block: a session at a terminal, with its input and output.
+"""Replay a `console` block: a terminal session with its input and output.
 
 Text after a prompt, `$ ` or `>`, is input, and `^C` is the key. All other lines are expected output.
 """

@@ -1,4 +1,4 @@
-"""`./ottla` of the Docker setup asks Compose for a terminal only when it has one to pass on."""
+"""Tests that the Docker setup's `./ottla` asks Compose for a terminal only when it has one to pass on."""
 
 import os
 import pty

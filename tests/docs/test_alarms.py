@@ -47,7 +47,7 @@ def test_a_dose_in_a_backlog_is_reported_once_if_it_was_late(
     assert "a" not in driver.query(recipe.recent_orders)
 
 
-def test_a_second_dose_does_not_make_a_punctual_order_late(tmp_path: Path) -> None:
+def test_a_second_dose_does_not_make_an_on_time_order_late(tmp_path: Path) -> None:
     recipe = load_recipe("MissingDose", tmp_path)
     driver = TopologyTestDriver(recipe.app)
     driver.send(recipe.doses, "heparin", key="a", timestamp_ms=1)
@@ -76,7 +76,7 @@ def test_a_dose_after_the_alarm_does_not_cause_a_second_alarm(tmp_path: Path) ->
     assert driver.read(recipe.alerts) == [("a", "no dose")]
 
 
-def test_a_discharge_ends_the_silence_alarm_even_if_another_pulse_follows(tmp_path: Path) -> None:
+def test_a_discharge_cancels_the_silence_alarm_even_if_another_pulse_follows(tmp_path: Path) -> None:
     recipe = load_recipe("Silence", tmp_path)
     driver = TopologyTestDriver(recipe.app)
     driver.send(recipe.admissions, 3, key="ana")

@@ -1,4 +1,4 @@
-"""The services run against a real broker in this process, and a registry in memory."""
+"""Fixtures that run the services against a real in-process broker and an in-memory registry."""
 
 import os
 import subprocess

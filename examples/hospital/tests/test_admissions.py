@@ -47,7 +47,7 @@ def payloads(topic: str) -> list[bytes | None]:
         return [row.payload for row in connection.execute(outbox.select()) if row.topic == topic]
 
 
-def test_repeated_requests_make_one_event_each() -> None:
+def test_repeated_requests_publish_each_event_only_once() -> None:
     assert admit("A-1", ANA) == admit("A-1", ANA) == "A1"
     for _ in range(2):
         prescribe("A-1", "insulin")
@@ -57,7 +57,7 @@ def test_repeated_requests_make_one_event_each() -> None:
     assert published == [Admitted("A-1", "P-1", "A1"), Discharged("A-1", "A1")]
 
 
-def test_a_refused_admission_makes_no_event() -> None:
+def test_a_rejected_admission_publishes_no_event() -> None:
     for bed in BEDS:
         admit(bed, replace(ANA, patient=bed))
     with pytest.raises(HTTPException, match="All beds are taken"):
@@ -72,20 +72,20 @@ def test_an_erased_patient_leaves_only_a_tombstone() -> None:
 
 
 @pytest.mark.parametrize(("admission", "patient"), [("A-1", "P-2"), ("A-2", "P-1")])
-def test_an_admission_has_one_patient_and_a_patient_one_bed(admission: str, patient: str) -> None:
+def test_an_admission_has_one_patient_and_a_patient_has_one_bed(admission: str, patient: str) -> None:
     admit("A-1", ANA)
     with pytest.raises(HTTPException, match="409"):
         admit(admission, replace(ANA, patient=patient))
 
 
-def test_nothing_is_prescribed_for_an_unknown_admission() -> None:
+def test_prescribing_for_an_unknown_admission_fails() -> None:
     with pytest.raises(HTTPException, match="404"):
         prescribe("A-1", "insulin")
 
 
 @pytest.mark.parametrize("field", ["patient", "name"])
 @pytest.mark.parametrize("text", ["", "a\0", "a" * 201])
-def test_odd_input_never_reaches_the_outbox(field: str, text: str) -> None:
+def test_invalid_input_never_reaches_the_outbox(field: str, text: str) -> None:
     with pytest.raises(ValidationError):
         TypeAdapter(Arrival).validate_python({**vars(ANA), field: text})
 
@@ -95,7 +95,7 @@ def test_patients_who_arrive_at_the_same_time_all_get_a_bed() -> None:
         assert sorted(threads.map(lambda id_: admit(id_, replace(ANA, patient=id_)), BEDS)) == BEDS
 
 
-def test_nothing_new_is_prescribed_after_the_discharge() -> None:
+def test_prescribing_after_discharge_fails() -> None:
     admit("A-1", ANA)
     prescribe("A-1", "insulin")
     discharge("A-1")
@@ -105,7 +105,7 @@ def test_nothing_new_is_prescribed_after_the_discharge() -> None:
 
 
 @pytest.mark.parametrize("name", [rb'"\ud800"', b"NaN", b"1e999"])
-def test_input_that_json_cannot_repeat_is_refused_too(name: bytes) -> None:
+def test_input_that_cannot_be_echoed_as_json_is_also_rejected(name: bytes) -> None:
     headers = [(b"host", b"localhost"), (b"content-type", b"application/json")]
     request = {
         "type": "http",
@@ -126,7 +126,7 @@ def test_input_that_json_cannot_repeat_is_refused_too(name: bytes) -> None:
     assert sent[0]["status"] == 422
 
 
-def test_a_row_leaves_the_outbox_only_a_day_after_it_was_sent(cluster: Kafka) -> None:
+def test_outbox_rows_are_kept_for_a_day_after_they_are_sent(cluster: Kafka) -> None:
     admit("A-1", ANA)  # rows 1 and 2
     discharge("A-1")  # row 3
     with Producer(bootstrap_servers=cluster.bootstrap) as connect:
@@ -138,7 +138,7 @@ def test_a_row_leaves_the_outbox_only_a_day_after_it_was_sent(cluster: Kafka) ->
             assert list(connection.scalars(outbox.select())) == kept
 
 
-def test_patients_are_admitted_if_kafka_is_down_at_the_start(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_patients_are_admitted_even_if_kafka_is_down_at_startup(monkeypatch: pytest.MonkeyPatch) -> None:
     async def start_and_admit() -> str:
         async with app.router.lifespan_context(app):
             return admit("A-1", ANA)

@@ -4,7 +4,7 @@ from hospital.services.billing import main
 from ottla.testing import Kafka
 
 
-def test_each_admission_has_one_bill_despite_a_restart_and_a_broken_record(cluster: Kafka) -> None:
+def test_each_admission_is_billed_once_despite_a_restart_and_a_malformed_record(cluster: Kafka) -> None:
     cluster.produce("admissions", b"broken", key=b"B1")
     for count in (1, 2):
         cluster.produce(

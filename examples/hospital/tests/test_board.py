@@ -33,7 +33,7 @@ def test_the_order_between_topics_does_not_matter() -> None:
     assert all(other == first for other in others)
 
 
-def test_a_repeated_event_is_in_the_timeline_once() -> None:
+def test_a_duplicate_event_appears_once_in_the_timeline() -> None:
     assert beds_after(ADMITTED, Bill("A-1", 1), Bill("A-1", 1)) == beds_after(ADMITTED, Bill("A-1", 1))
 
 
@@ -50,12 +50,12 @@ def test_a_corrected_result_is_shown_too() -> None:
     assert len(beds_after(ADMITTED, *results)[0]["timeline"]) == 3
 
 
-def test_a_result_that_is_corrected_back_is_the_latest() -> None:
+def test_a_result_corrected_back_to_its_original_value_is_shown_last() -> None:
     results = [LabResult("A-1", "Sodium", value, is_abnormal=False) for value in ("140", "110", "140")]
     assert beds_after(ADMITTED, *results, step_ms=1)[0]["timeline"][-1]["text"] == "Sodium: 140"
 
 
-def test_the_board_begins_again_on_a_restored_cluster() -> None:
+def test_the_board_resets_on_a_restored_cluster() -> None:
     with closing(View(":memory:")) as view:
         view.offsets_in("lost")
         view.apply([ConsumerRecord("admissions", 0, 0, 0, "A1", ADMITTED)])
@@ -69,7 +69,7 @@ async def follow_until_admitted(view: View, admission: str) -> None:
             await asyncio.sleep(0.05)
 
 
-def test_the_board_skips_a_broken_record(cluster: Kafka) -> None:
+def test_the_board_skips_a_malformed_record(cluster: Kafka) -> None:
     cluster.produce("admissions", b"broken", key=b"A1")
     cluster.produce(events.admissions, ADMITTED, key="A1")
     with closing(View(":memory:")) as view:
@@ -77,7 +77,7 @@ def test_the_board_skips_a_broken_record(cluster: Kafka) -> None:
         assert view.stays() == {"A-1": "A1"}
 
 
-def test_the_board_continues_at_its_stored_offsets(cluster: Kafka) -> None:
+def test_the_board_resumes_from_its_stored_offsets(cluster: Kafka) -> None:
     cluster.produce(events.admissions, ADMITTED, Admitted("A-2", "P-2", "A1"), key="A1")
     first, _ = cluster.read("admissions", 2)
     with closing(View(":memory:")) as view:

@@ -18,7 +18,7 @@ STAY = {"id": "A-1", "bed": "A1", "taken_bed": "A1", "admitted_s": 0}
         ({"A-1": "B6"}, ["A-1"], "wrong"),
     ],
 )
-def test_the_check_finds_what_is_missing_or_doubled(
+def test_the_check_detects_missing_and_duplicate_data(
     beds: dict[str, str], bills: list[str], state: str
 ) -> None:
     assert judge([STAY], beds, beds, Counter(bills), now_s=60).state == state
@@ -30,6 +30,6 @@ def test_the_board_must_show_a_patient_until_the_discharge(taken_bed: str | None
     assert judge([stay], {"A-1": "A1"}, [], Counter(["A-1"]), now_s=60).state == state
 
 
-def test_a_bill_that_does_not_come_is_late() -> None:
+def test_an_overdue_bill_is_reported_as_late() -> None:
     verdict = judge([STAY], {"A-1": "A1"}, ["A-1"], Counter(), now_s=60)
     assert [with_patience(verdict, waited_s).state for waited_s in (70, 130)] == ["waiting", "late"]

@@ -33,12 +33,12 @@ def test_a_message_with_two_tests_becomes_two_results(cluster: Kafka) -> None:
     ]
 
 
-def test_each_test_belongs_to_the_order_before_it() -> None:
+def test_each_lab_test_belongs_to_the_preceding_order() -> None:
     segments = [ORDER, PH, {**ORDER, "placer_order": {"id": "A-2"}}, PH]
     assert [result.admission for result in results_of({"segments": segments})] == ["A-1", "A-2"]
 
 
-def test_a_test_never_goes_to_the_order_of_another_patient() -> None:
+def test_a_lab_test_is_never_attached_to_an_order_for_another_patient() -> None:
     with pytest.raises(ValueError, match="no order"):
         results_of({"segments": [ORDER, PH, {"segment": "PID"}, PH]})
 
@@ -56,5 +56,5 @@ def test_no_part_of_a_value_is_lost(fields: dict[str, object], text: str) -> Non
     assert result_of("A-1", {**PH, **fields}).value == text
 
 
-def test_a_withdrawn_result_says_so() -> None:
+def test_a_withdrawn_result_is_marked_as_withdrawn() -> None:
     assert result_of("A-1", {**PH, "status": "W"}).value == "7.4 is withdrawn"

@@ -6,7 +6,7 @@ from hospital.services.pharmacy import main
 from ottla.testing import Kafka
 
 
-def test_an_unknown_drug_is_a_dead_letter_and_blocks_no_other(cluster: Kafka) -> None:
+def test_an_unknown_drug_is_dead_lettered_without_blocking_other_prescriptions(cluster: Kafka) -> None:
     random.seed(0)
     cluster.produce(
         events.prescriptions,

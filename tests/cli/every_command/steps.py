@@ -1,4 +1,4 @@
-"""A command line for each command and subcommand. `$B` is the address of a broker, `$S` its option."""
+"""A sample command line for each command and subcommand. `$B` is a broker address, `$S` the option for it."""
 
 from tests.cli.every_command.terminal import Step
 

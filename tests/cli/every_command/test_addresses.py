@@ -180,7 +180,7 @@ def overriding(way: str, named: Site, other: Site) -> dict[str, Site]:
 
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("command", COMMANDS)
-def test_a_command_uses_the_named_addresses_and_a_change_prints_them(
+def test_commands_use_the_given_addresses_and_print_them_when_making_changes(
     command: str,
     way: str,
     named: Site,
@@ -198,7 +198,7 @@ def test_a_command_uses_the_named_addresses_and_a_change_prints_them(
 
 @pytest.mark.parametrize("option", ["--bootstrap-server", *slow("--registry", "--connect")])
 @pytest.mark.parametrize("command", COMMANDS)
-def test_one_named_address_turns_off_all_local_defaults(
+def test_one_explicit_address_disables_all_local_defaults(
     command: str, option: str, named: Site, ports: set[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     run([*words_of(command), *naming(command, {"variable": {option: named[option]}}, monkeypatch)])
@@ -206,12 +206,14 @@ def test_one_named_address_turns_off_all_local_defaults(
 
 
 @pytest.mark.parametrize(("command", "port"), [("topics", 9092), ("schemas", 8081), ("connect", 8083)])
-def test_the_local_defaults_apply_if_nothing_is_named(command: str, port: int, ports: set[int]) -> None:
+def test_the_local_defaults_apply_if_no_address_is_given(command: str, port: int, ports: set[int]) -> None:
     assert (run([command]), ports) == (1, {port})
 
 
 @pytest.mark.parametrize("mistake", ["--bootstrap-server=", "--command-config=", "--command-config=typo"])
-def test_an_empty_or_misspelt_name_does_not_mean_the_local_cluster(mistake: str, ports: set[int]) -> None:
+def test_an_empty_or_misspelled_address_does_not_fall_back_to_the_local_cluster(
+    mistake: str, ports: set[int]
+) -> None:
     Path("typo").write_text("bootstrap.server=production:9092")
     assert run(["topics", "delete", "notes", "--yes", mistake]) != 0
     assert not ports
@@ -219,7 +221,7 @@ def test_an_empty_or_misspelt_name_does_not_mean_the_local_cluster(mistake: str,
 
 @pytest.mark.parametrize("way", [*slow("option", "file"), "variable"])
 @pytest.mark.parametrize("service", SERVICES)
-def test_a_service_connects_to_the_named_cluster(
+def test_a_service_connects_to_the_specified_cluster(
     service: str, way: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)

@@ -1,4 +1,4 @@
-"""Every command and subcommand does its work once, also with `--json`.
+"""Smoke tests that run every command and subcommand, with and without `--json`.
 
 These tests are quick tests, so that they run on each version of Python. Other tests check the details.
 """
@@ -231,7 +231,7 @@ def test_a_worker_runs_a_connector(name: str, terminal: Terminal, kafka: Kafka) 
     terminal.stop_services()
 
 
-def test_commands_start_change_and_stop_a_cluster(terminal: Terminal) -> None:
+def test_commands_start_reconfigure_and_stop_a_cluster(terminal: Terminal) -> None:
     ports = free_ports(5)
     for node, port, controller_port in zip_longest((1, 2, 3), ports[:3], ports[3:]):
         roles, listeners = "broker", f"PLAINTEXT://127.0.0.1:{port}"

@@ -1,4 +1,4 @@
-"""Steps of a transcript that are the same for the nodes and tools of Kafka and Ottla."""
+"""Transcript steps shared by the Kafka and Ottla nodes and tools."""
 
 from collections.abc import Mapping
 from pathlib import Path

@@ -16,7 +16,7 @@ def certificates(*arguments: str) -> "subprocess.CompletedProcess[str]":
 
 
 @pytest.mark.needs("openssl")
-def test_all_certificates_of_a_directory_have_the_same_authority(tmp_path: Path) -> None:
+def test_all_certificates_in_a_directory_share_one_ca(tmp_path: Path) -> None:
     assert certificates(str(tmp_path), "broker-1", "broker-1", "10.0.0.1").returncode == 0
     assert (
         certificates(str(tmp_path), "alice").stdout
@@ -37,7 +37,7 @@ def test_all_certificates_of_a_directory_have_the_same_authority(tmp_path: Path)
         ("directory", "authority"),
     ],
 )
-def test_wrong_arguments_are_refused_with_advice(arguments: tuple[str, ...]) -> None:
+def test_invalid_arguments_are_rejected_with_a_hint(arguments: tuple[str, ...]) -> None:
     completed = certificates(*arguments)
     assert completed.returncode == 2
     assert "certificates --help" in completed.stderr
@@ -52,14 +52,14 @@ def test_wrong_arguments_are_refused_with_advice(arguments: tuple[str, ...]) -> 
         (("node", "localhost:9092"), "'localhost:9092' is not a host name or an IP address."),
     ],
 )
-def test_names_that_a_certificate_can_not_have_are_refused(
+def test_invalid_certificate_names_are_rejected(
     arguments: tuple[str, ...], reason: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["certificates", str(tmp_path), *arguments]) == 2
     assert reason in capsys.readouterr().err
 
 
-def test_a_damaged_authority_is_reported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_corrupt_ca_is_reported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     run(["certificates", str(tmp_path), "alice"])
     (tmp_path / "authority.pem").write_text("damaged")
     assert run(["certificates", str(tmp_path), "ben"]) == 2
@@ -67,7 +67,7 @@ def test_a_damaged_authority_is_reported(tmp_path: Path, capsys: pytest.CaptureF
 
 
 @pytest.mark.parametrize("name", ["Año 2028", r"C:\temp"])
-def test_the_properties_name_the_key_in_any_directory(name: str, tmp_path: Path) -> None:
+def test_the_keystore_path_in_the_properties_works_from_any_directory(name: str, tmp_path: Path) -> None:
     assert run(["certificates", str(tmp_path / name), "ana"]) == 0
     properties = parse_properties((tmp_path / name / "ana.properties").read_bytes())
     assert Path(properties["ssl.keystore.location"]).exists()

@@ -24,7 +24,7 @@ _UNSUPPORTED = re.compile(r"^\t(\w+\(\d+\)): UNSUPPORTED", re.MULTILINE)
 
 
 @pytest.mark.parametrize("transcript", sorted(GOLDEN.glob("*.txt")), ids=lambda path: path.stem)
-def test_our_tools_print_the_same_as_those_of_kafka(transcript: Path, tmp_path: Path) -> None:
+def test_our_tool_output_matches_kafka(transcript: Path, tmp_path: Path) -> None:
     steps = read_transcript(transcript)
     with ExitStack() as stack:
         variables = {"$T": str(tmp_path), "$D": str(DATA)}

@@ -1,4 +1,4 @@
-"""Apache Kafka's tools print the same with Ottla's nodes as with Apache Kafka's."""
+"""Tests that Apache Kafka's tools print the same output against Ottla as against Kafka."""
 
 import pytest
 
@@ -22,7 +22,7 @@ TRANSCRIPTS = (
 
 
 @pytest.mark.parametrize("transcript", TRANSCRIPTS)
-def test_kafka_tools_print_the_same_with_ottla(transcript: str) -> None:
+def test_kafka_tools_print_the_same_output_against_ottla(transcript: str) -> None:
     path = GOLDEN / f"{transcript}.txt"
     assert transcript_text(record_transcript(read_transcript(path), our_nodes)) == transcript_text(
         read_transcript(path)

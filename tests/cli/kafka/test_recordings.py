@@ -1,4 +1,4 @@
-"""Recorded outputs match those of the current Apache Kafka. Only a few samples, as each starts a JVM."""
+"""Spot checks that the recordings match the current Apache Kafka, kept few because each starts a JVM."""
 
 import subprocess
 import sys
@@ -16,7 +16,7 @@ _STEPS = 4
 
 
 @pytest.mark.parametrize("tool", ["kafka-topics", "kafka-groups", "kafka-dump-log"])
-def test_the_recorded_usage_text_is_that_of_the_kafka_tool(tool: str) -> None:
+def test_the_recorded_usage_text_matches_the_kafka_tool(tool: str) -> None:
     recorded_text = usage_file(TOOLS[tool].command).read_text()
     assert usage_text(TOOLS[tool].java_class) == recorded_text
 
@@ -28,7 +28,7 @@ def test_recording_a_transcript_again_changes_nothing() -> None:
     assert transcript_text(record_transcript(sample)) == before
 
 
-def test_the_table_of_json_fields_matches_the_schemas_of_kafka(tmp_path: Path) -> None:
+def test_the_json_field_table_matches_the_kafka_schemas(tmp_path: Path) -> None:
     out = tmp_path / "fields.py"
     command = [sys.executable, "-m", "tools.json", "--jars", str(KAFKA_LIB), "--out", str(out)]
     subprocess.run(command, cwd=ROOT, check=True, timeout=60)

@@ -61,7 +61,7 @@ def test_partitions_are_added(bootstrap: str, topic: str) -> None:
 
 
 @pytest.mark.needs("kafka")
-def test_a_user_gets_a_password(apache_servers: str) -> None:
+def test_a_user_password_can_be_set(apache_servers: str) -> None:
     async def work() -> None:
         async with Admin(bootstrap_servers=apache_servers) as admin:
             await admin.set_password("ana", "secret", mechanism="SCRAM-SHA-256", iterations=8192)
@@ -95,7 +95,7 @@ def test_acls_are_created_described_and_deleted() -> None:
         wait_until(lambda: admin.describe_acls(AclFilter()), equals=[of_luis])
 
 
-def test_offsets_of_a_share_group_are_altered_and_deleted(ottla_servers: str, topic: str) -> None:
+def test_share_group_offsets_are_altered_and_deleted(ottla_servers: str, topic: str) -> None:
     partition = TopicPartition(topic, 0)
     with BlockingAdmin(bootstrap_servers=ottla_servers) as admin:
         admin.create_topic(topic, 1)
@@ -145,7 +145,7 @@ def test_a_topic_is_described_by_its_id(ottla_servers: str, topic: str) -> None:
         assert [each.name for each in admin.describe_topic_ids(ids)] == [topic]
 
 
-def test_the_active_controller_can_not_be_unregistered(ottla_servers: str) -> None:
+def test_the_active_controller_cannot_be_unregistered(ottla_servers: str) -> None:
     with (
         BlockingAdmin(bootstrap_servers=ottla_servers) as admin,
         pytest.raises(ApiError, match="cannot unregister itself"),

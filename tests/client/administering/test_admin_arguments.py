@@ -1,4 +1,4 @@
-"""`Admin` takes the arguments that users have at hand, and refuses wrong ones clearly."""
+"""Tests that `Admin` accepts convenient argument types and rejects invalid ones clearly."""
 
 import inspect
 from collections.abc import Iterator
@@ -20,14 +20,14 @@ def admin(bootstrap: str) -> Iterator[Admin]:
         yield started
 
 
-def test_an_existing_topic_is_an_error_unless_exist_ok(admin: Admin, topic: str) -> None:
+def test_creating_an_existing_topic_fails_unless_exist_ok_is_set(admin: Admin, topic: str) -> None:
     admin.create_topic(topic)
     admin.create_topic(topic, exist_ok=True)
     with pytest.raises(TopicAlreadyExists):
         admin.create_topic(topic)
 
 
-def test_admin_takes_a_topic_and_numbers_in_configurations(admin: Admin, topic: str) -> None:
+def test_admin_accepts_a_topic_object_and_numeric_config_values(admin: Admin, topic: str) -> None:
     typed = Topic(topic, value=int)
     admin.create_topic(typed, 2, configs={"retention.ms": 60_000, "preallocate": False})
     wait_until(lambda: topic in [each.name for each in admin.list_topics()])
@@ -39,7 +39,7 @@ def test_admin_takes_a_topic_and_numbers_in_configurations(admin: Admin, topic: 
     admin.delete_topics([typed])
 
 
-def test_offsets_of_a_group_with_members_are_not_silently_left_unchanged(
+def test_changing_the_offsets_of_an_active_group_does_not_fail_silently(
     ottla_servers: str, topic: str
 ) -> None:
     with Producer(bootstrap_servers=ottla_servers) as producer:
@@ -55,20 +55,20 @@ def test_offsets_of_a_group_with_members_are_not_silently_left_unchanged(
             admin.alter_group_offsets(topic, {TopicPartition(topic, 0): 0})
 
 
-def test_a_text_is_not_taken_for_a_list_of_letters() -> None:
+def test_a_string_is_not_treated_as_a_list_of_characters() -> None:
     with pytest.raises(TypeError, match=r"topics must be Sequence\[.*, not str\."):
         Admin().delete_topics("abc")
 
 
 @pytest.mark.parametrize("name", METHODS)
-def test_every_method_refuses_a_wrong_argument_by_its_name(name: str) -> None:
+def test_every_method_names_the_invalid_argument_that_it_rejects(name: str) -> None:
     method: Any = getattr(Admin(), name)
     if parameters := list(inspect.signature(method).parameters):
         with pytest.raises(TypeError, match=f"^{parameters[0]} must be "):
             method(**dict.fromkeys(parameters, object()))
 
 
-def test_a_closed_admin_client_refuses_calls(ottla_servers: str) -> None:
+def test_a_closed_admin_client_rejects_calls(ottla_servers: str) -> None:
     with Admin(bootstrap_servers=ottla_servers) as admin:
         admin.start()
     admin.close()

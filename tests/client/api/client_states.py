@@ -1,4 +1,4 @@
-"""Brings each client of both APIs into each of its states."""
+"""Helpers that put each async and blocking client into each of its states."""
 
 import asyncio
 from collections.abc import Callable, Iterator

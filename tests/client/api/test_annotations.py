@@ -22,6 +22,6 @@ assert FastPump.from_properties({"rate": "3"}).rate == 3
 
 
 @pytest.mark.parametrize("program", [_STEP, _CONNECTOR], ids=["streams", "connect"])
-def test_a_name_that_is_not_imported_is_no_error(program: str) -> None:
+def test_an_annotation_with_an_unimported_name_is_accepted(program: str) -> None:
     lazy = "" if sys.version_info >= (3, 14) else "from __future__ import annotations"
     exec(lazy + program, {"__name__": __name__})

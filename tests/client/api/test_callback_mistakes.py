@@ -1,4 +1,4 @@
-"""A callback that would never run is refused."""
+"""Tests that callbacks that would never run are rejected."""
 
 from typing import Any
 
@@ -13,19 +13,19 @@ async def never_awaited(*arguments: object) -> None:
 
 
 @pytest.mark.parametrize("class_", [ShareConsumer, blocking.ShareConsumer])
-def test_on_acknowledged_can_not_be_a_coroutine_function(class_: Any) -> None:
+def test_on_acknowledged_cannot_be_a_coroutine_function(class_: Any) -> None:
     with pytest.raises(TypeError, match="on_acknowledged must be a plain function"):
         class_("scans", group_id="radiology").on_acknowledged = never_awaited
 
 
 @pytest.mark.parametrize("event", ["assigned", "revoked", "lost"])
-def test_a_blocking_listener_can_not_have_a_coroutine_function(event: str) -> None:
+def test_a_blocking_listener_cannot_use_a_coroutine_function(event: str) -> None:
     listener = type("Listener", (blocking.RebalanceListener,), {f"on_partitions_{event}": never_awaited})
     with pytest.raises(TypeError, match=f"on_partitions_{event} must be a plain function"):
         blocking.Consumer("scans").rebalance_listener = listener()
 
 
-def test_a_listener_is_refused_after_the_start(ottla_servers: str, topic: str) -> None:
+def test_a_listener_is_rejected_after_startup(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with Consumer(topic, bootstrap_servers=ottla_servers) as consumer:
             with pytest.raises(RuntimeError, match="before starting the consumer"):

@@ -1,4 +1,4 @@
-"""The errors of the client form one tree, and survive pickling."""
+"""Tests that client errors form one hierarchy and survive pickling."""
 
 import pickle
 
@@ -43,14 +43,14 @@ def test_every_error_can_be_pickled(class_: type[BaseException]) -> None:
     assert str(copy).endswith("the reason")
 
 
-def test_the_code_selects_the_class() -> None:
+def test_the_error_code_selects_the_exception_class() -> None:
     assert type(ApiError(ErrorCode.TOPIC_ALREADY_EXISTS)) is TopicAlreadyExists
 
 
-def test_the_class_of_every_code_is_exported() -> None:
+def test_the_exception_class_for_every_error_code_is_exported() -> None:
     assert {type(ApiError(code)) for code in ErrorCode} <= set(CLASSES)
 
 
 @pytest.mark.parametrize("error", [CallTimedOut("late"), ApiError(ErrorCode.REQUEST_TIMED_OUT)])
-def test_timeouts_are_timeout_errors(error: Exception) -> None:
+def test_timeouts_are_instances_of_the_builtin_timeout_error(error: Exception) -> None:
     assert isinstance(error, TimeoutError)

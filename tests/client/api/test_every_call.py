@@ -1,4 +1,4 @@
-"""Every public method of a client ends with a result or a clear error, in any state, with any arguments."""
+"""Tests that every public client method returns or raises a clear error, for any state and arguments."""
 
 import asyncio
 import threading
@@ -117,7 +117,7 @@ def test_every_method_can_be_called_twice_in_every_state(
 
 
 @pytest.mark.parametrize(_CASE, _EXTREME_CASES, indirect=["api", "bootstrap"])
-def test_every_method_takes_or_refuses_extreme_arguments(
+def test_every_method_accepts_or_cleanly_rejects_extreme_arguments(
     api: Api, clients: Clients, kind: str, state: str
 ) -> None:
     faults = []
@@ -161,7 +161,7 @@ def test_every_method_takes_or_refuses_extreme_arguments(
         ("Admin", "set_password", {"user": "u", "password": "p", "iterations": 2**30}, "iterations is too"),
     ],
 )
-def test_a_senseless_number_is_refused_by_its_name(
+def test_an_out_of_range_number_is_rejected_with_the_parameter_name(
     api: Api, kind: str, name: str, arguments: Arguments, message: str
 ) -> None:
     create = getattr(api.module, kind)

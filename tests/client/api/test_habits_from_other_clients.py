@@ -40,13 +40,13 @@ def printed_error(class_: Any, *args: object, **kwargs: object) -> str:
 
 
 @pytest.mark.parametrize("class_", [*public_classes()])
-def test_no_constructor_prints_a_configuration_passed_by_position(class_: type) -> None:
+def test_no_constructor_leaks_a_config_passed_positionally(class_: type) -> None:
     for position in range(3):
         assert PASSWORD not in printed_error(class_, *["ward"] * position, CONFIG)
 
 
 @pytest.mark.parametrize("class_", CONFIGURED)
-def test_no_client_prints_a_configuration_passed_as_one_setting(class_: type) -> None:
+def test_no_client_leaks_a_config_passed_as_a_single_setting(class_: type) -> None:
     parameters = signature(class_).parameters.values()
     first = ["ward" for parameter in parameters if parameter.kind is not Parameter.KEYWORD_ONLY]
     for parameter in parameters:
@@ -62,7 +62,7 @@ def test_an_invalid_address_is_not_printed(url: str) -> None:
 
 @pytest.mark.parametrize("config", [CONFIG, {}, MappingProxyType(CONFIG)])
 @pytest.mark.parametrize("class_", CONFIGURED)
-def test_a_mapping_as_first_argument_is_rejected_with_an_example_that_works(class_: Any, config: Any) -> None:
+def test_a_mapping_as_the_first_argument_is_rejected_with_a_working_example(class_: Any, config: Any) -> None:
     with pytest.raises(TypeError, match="For example: ") as raised:
         class_(config)
     example = str(raised.value).partition("For example: ")[2]

@@ -1,4 +1,4 @@
-"""docs/clients/migration.md names only what exists in Ottla and in the other three clients."""
+"""Tests that every name in docs/clients/migration.md exists in Ottla or the other three clients."""
 
 import ast
 import inspect
@@ -80,7 +80,7 @@ def settings_of(library: str) -> set[str]:
 @pytest.mark.parametrize(
     "row", [row for row in rows() if row.library in THEIRS], ids=lambda row: f"{row.library} {row.theirs}"
 )
-def test_the_names_in_a_row_exist(row: Row) -> None:
+def test_the_names_in_each_table_row_exist(row: Row) -> None:
     check(row.theirs, THEIRS[row.library], settings_of(row.library))
     ours = ASYNC if row.library == "aiokafka" else BLOCKING
     check(row.ours, ours, {field.name for field in fields(ConsumerSettings)})
@@ -99,7 +99,7 @@ def partitions_of_keys(kafka: Kafka, write: Any) -> dict[bytes | None, int]:
     return {record.key: record.partition for record in kafka.read(topic, 20)}
 
 
-def test_only_librdkafka_has_another_default_partitioner(kafka: Kafka) -> None:
+def test_only_librdkafka_has_a_different_default_partitioner(kafka: Kafka) -> None:
     def write_ours(topic: str, keys: list[str]) -> None:
         with blocking.Producer(bootstrap_servers=kafka.bootstrap) as producer:
             for key in keys:

@@ -34,7 +34,7 @@ def values(client: Any, *names: str) -> list[object]:
     return [getattr(cluster_of(client).settings, name) for name in names]
 
 
-def test_each_client_takes_its_own_settings_from_a_file(file: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_each_client_reads_its_own_settings_from_a_file(file: Path, caplog: pytest.LogCaptureFixture) -> None:
     assert values(Producer(properties=file), "acks", "linger_ms", "enable_idempotence") == [1, 20, False]
     assert values(
         Consumer("vitals", properties=str(file)), "auto_offset_reset", "partition_assignment_strategy"
@@ -43,28 +43,28 @@ def test_each_client_takes_its_own_settings_from_a_file(file: Path, caplog: pyte
     assert not caplog.text
 
 
-def test_keyword_arguments_have_priority(file: Path) -> None:
+def test_keyword_arguments_take_precedence(file: Path) -> None:
     producer = Producer(properties=file, linger_ms=1, sasl_password="new")
     assert values(producer, "linger_ms", "sasl_username", "sasl_password") == [1, "ana", "new"]
 
 
-def test_variables_are_properties(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_environment_variables_map_to_properties(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("WARD_LINGER_MS", "7")
     monkeypatch.setenv("WARD_HOME", "/opt/kafka")
     assert environment_properties("WARD_") == {"linger.ms": "7"}
 
 
-def test_an_unknown_property_is_named_in_a_warning(caplog: pytest.LogCaptureFixture) -> None:
+def test_an_unknown_property_triggers_a_warning(caplog: pytest.LogCaptureFixture) -> None:
     Producer(properties={"metrics.num.samples": "2"})
     assert caplog.messages == ["The client ignores these settings: ['metrics.num.samples']"]
 
 
-def test_a_misspelt_property_is_refused() -> None:
+def test_a_misspelled_property_is_rejected() -> None:
     with pytest.raises(ValueError, match=r"Did you mean security\.protocol"):
         Producer(properties={"securty.protocol": "SSL"})
 
 
-def test_an_invalid_value_is_refused() -> None:
+def test_an_invalid_value_is_rejected() -> None:
     with pytest.raises(ValueError, match=r"Invalid value soon for configuration linger\.ms"):
         Producer(properties={"linger.ms": "soon"})
 
@@ -78,12 +78,12 @@ def test_an_invalid_value_is_refused() -> None:
         {"properties": {"sasl.mechanism": "PLAIN"}},
     ],
 )
-def test_security_settings_that_the_protocol_does_not_use_are_refused(settings: dict[str, Any]) -> None:
+def test_security_settings_that_the_protocol_does_not_use_are_rejected(settings: dict[str, Any]) -> None:
     with pytest.raises(ValueError, match="has no effect with security_protocol"):
         Admin(**settings)
 
 
-def test_a_mapping_can_have_lists_and_none() -> None:
+def test_a_mapping_can_contain_lists_and_none() -> None:
     consumer = Consumer("vitals", properties={"bootstrap.servers": ["a:1", "b:2"], "group.id": None})
     assert values(consumer, "addresses", "group_id") == [[("a", 1), ("b", 2)], None]
 

@@ -32,20 +32,20 @@ def public_functions() -> Iterator[tuple[str, Any]]:
 
 
 @pytest.mark.parametrize("class_", [*CLIENTS, streams.App])
-def test_the_signature_of_a_client_has_its_settings(class_: type) -> None:
+def test_a_client_signature_includes_its_settings(class_: type) -> None:
     parameters = inspect.signature(class_).parameters
     assert "settings" not in parameters
     assert parameters["request_timeout_ms"].default == 30_000
 
 
 @pytest.mark.parametrize("class_", [Admin, blocking.Admin])
-def test_methods_of_admin_show_their_name_and_result(class_: Any) -> None:
+def test_admin_methods_expose_their_name_and_return_type(class_: Any) -> None:
     assert inspect.signature(class_.create_topic).return_annotation is None
     assert class_.remove_group_members.__name__ == "remove_group_members"
     assert "cluster" not in inspect.signature(class_.list_groups).parameters
 
 
-def test_a_mock_accepts_valid_calls_and_refuses_others() -> None:
+def test_a_mock_accepts_valid_calls_and_rejects_invalid_ones() -> None:
     admin = create_autospec(blocking.Admin)(bootstrap_servers="localhost:9092")
     admin.delete_topics(["vitals"])
     create_autospec(blocking.Producer)(linger_ms=1).enqueue("vitals", "72", key="ana")
@@ -53,7 +53,7 @@ def test_a_mock_accepts_valid_calls_and_refuses_others() -> None:
         admin.delete_topics()
 
 
-def test_a_duration_as_a_number_is_in_milliseconds_and_says_so() -> None:
+def test_numeric_duration_parameters_are_named_in_milliseconds() -> None:
     is_time = re.compile(r"_s$|seconds|timeout|interval|delay|duration|period").search
     assert not [
         f"{function}({name})"

@@ -1,4 +1,4 @@
-"""Wrong arguments are refused at once, with a message that says what is right."""
+"""Tests that invalid arguments are rejected immediately, with a message that says what is expected."""
 
 from typing import Any
 
@@ -18,25 +18,25 @@ from tests.client.running import run
         ({"sasl_password": b"secret"}, r"sasl_password must be str \| None, not bytes\.$"),
     ],
 )
-def test_a_setting_of_a_wrong_type_is_refused(settings: dict[str, Any], message: str) -> None:
+def test_a_setting_of_the_wrong_type_is_rejected(settings: dict[str, Any], message: str) -> None:
     with pytest.raises(TypeError, match=message):
         Producer(**settings)
 
 
-def test_idempotence_that_other_settings_prevent_is_refused() -> None:
+def test_idempotence_with_conflicting_settings_is_rejected() -> None:
     with pytest.raises(ValueError, match="requires acks='all' and retries above 0"):
         Producer(acks=1, enable_idempotence=True)
     Producer(acks=1)
 
 
-def test_settings_need_names() -> None:
+def test_settings_are_keyword_only() -> None:
     create: Any = Producer  # a type checker finds this mistake
     with pytest.raises(TypeError, match=r'For example: Producer\(bootstrap_servers="localhost:9092"\)'):
         create("localhost:9092")
 
 
 @pytest.mark.parametrize("headers", [{"source": 3}, ("id", "42"), [(b"source", b"ward")]])
-def test_headers_of_wrong_types_are_refused(ottla_servers: str, topic: str, headers: Any) -> None:
+def test_headers_of_the_wrong_type_are_rejected(ottla_servers: str, topic: str, headers: Any) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=ottla_servers) as producer:
             await producer.send(topic, "72", headers=[("source", b"ward"), ("empty", None)])
@@ -46,7 +46,7 @@ def test_headers_of_wrong_types_are_refused(ottla_servers: str, topic: str, head
     run(work)
 
 
-def test_a_consumer_refuses_wrong_topics_and_partitions() -> None:
+def test_a_consumer_rejects_invalid_topics_and_partitions() -> None:
     create: Any = Consumer
     with pytest.raises(TypeError, match=r"topics must be .*, not list with bytes"):
         create([b"vitals"])

@@ -1,4 +1,4 @@
-"""The garbage collector can end a generator, and so its `with` block, in the clients' background thread."""
+"""Tests for generators whose `with` block the garbage collector exits on the clients' background thread."""
 
 from collections.abc import Callable, Generator
 from functools import partial
@@ -13,7 +13,7 @@ from tests.support.waiting import wait_until
 
 
 @pytest.mark.parametrize("create", [Admin, Producer, partial(Consumer, ())])
-def test_a_client_closes_if_its_block_ends_in_the_background_thread(
+def test_a_client_closes_if_its_with_block_exits_on_the_background_thread(
     ottla_servers: str, create: Callable[..., Any]
 ) -> None:
     def using() -> Generator[Any, None, None]:

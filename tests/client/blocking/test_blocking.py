@@ -68,9 +68,7 @@ def test_after_an_exception_the_polled_records_are_read_again(ottla_servers: str
         assert next(consumer).value == b"1"
 
 
-def test_a_slow_iteration_takes_part_in_rebalances_and_repeats_nothing(
-    ottla_servers: str, topic: str
-) -> None:
+def test_slow_iteration_takes_part_in_rebalances_without_duplicates(ottla_servers: str, topic: str) -> None:
     def member() -> Consumer[bytes | None, bytes | None]:
         return Consumer(
             topic,
@@ -107,7 +105,7 @@ def test_max_poll_records_limits_a_poll(ottla_servers: str, topic: str) -> None:
         assert max(len(consumer.poll()) for _ in range(4)) == 2
 
 
-def test_a_signal_ends_the_processing_after_the_current_records(ottla_servers: str, topic: str) -> None:
+def test_a_signal_stops_processing_after_the_current_records(ottla_servers: str, topic: str) -> None:
     done: list[bytes | None] = []
 
     def handle(record: ConsumerRecord[bytes | None, bytes | None]) -> None:

@@ -1,4 +1,4 @@
-"""Blocking clients among threads, child processes and signals."""
+"""Tests for blocking clients with threads, child processes and signals."""
 
 import subprocess
 import sys
@@ -36,7 +36,7 @@ multiprocessing.get_context("fork").Process(target=write).start()
 
 
 @pytest.mark.parametrize("importer", ["parent", "child"])
-def test_a_child_of_multiprocessing_writes_its_records_before_it_ends(
+def test_a_multiprocessing_child_flushes_its_records_before_exiting(
     ottla_servers: str, topic: str, importer: str
 ) -> None:
     output_of(CHILD, ottla_servers, topic, importer)
@@ -58,7 +58,7 @@ print(len(set(ThreadPoolExecutor(8).map(first_use, range(8)))))
 """
 
 
-def test_threads_that_start_at_the_same_time_get_one_event_loop() -> None:
+def test_threads_that_start_concurrently_share_one_event_loop() -> None:
     assert output_of(THREADS) == "1"
 
 
@@ -82,7 +82,7 @@ with Consumer(topic, bootstrap_servers=servers, auto_offset_reset="earliest") as
 """
 
 
-def test_a_forked_process_gets_no_queued_records(ottla_servers: str, topic: str) -> None:
+def test_a_forked_process_does_not_inherit_queued_records(ottla_servers: str, topic: str) -> None:
     assert "can't be used after a fork" in output_of(FORK, ottla_servers, topic)
 
 
@@ -109,7 +109,7 @@ with Producer(bootstrap_servers=servers, transactional_id=topic) as producer:
 """
 
 
-def test_a_transaction_has_ended_when_its_block_raises_keyboard_interrupt(
+def test_a_transaction_is_finished_when_keyboard_interrupt_leaves_its_block(
     ottla_servers: str, topic: str
 ) -> None:
     states = output_of(INTERRUPTS, ottla_servers, topic).split()

@@ -1,4 +1,4 @@
-"""The blocking producer writes what the caller passed, in the order of the calls."""
+"""Tests that the blocking producer writes exactly what the caller passed, in call order."""
 
 import itertools
 import os
@@ -16,7 +16,7 @@ from tests.support.waiting import wait_until
 pytestmark = pytest.mark.integration
 
 
-def test_enqueue_writes_the_value_at_the_time_of_the_call(ottla_servers: str, topic: str) -> None:
+def test_enqueue_captures_the_value_at_call_time(ottla_servers: str, topic: str) -> None:
     doses, dose = Topic(topic, value=dict), {}
     headers: list[tuple[str, bytes | None]] = []
     with Producer(bootstrap_servers=ottla_servers) as producer:
@@ -38,7 +38,9 @@ def test_send_does_not_overtake_enqueued_records(ottla_servers: str, topic: str)
         assert producer.send(topic, "3", key="ana").offset == 2
 
 
-def test_enqueue_itself_refuses_wrong_arguments_and_a_closed_producer(ottla_servers: str, topic: str) -> None:
+def test_enqueue_raises_immediately_on_invalid_arguments_or_a_closed_producer(
+    ottla_servers: str, topic: str
+) -> None:
     with Producer(bootstrap_servers=ottla_servers) as producer, pytest.raises(ValueError, match="since 1970"):
         producer.enqueue(topic, "1", timestamp_ms=-5)
     with pytest.raises(RuntimeError, match="The producer is closed"):
@@ -62,7 +64,7 @@ def test_flush_returns_while_records_keep_arriving(ottla_servers: str, topic: st
             is_flushed.set()
 
 
-def test_enqueue_itself_refuses_a_record_that_is_too_large(ottla_servers: str, topic: str) -> None:
+def test_enqueue_rejects_an_oversized_record_immediately(ottla_servers: str, topic: str) -> None:
     with Producer(bootstrap_servers=ottla_servers) as producer:
         producer.enqueue(topic, "small")
         with pytest.raises(RecordTooLarge):
@@ -70,7 +72,7 @@ def test_enqueue_itself_refuses_a_record_that_is_too_large(ottla_servers: str, t
         assert producer.send(topic, "small").offset == 1
 
 
-def test_close_writes_exactly_the_records_that_other_threads_could_enqueue(
+def test_close_writes_exactly_the_records_that_other_threads_managed_to_enqueue(
     ottla_servers: str, topic: str
 ) -> None:
     def write_until_closed(key: str) -> int:
@@ -117,13 +119,11 @@ def errors_of(program: str, *arguments: str) -> str:
     return subprocess.run(command, env=environment, capture_output=True, text=True, check=True).stderr
 
 
-def test_a_producer_that_is_never_closed_writes_its_records_at_exit(ottla_servers: str, topic: str) -> None:
+def test_an_unclosed_producer_flushes_its_records_at_exit(ottla_servers: str, topic: str) -> None:
     assert errors_of(BLOCKING, ottla_servers, topic) == ""
     with Producer(bootstrap_servers=ottla_servers) as producer:
         assert producer.send(topic, "last").offset == 100
 
 
-def test_an_asyncio_producer_that_is_never_closed_warns_of_lost_records(
-    ottla_servers: str, topic: str
-) -> None:
+def test_an_unclosed_asyncio_producer_warns_about_lost_records(ottla_servers: str, topic: str) -> None:
     assert "A producer was not closed, and records were lost" in errors_of(ASYNCIO, ottla_servers, topic)

@@ -1,4 +1,4 @@
-"""`read_topic` returns the committed records of a topic as rows, and ends by itself."""
+"""Tests that `read_topic` returns a topic's committed records as rows and then stops."""
 
 import json
 from dataclasses import make_dataclass
@@ -59,13 +59,13 @@ def prefix(schema: ResolvedSchema) -> bytes:
     return id_prefix(REGISTRY.register_blocking(uuid4().hex, schema).number)
 
 
-def test_a_row_has_the_fields_of_the_value_and_the_position_of_the_record(bootstrap: str) -> None:
+def test_a_row_contains_the_value_fields_and_the_record_position(bootstrap: str) -> None:
     assert rows(bootstrap, written(bootstrap, b'{"pulse": 72}')) == [
         {"pulse": 72, "_key": "ana", "_timestamp": NOON, "_partition": 0, "_offset": 0}
     ]
 
 
-def test_values_without_fields_have_one_column(bootstrap: str) -> None:
+def test_scalar_values_produce_a_single_column(bootstrap: str) -> None:
     values = b"{text", b"[1]", b"\xff", bytes(8), None
     expected = [{"value": "{text"}, {"value": [1]}, {"value": b"\xff"}, {"value": bytes(8)}, {}]
     assert list(map(fields, rows(bootstrap, written(bootstrap, *values)))) == expected
@@ -80,12 +80,12 @@ def test_values_without_fields_have_one_column(bootstrap: str) -> None:
         ({"offset": 99}, []),
     ],
 )
-def test_the_rows_start_at_a_time_or_an_offset(bootstrap: str, start: Any, values: list[str]) -> None:
+def test_rows_can_start_at_a_timestamp_or_an_offset(bootstrap: str, start: Any, values: list[str]) -> None:
     topic = written(bootstrap, *(b"%d" % number for number in range(5)))
     assert [row["value"] for row in rows(bootstrap, topic, **start)] == values
 
 
-def test_the_read_ends_although_records_are_aborted_or_still_arrive(bootstrap: str) -> None:
+def test_the_read_finishes_despite_aborted_or_newly_arriving_records(bootstrap: str) -> None:
     topic = written(bootstrap, b"first")
     with Producer(bootstrap_servers=bootstrap, transactional_id=topic) as producer:
         producer.begin_transaction()
@@ -114,7 +114,7 @@ def test_each_record_is_decoded_with_the_logical_types_of_its_own_schema(bootstr
 
 
 @pytest.mark.integration
-def test_a_protobuf_message_has_the_types_of_python(bootstrap: str) -> None:
+def test_protobuf_fields_are_converted_to_python_types(bootstrap: str) -> None:
     schema = ResolvedSchema("PROTOBUF", PROTOBUF)
     given = {"number": 5, "bed": 7, "pulses": [72], "earlier": {"may": "URGENT"}}
     times = {"at": NOON.isoformat(), "born": {"year": 1990, "month": 5, "day": 4}}
@@ -151,7 +151,7 @@ def test_a_record_with_a_schema_needs_its_registry(
         rows(bootstrap, written(bootstrap, id_prefix(7) + b"\2"), registry=registry)
 
 
-def test_the_error_for_a_missing_topic_names_it(bootstrap: str) -> None:
+def test_the_error_for_a_missing_topic_includes_its_name(bootstrap: str) -> None:
     topic = uuid4().hex
     with pytest.raises(UnknownTopicOrPartition, match=topic):
         read_topic(topic, bootstrap_servers=bootstrap)

@@ -1,4 +1,4 @@
-"""A signal handler can call a blocking client, whatever the thread that it interrupts is doing."""
+"""Tests that a signal handler can call a blocking client, whatever the interrupted thread is doing."""
 
 import subprocess
 import sys
@@ -46,7 +46,7 @@ with (
         ("producer.flush()", "None"),
     ],
 )
-def test_a_handler_can_call_clients_at_each_step_of_a_call(
+def test_a_signal_handler_can_call_clients_at_any_point_during_a_call(
     ottla_servers: str, topic: str, work: str, expected: str
 ) -> None:
     command = [sys.executable, "-c", SCRIPT, ottla_servers, topic, work]
@@ -69,13 +69,13 @@ with Consumer(sys.argv[2], bootstrap_servers=sys.argv[1]) as consumer:
 """
 
 
-def test_a_poll_ends_after_a_slow_handler_has_closed_its_consumer(ottla_servers: str, topic: str) -> None:
+def test_poll_raises_after_a_slow_signal_handler_closes_its_consumer(ottla_servers: str, topic: str) -> None:
     command = [sys.executable, "-c", SLOW_HANDLER, ottla_servers, topic]
     ended = subprocess.run(command, capture_output=True, text=True, timeout=30, check=False)
     assert "The consumer is closed." in ended.stderr
 
 
-def test_flush_waits_for_callbacks_after_ctrl_c_at_each_of_its_steps(ottla_servers: str, topic: str) -> None:
+def test_flush_waits_for_callbacks_after_ctrl_c_at_any_point(ottla_servers: str, topic: str) -> None:
     steps_left = 0
 
     def interrupt(frame: object, event: str, argument: object) -> None:

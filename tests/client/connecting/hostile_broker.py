@@ -1,4 +1,4 @@
-"""A server that speaks Kafka's protocol, until a test lets it misbehave."""
+"""A fake Kafka broker that tests can make misbehave."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping

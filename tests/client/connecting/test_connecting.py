@@ -1,4 +1,4 @@
-"""A client that can't connect says why, and what to do."""
+"""Tests that a client that cannot connect explains why and what to do."""
 
 import asyncio
 from contextlib import ExitStack
@@ -27,7 +27,7 @@ def error_of(client: Producer | Consumer) -> str:
     return asyncio.run(start())
 
 
-def test_a_port_without_a_listener_is_named() -> None:
+def test_a_closed_port_is_reported() -> None:
     (port,) = free_ports(1)
     client = Producer(bootstrap_servers=f"127.0.0.1:{port}", socket_connection_setup_timeout_ms=200)
     assert error_of(client) == (
@@ -36,14 +36,14 @@ def test_a_port_without_a_listener_is_named() -> None:
     )
 
 
-def test_the_port_of_a_controller_is_recognized(tmp_path: Path) -> None:
+def test_a_controller_port_is_recognized(tmp_path: Path) -> None:
     port, controller_port = free_ports(2)
     with ottla_node(tmp_path, port=port, overrides=both_listeners(port, controller_port)):
         message = error_of(Producer(bootstrap_servers=f"127.0.0.1:{controller_port}"))
     assert message.endswith("It is probably a controller. Clients connect to brokers.")
 
 
-def test_an_advertised_address_that_cannot_be_reached_is_named() -> None:
+def test_an_unreachable_advertised_address_is_reported() -> None:
     with broker(advertised_listeners="PLAINTEXT://unknown.invalid:9092") as running:
         client = Consumer("t", bootstrap_servers=running.bootstrap, socket_connection_setup_timeout_ms=500)
         message = error_of(client)
@@ -65,17 +65,17 @@ def test_a_consumer_is_ready_only_while_a_broker_is_connected() -> None:
     run(work)
 
 
-def test_an_address_without_a_port_is_refused_at_once() -> None:
+def test_an_address_without_a_port_is_rejected_immediately() -> None:
     with pytest.raises(ValueError, match="a value that is not an address like 'localhost:9092'"):
         Producer(bootstrap_servers="localhost")
 
 
-def test_a_misspelt_setting_is_corrected() -> None:
+def test_a_misspelled_setting_gets_a_suggestion() -> None:
     with pytest.raises(TypeError, match=r"Unknown setting 'linger\.ms'\. Did you mean linger_ms"):
         Producer(**{"linger.ms": 5})  # type: ignore[arg-type]
 
 
-def test_a_client_finds_a_cluster_that_replaces_its_own(topic: str) -> None:
+def test_a_client_connects_to_a_replacement_cluster(topic: str) -> None:
     """The new cluster has another id, and is at another bootstrap server."""
 
     async def work() -> None:

@@ -1,4 +1,4 @@
-"""Clients log in again before their login expires, and outlast a time in which it is refused."""
+"""Tests that clients reauthenticate before a session expires and survive temporary rejections."""
 
 import asyncio
 from collections.abc import Iterator
@@ -60,7 +60,7 @@ async def let_login_expire(consumer: Consumer | ShareConsumer[Any, Any]) -> None
         (await cluster_of(consumer).channel(Node(node))).valid_until_s = 0
 
 
-def test_a_share_consumer_keeps_its_records_when_it_logs_in_again(
+def test_a_share_consumer_keeps_its_records_when_it_reauthenticates(
     servers: tuple[str, str], topic: str
 ) -> None:
     async def work() -> None:
@@ -76,7 +76,7 @@ def test_a_share_consumer_keeps_its_records_when_it_logs_in_again(
 
 
 @pytest.mark.parametrize("shares", [False, True])
-def test_a_consumer_reads_on_when_its_login_is_accepted_again(
+def test_a_consumer_resumes_once_authentication_succeeds_again(
     servers: tuple[str, str], topic: str, *, shares: bool
 ) -> None:
     async def work() -> None:

@@ -1,4 +1,4 @@
-"""A connection that only calls a coordinator, like the heartbeats of Streams. The time is simulated."""
+"""Tests for connections that only call a coordinator, like Streams heartbeats, in simulated time."""
 
 import asyncio
 from contextlib import suppress
@@ -11,7 +11,7 @@ from ottla.sim.cluster.members import CLIENT_PORT, create_cluster
 from ottla.sim.world import SimWorld
 
 
-def test_a_client_that_only_calls_a_coordinator_knows_the_cluster_id_and_all_brokers() -> None:
+def test_a_coordinator_only_client_learns_the_cluster_id_and_all_brokers() -> None:
     world = SimWorld(seed=1)
     members = create_cluster(world, controllers=1, brokers=3, settings={})
 

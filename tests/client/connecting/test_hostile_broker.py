@@ -1,4 +1,4 @@
-"""A broker that breaks the protocol costs a client little memory and time, and ends in a clear error."""
+"""Tests that a broker that violates the protocol causes a clear error and wastes little time or memory."""
 
 import asyncio
 import gzip
@@ -92,7 +92,7 @@ def check_all(
 
 
 @pytest.mark.parametrize("request_class", [ApiVersionsRequest, MetadataRequest])
-def test_a_client_cannot_start(request_class: type[Message]) -> None:
+def test_client_startup_fails(request_class: type[Message]) -> None:
     async def check(address: str) -> None:
         with pytest.raises(ApiError, match=r"No connection to 127\.0\.0\.1"):
             await Producer(
@@ -103,7 +103,7 @@ def test_a_client_cannot_start(request_class: type[Message]) -> None:
 
 
 @pytest.mark.parametrize("leader", [-1, 1, 7])
-def test_a_record_fails_in_time(leader: int) -> None:
+def test_a_record_fails_within_its_timeout(leader: int) -> None:
     async def check(address: str) -> None:
         async with Producer(
             bootstrap_servers=address, enable_idempotence=False, delivery_timeout_ms=700, **FAST
@@ -114,7 +114,7 @@ def test_a_record_fails_in_time(leader: int) -> None:
     check_all(ProduceRequest, BROKEN if leader == 1 else BROKEN[:1], check, leader=leader)
 
 
-def test_a_call_ends_in_time_without_a_coordinator() -> None:
+def test_a_call_times_out_without_a_coordinator() -> None:
     async def check(address: str) -> None:
         async with Admin(bootstrap_servers=address, **FAST) as admin:
             with pytest.raises((ApiError, CallTimedOut)):
@@ -124,7 +124,7 @@ def test_a_call_ends_in_time_without_a_coordinator() -> None:
 
 
 @pytest.mark.parametrize("request_class", [FindCoordinatorRequest, ListOffsetsRequest, FetchRequest])
-def test_a_consumer_tries_again(request_class: type[Message]) -> None:
+def test_a_consumer_retries(request_class: type[Message]) -> None:
     async def check(address: str) -> None:
         group = "g" if request_class is FindCoordinatorRequest else None
         settings = FAST | {"socket_connection_setup_timeout_ms": 10_000}  # connecting must succeed
@@ -136,7 +136,7 @@ def test_a_consumer_tries_again(request_class: type[Message]) -> None:
     check_all(request_class, BROKEN, check, {ListOffsetsRequest: START})
 
 
-def test_damaged_records_are_an_error_until_the_application_seeks() -> None:
+def test_corrupt_records_raise_an_error_until_the_application_seeks() -> None:
     bomb = gzip.compress(bytes(70_000_000))
     damaged = [
         fetched(bytes(200)),
@@ -167,7 +167,7 @@ def fetched(records: bytes) -> FetchResponse:
     return FetchResponse(responses=[FetchableTopicResponse(topic_id=TOPIC_ID, partitions=[data])])
 
 
-def test_a_missing_permission_is_an_error_at_once() -> None:
+def test_an_authorization_error_is_raised_immediately() -> None:
     refused = Coordinator(key="g", error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED, error_message=None)
 
     async def check(address: str) -> None:
@@ -179,7 +179,7 @@ def test_a_missing_permission_is_an_error_at_once() -> None:
     check_all(FindCoordinatorRequest, [FindCoordinatorResponse(coordinators=[refused])], check)
 
 
-def test_a_consumer_tries_again_while_brokers_send_it_to_the_bootstrap_servers() -> None:
+def test_a_consumer_keeps_retrying_while_brokers_require_a_rebootstrap() -> None:
     async def work() -> None:
         replies: dict[type[Message], Reply] = {ListOffsetsRequest: START}
         async with (

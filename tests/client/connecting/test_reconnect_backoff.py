@@ -1,4 +1,4 @@
-"""The back-off between connections runs from the last failure, not from the next call."""
+"""Tests that the reconnect backoff is measured from the last failure, not from the next call."""
 
 import asyncio
 

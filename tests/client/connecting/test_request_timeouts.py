@@ -1,4 +1,4 @@
-"""No response overtakes a missing one, so the timeout of a request closes its connection."""
+"""Tests that a request timeout closes the connection, because responses must arrive in order."""
 
 import asyncio
 
@@ -18,7 +18,7 @@ async def _send_and_cancel(channel: Channel, timeout_s: float) -> None:
     await asyncio.wait([caller])
 
 
-def test_a_missing_response_closes_the_connection_also_if_its_caller_has_left() -> None:
+def test_a_missing_response_closes_the_connection_even_if_the_caller_gave_up() -> None:
     async def live() -> None:
         async with hostile_broker({MetadataRequest: b""}) as address:
             host, port = address.split(":")
@@ -33,7 +33,7 @@ def test_a_missing_response_closes_the_connection_also_if_its_caller_has_left() 
     run(live)
 
 
-def test_a_response_whose_caller_has_left_keeps_the_connection_open() -> None:
+def test_a_response_to_an_abandoned_request_keeps_the_connection_open() -> None:
     world = SimWorld(1)
     machine = single_node(world, {})
 

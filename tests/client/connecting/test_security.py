@@ -48,7 +48,7 @@ def test_a_client_authenticates(node: Secured, topic: str, mechanism: str) -> No
     run(work)
 
 
-def test_a_client_has_a_certificate(node: Secured, topic: str) -> None:
+def test_a_client_authenticates_with_a_certificate(node: Secured, topic: str) -> None:
     async def work() -> None:
         async with Producer(
             bootstrap_servers=node.tls,
@@ -74,25 +74,25 @@ def error_of(**settings: Any) -> str:
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS[:3])
-def test_a_wrong_password_is_an_error_at_once(node: Secured, mechanism: str) -> None:
+def test_a_wrong_password_fails_immediately(node: Secured, mechanism: str) -> None:
     wrong = {**credentials(mechanism, node), "sasl_password": "wrong"}
     message = error_of(bootstrap_servers=node.sasl, security_protocol="SASL_SSL", **node.trust, **wrong)
     assert message.startswith("Authentication failed")
 
 
-def test_an_unknown_authority_is_an_error_at_once(node: Secured) -> None:
+def test_an_untrusted_ca_fails_immediately(node: Secured) -> None:
     message = error_of(
         bootstrap_servers=node.sasl, security_protocol="SASL_SSL", **credentials("PLAIN", node)
     )
     assert message.startswith(f"The certificate of {node.sasl} is not trusted: ")
 
 
-def test_a_client_without_encryption_learns_that_the_node_wants_it(node: Secured) -> None:
+def test_the_error_for_a_plaintext_client_explains_that_tls_is_required(node: Secured) -> None:
     message = error_of(bootstrap_servers=node.sasl, socket_connection_setup_timeout_ms=500)
     assert "it uses TLS. Set security.protocol=SSL (or SASL_SSL) for the client." in message
 
 
-def test_a_missing_password_is_named() -> None:
+def test_a_missing_password_is_reported() -> None:
     with pytest.raises(ValueError, match=r"sasl_password is missing\. PLAIN requires it\."):
         Producer(security_protocol="SASL_SSL", sasl_mechanism="PLAIN", sasl_username="ana")
 
@@ -119,7 +119,7 @@ def token_settings(node: Secured) -> dict[str, Any]:
     }
 
 
-def test_clients_outlast_any_error_of_their_token_function(node: Secured, topic: str) -> None:
+def test_clients_survive_any_error_from_their_token_function(node: Secured, topic: str) -> None:
     failures: list[Exception] = []
 
     def token() -> str:
@@ -146,7 +146,7 @@ def test_clients_outlast_any_error_of_their_token_function(node: Secured, topic:
     run(work)
 
 
-def test_a_start_that_gets_no_token_says_so(node: Secured) -> None:
+def test_a_missing_token_is_reported_at_startup(node: Secured) -> None:
     def token() -> str:
         raise FileNotFoundError
 
@@ -157,7 +157,7 @@ def test_a_start_that_gets_no_token_says_so(node: Secured) -> None:
         run(producer.start)
 
 
-def test_a_token_function_with_async_is_refused(node: Secured) -> None:
+def test_an_async_token_function_is_rejected(node: Secured) -> None:
     async def token() -> str:
         return "token"
 

@@ -1,4 +1,4 @@
-"""With default settings, a consumer skips no record, gets no aborted one, and joins any kind of group."""
+"""Tests that a default consumer skips no records, hides aborted ones and joins either kind of group."""
 
 import re
 from collections.abc import Iterator
@@ -61,7 +61,7 @@ def test_a_new_group_starts_with_the_first_committed_record(bootstrap: str, topi
         ({"properties": {"heartbeat.interval.ms": "3000"}}, GroupType.CLASSIC),
     ],
 )
-def test_only_settings_of_the_classic_protocol_choose_it(
+def test_the_classic_protocol_is_chosen_only_if_classic_settings_are_given(
     bootstrap: str, topic: str, settings: dict[str, Any], expected: GroupType
 ) -> None:
     async def work() -> None:
@@ -70,12 +70,12 @@ def test_only_settings_of_the_classic_protocol_choose_it(
     run(work)
 
 
-def test_settings_of_both_protocols_are_refused() -> None:
+def test_mixing_settings_from_both_protocols_is_rejected() -> None:
     with pytest.raises(ValueError, match="group_remote_assignor can't be combined"):
         a_member("localhost:9092", "beds", group_remote_assignor="range", session_timeout_ms=10_000)
 
 
-def test_brokers_without_the_new_protocol_get_the_classic_one(topic: str) -> None:
+def test_a_consumer_falls_back_to_the_classic_protocol_on_older_brokers(topic: str) -> None:
     async def work() -> None:
         assert await joined_type(node.bootstrap, topic) is GroupType.CLASSIC
 
@@ -119,7 +119,7 @@ def test_a_consumer_shares_a_group_with_aiokafka(
     run(work)
 
 
-def test_a_consumer_of_two_topics_gets_the_same_partitions_of_each(bootstrap: str, topic: str) -> None:
+def test_a_consumer_gets_the_same_partition_numbers_from_two_topics(bootstrap: str, topic: str) -> None:
     topics = [topic, f"{topic}.other"]
 
     def numbers(member: Consumer, name: str) -> set[int]:
@@ -175,7 +175,7 @@ def test_with_latest_a_group_gets_the_first_record_of_a_new_topic(bootstrap: str
 
 
 @pytest.mark.parametrize("reset", ["earliest", "latest"])
-def test_a_deleted_position_is_reset_to_the_first_record_with_a_warning(
+def test_a_position_in_deleted_records_resets_to_the_earliest_offset_with_a_warning(
     bootstrap: str, topic: str, reset: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def work() -> None:

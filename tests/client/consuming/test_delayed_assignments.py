@@ -44,7 +44,7 @@ def test_a_member_sends_heartbeats_while_a_transaction_holds_its_offsets(servers
     run(work)
 
 
-def test_a_member_without_partitions_gets_those_of_a_recreated_topic(servers: str, topic: str) -> None:
+def test_a_member_without_partitions_is_assigned_a_recreated_topic(servers: str, topic: str) -> None:
     async def work() -> None:
         settings: dict[str, Any] = {"group_protocol": "consumer", "allow_auto_create_topics": False}
         async with Admin(bootstrap_servers=servers) as admin, AsyncExitStack() as stack:

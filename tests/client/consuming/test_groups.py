@@ -27,7 +27,7 @@ def group_member(groups: GroupBroker, topic: str, **settings: Any) -> Consumer:
     )
 
 
-def test_the_next_consumer_of_a_group_continues_after_the_last_processed_record(
+def test_the_next_consumer_in_a_group_resumes_after_the_last_processed_record(
     groups: GroupBroker, topic: str
 ) -> None:
     async def fail_at(value: bytes) -> None:
@@ -51,7 +51,7 @@ def test_the_next_consumer_of_a_group_continues_after_the_last_processed_record(
     run(work)
 
 
-def test_a_member_takes_over_the_partitions_of_one_that_leaves(groups: GroupBroker, topic: str) -> None:
+def test_a_member_takes_over_partitions_when_another_leaves(groups: GroupBroker, topic: str) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=groups.bootstrap) as producer:
             await producer.send(topic, b"first")
@@ -163,7 +163,7 @@ def test_the_coordinator_uses_the_chosen_remote_assignor(bootstrap: str, topic: 
     run(work)
 
 
-def test_an_unknown_remote_assignor_is_refused(bootstrap: str, topic: str) -> None:
+def test_an_unknown_remote_assignor_is_rejected(bootstrap: str, topic: str) -> None:
     async def work() -> None:
         async with group_member(
             GroupBroker(bootstrap, "consumer"), topic, group_remote_assignor="fair"
@@ -175,7 +175,9 @@ def test_an_unknown_remote_assignor_is_refused(bootstrap: str, topic: str) -> No
     assert refused.value.code is ErrorCode.UNSUPPORTED_ASSIGNOR
 
 
-def test_a_static_member_replaces_its_killed_process_at_once(groups: GroupBroker, topic: str) -> None:
+def test_a_restarted_static_member_replaces_its_killed_process_immediately(
+    groups: GroupBroker, topic: str
+) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=groups.bootstrap) as producer:
             await producer.send(topic, "72")

@@ -82,7 +82,7 @@ async def committed(servers: str, topic: str) -> int:
         return (await consumer.committed([partition])).get(partition, 0)
 
 
-def test_polls_that_time_out_while_a_schema_is_loaded_lose_no_record(ottla_servers: str, topic: str) -> None:
+def test_poll_timeouts_during_a_schema_lookup_lose_no_records(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, 20)
         serde, values = RemoteNumbers(), list[int]()
@@ -100,7 +100,7 @@ def test_polls_that_time_out_while_a_schema_is_loaded_lose_no_record(ottla_serve
 
 
 @pytest.mark.parametrize("reads_by", ["poll", "iteration"])
-def test_reading_on_after_a_registry_error_loses_no_record(
+def test_continuing_after_a_registry_error_loses_no_records(
     ottla_servers: str, topic: str, reads_by: str
 ) -> None:
     async def work() -> None:
@@ -121,7 +121,7 @@ def test_reading_on_after_a_registry_error_loses_no_record(
     run(work)
 
 
-def test_process_waits_for_a_registry_that_is_away(ottla_servers: str, topic: str) -> None:
+def test_process_waits_for_an_unavailable_registry(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, 20)
         serde, values = RemoteNumbers(), list[int]()
@@ -140,7 +140,7 @@ def test_process_waits_for_a_registry_that_is_away(ottla_servers: str, topic: st
     run(work)
 
 
-def test_process_can_be_stopped_while_the_registry_is_away(ottla_servers: str, topic: str) -> None:
+def test_process_can_be_stopped_while_the_registry_is_unavailable(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, 20)
         serde = RemoteNumbers()
@@ -155,7 +155,7 @@ def test_process_can_be_stopped_while_the_registry_is_away(ottla_servers: str, t
     run(work)
 
 
-def test_a_registry_error_of_a_handler_makes_no_dead_letter(ottla_servers: str, topic: str) -> None:
+def test_a_registry_error_in_a_handler_does_not_create_a_dead_letter(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async def handle(record: ConsumerRecord[Any, Any]) -> None:
             consumer.stop()
@@ -169,7 +169,7 @@ def test_a_registry_error_of_a_handler_makes_no_dead_letter(ottla_servers: str, 
     run(work)
 
 
-def test_a_listener_that_raises_commits_no_unread_record(ottla_servers: str, topic: str) -> None:
+def test_a_listener_error_does_not_commit_unread_records(ottla_servers: str, topic: str) -> None:
     class Failing(RebalanceListener):
         async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
             raise ZeroDivisionError
@@ -192,7 +192,7 @@ def test_a_listener_that_raises_commits_no_unread_record(ottla_servers: str, top
 
 
 @pytest.mark.parametrize("commits", [False, True])
-def test_close_commits_the_current_record_only_after_commit(
+def test_close_commits_the_current_record_only_after_an_explicit_commit(
     ottla_servers: str, topic: str, *, commits: bool
 ) -> None:
     async def work() -> None:
@@ -211,7 +211,7 @@ def test_close_commits_the_current_record_only_after_commit(
 
 
 @pytest.mark.parametrize("commits", [False, True])
-def test_a_blocking_close_commits_the_current_record_only_after_commit(
+def test_a_blocking_close_commits_the_current_record_only_after_an_explicit_commit(
     ottla_servers: str, topic: str, *, commits: bool
 ) -> None:
     asyncio.run(write(ottla_servers, topic, 5))
@@ -244,7 +244,7 @@ def test_the_record_of_a_cancelled_task_is_not_committed(ottla_servers: str, top
     run(work)
 
 
-def test_a_fenced_member_returns_no_fetched_record(ottla_servers: str, topic: str) -> None:
+def test_a_fenced_member_does_not_return_already_fetched_records(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, 300)
         settings: dict[str, Any] = member_settings(ottla_servers, topic) | {"group_instance_id": "ward"}
@@ -261,7 +261,7 @@ def test_a_fenced_member_returns_no_fetched_record(ottla_servers: str, topic: st
     run(work)
 
 
-def test_assigned_partitions_start_at_the_offsets_of_the_group(groups: GroupBroker, topic: str) -> None:
+def test_assigned_partitions_start_at_the_committed_group_offsets(groups: GroupBroker, topic: str) -> None:
     async def work() -> None:
         await write(groups.bootstrap, topic, 9)
         settings: dict[str, Any] = member_settings(groups.bootstrap, topic) | {
@@ -287,7 +287,7 @@ def test_assigned_partitions_start_at_the_offsets_of_the_group(groups: GroupBrok
     run(work)
 
 
-def test_polls_without_waiting_return_the_records(ottla_servers: str, topic: str) -> None:
+def test_non_blocking_polls_return_records(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, 1)
         async with Consumer(topic, **member_settings(ottla_servers, topic)) as consumer:
@@ -296,7 +296,7 @@ def test_polls_without_waiting_return_the_records(ottla_servers: str, topic: str
     run(work)
 
 
-def test_transactions_wait_for_a_registry_that_is_away(ottla_servers: str, topic: str) -> None:
+def test_transactions_wait_for_an_unavailable_registry(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, 20)
         serde, values = RemoteNumbers(), set[int]()
@@ -318,7 +318,7 @@ def test_transactions_wait_for_a_registry_that_is_away(ottla_servers: str, topic
     run(work)
 
 
-def test_an_automatic_commit_that_fails_is_logged(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_failed_auto_commit_is_logged(caplog: pytest.LogCaptureFixture) -> None:
     with ExitStack() as running:
         kafka = running.enter_context(broker())
         topic = kafka.topic()

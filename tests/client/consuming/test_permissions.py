@@ -1,4 +1,4 @@
-"""An error for a missing permission names the topic, because a service uses several."""
+"""Tests that authorization errors name the topic, because a service uses several."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -33,7 +33,7 @@ def topic_with_only(node: Kafka, operation: Operation) -> str:
 
 
 @pytest.mark.parametrize("class_", [Consumer, ShareConsumer])
-def test_a_consumer_names_the_topic_that_it_may_not_read(node: Kafka, class_: Any) -> None:
+def test_a_read_authorization_error_names_the_topic(node: Kafka, class_: Any) -> None:
     topic = topic_with_only(node, Operation.DESCRIBE)
     with (
         pytest.raises(AuthorizationFailed, match=topic),
@@ -42,7 +42,7 @@ def test_a_consumer_names_the_topic_that_it_may_not_read(node: Kafka, class_: An
         next(consumer)
 
 
-def test_a_consumer_names_the_dead_letter_topic_that_it_may_not_write(node: Kafka) -> None:
+def test_a_write_authorization_error_names_the_dead_letter_topic(node: Kafka) -> None:
     def fail(record: object) -> None:
         raise ValueError
 

@@ -1,4 +1,4 @@
-"""A consumer pauses partitions, and knows where it is in them."""
+"""Tests for pausing partitions and for a consumer's positions and lag."""
 
 import pytest
 
@@ -18,7 +18,7 @@ async def write(servers: str, topic: str) -> tuple[TopicPartition, TopicPartitio
     return TopicPartition(topic, 0), TopicPartition(topic, 1)
 
 
-def test_a_paused_partition_continues_later_with_its_next_record(bootstrap: str, topic: str) -> None:
+def test_a_paused_partition_resumes_at_its_next_record(bootstrap: str, topic: str) -> None:
     async def work() -> None:
         first, second = await write(bootstrap, topic)
         async with Consumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest") as consumer:
@@ -37,7 +37,7 @@ def test_a_paused_partition_continues_later_with_its_next_record(bootstrap: str,
     run(work)
 
 
-def test_offsets_and_lag_are_known(bootstrap: str, topic: str) -> None:
+def test_a_consumer_reports_offsets_and_lag(bootstrap: str, topic: str) -> None:
     async def work() -> None:
         first, second = await write(bootstrap, topic)
         async with Consumer(topic, bootstrap_servers=bootstrap, auto_offset_reset="earliest") as consumer:
@@ -51,7 +51,7 @@ def test_offsets_and_lag_are_known(bootstrap: str, topic: str) -> None:
     run(work)
 
 
-def test_a_partition_of_another_consumer_cannot_be_paused(ottla_servers: str) -> None:
+def test_a_partition_assigned_to_another_consumer_cannot_be_paused(ottla_servers: str) -> None:
     with pytest.raises(ValueError, match="This consumer is not assigned"):
         Consumer("t", bootstrap_servers=ottla_servers).pause([TopicPartition("t", 0)])
 

@@ -1,4 +1,4 @@
-"""Iteration over records without types. Its coroutine is compiled, and must behave like any other."""
+"""Tests that the compiled coroutine that iterates over raw records behaves like any other coroutine."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -27,7 +27,7 @@ def opened(wait: Callable[[], Coroutine[Any, Any, object]]) -> tuple[RecordQueue
     return queue, RawIterator(queue, wait)
 
 
-def test_records_come_in_order_and_the_last_one_is_not_handled() -> None:
+def test_records_arrive_in_order_and_the_latest_is_not_yet_marked_handled() -> None:
     async def read() -> list[int]:
         return [(await anext(records)).offset for _ in range(3)]
 
@@ -57,7 +57,7 @@ def test_a_cancelled_step_loses_no_record(has_started: bool) -> None:
     assert asyncio.run(read()) == 0
 
 
-def test_a_closed_queue_keeps_its_records_and_the_error_of_the_wait_is_raised() -> None:
+def test_a_closed_queue_keeps_its_records_and_propagates_the_wait_error() -> None:
     async def fail() -> None:
         raise RuntimeError("closed")
 

@@ -1,4 +1,4 @@
-"""A consumer is ready only when it has all that it needs, and otherwise says what is missing."""
+"""Tests that a consumer is ready only when it has everything it needs, and reports what is missing."""
 
 import asyncio
 import re
@@ -64,7 +64,7 @@ def test_a_consumer_waits_for_a_misspelt_topic(class_: Any, settings: dict[str, 
     simulate(test)
 
 
-def test_a_new_share_group_gets_a_record_that_is_written_as_soon_as_it_is_ready() -> None:
+def test_a_new_share_group_receives_a_record_written_right_after_it_is_ready() -> None:
     async def test(admin: Admin) -> None:
         async with (
             Producer(**SETTINGS) as producer,
@@ -82,7 +82,7 @@ def test_a_new_share_group_gets_a_record_that_is_written_as_soon_as_it_is_ready(
     simulate(test)
 
 
-def test_a_topic_that_the_consumer_creates_gives_one_warning(caplog: pytest.LogCaptureFixture) -> None:
+def test_an_auto_created_topic_logs_one_warning(caplog: pytest.LogCaptureFixture) -> None:
     async def test(admin: Admin) -> None:
         async with Consumer("ordres", **SETTINGS) as consumer:
             assert await health_of(consumer) == "running"
@@ -129,7 +129,7 @@ def test_a_new_member_waits_while_a_slow_one_holds_its_partition(protocol: Any) 
     simulate(test)
 
 
-def test_a_member_for_which_the_group_has_no_partition_is_ready() -> None:
+def test_a_member_with_no_assigned_partitions_is_ready() -> None:
     async def test(admin: Admin) -> None:
         members = [Consumer("orders", group_id="a", **SETTINGS) for _ in range(3)]
         async with members[0], members[1], members[2]:
@@ -152,7 +152,7 @@ def test_a_member_waits_for_offsets_in_an_open_transaction() -> None:
     simulate(test)
 
 
-def test_the_health_names_the_transaction_that_holds_a_consumer_up() -> None:
+def test_the_health_check_names_the_transaction_that_blocks_a_consumer() -> None:
     reason = "orders-0 is waiting at offset 1 for the open transaction of 'billing'."
 
     async def test(admin: Admin) -> None:

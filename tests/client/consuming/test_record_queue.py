@@ -55,7 +55,7 @@ def _interrupted_at(
     return ([record.offset for record in records], results[0]) if results else None
 
 
-def test_a_record_on_its_way_to_the_application_is_not_handled(read: Reader) -> None:
+def test_a_record_being_delivered_does_not_count_as_handled(read: Reader) -> None:
     assert {handled[VITALS].offset for _, handled in interleavings(read, RecordQueue.handled)} == {0}
 
 
@@ -64,7 +64,7 @@ def test_each_record_is_either_returned_or_fetched_again(read: Reader) -> None:
         assert offsets == list(range(position.offset))
 
 
-def test_a_queue_that_is_closed_and_idle_returns_nothing(read: Reader) -> None:
+def test_a_closed_idle_queue_returns_nothing(read: Reader) -> None:
     def close(queue: RecordQueue) -> bool:
         queue.set_open(is_open=False)
         return queue.is_idle
@@ -72,7 +72,7 @@ def test_a_queue_that_is_closed_and_idle_returns_nothing(read: Reader) -> None:
     assert not any(offsets and is_idle for offsets, is_idle in interleavings(read, close))
 
 
-def test_a_signal_handler_that_reads_gets_other_records(read: Reader) -> None:
+def test_a_read_from_a_signal_handler_returns_different_records(read: Reader) -> None:
     for offsets, others in interleavings(read, read):
         both = sorted(offsets + [record.offset for record in others])
         assert both == list(range(len(both)))

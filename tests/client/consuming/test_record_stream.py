@@ -1,4 +1,4 @@
-"""Fetched records on their way to the application."""
+"""Tests for delivering fetched records to the application."""
 
 import asyncio
 

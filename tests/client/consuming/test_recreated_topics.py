@@ -1,4 +1,4 @@
-"""Offsets of a deleted topic mean nothing in a new topic with the same name."""
+"""Tests that a deleted topic's offsets are not applied to a new topic with the same name."""
 
 import re
 from contextlib import suppress
@@ -15,7 +15,7 @@ from tests.support.waiting import wait_until_async
 
 
 @pytest.mark.parametrize("has_group", [False, True])
-def test_a_recreated_topic_is_read_from_where_auto_offset_reset_says(
+def test_a_recreated_topic_is_read_according_to_auto_offset_reset(
     ottla_servers: str, topic: str, *, has_group: bool
 ) -> None:
     async def create(admin: Admin, values: list[bytes]) -> None:
@@ -54,7 +54,7 @@ def test_a_recreated_topic_is_read_from_where_auto_offset_reset_says(
     run(work)
 
 
-def test_a_pattern_without_a_group_forgets_a_deleted_topic(ottla_servers: str, topic: str) -> None:
+def test_a_groupless_pattern_subscription_drops_a_deleted_topic(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, 1)
         pattern = re.compile(re.escape(topic))
@@ -76,7 +76,9 @@ def test_a_pattern_without_a_group_forgets_a_deleted_topic(ottla_servers: str, t
     run(work)
 
 
-def test_an_offset_of_a_deleted_topic_does_not_reach_its_successor(bootstrap: str, topic: str) -> None:
+def test_an_offset_from_a_deleted_topic_is_not_committed_to_the_recreated_topic(
+    bootstrap: str, topic: str
+) -> None:
     async def work() -> None:
         await write(bootstrap, topic, 9)
         partition = TopicPartition(topic, 0)

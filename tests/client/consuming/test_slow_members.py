@@ -46,7 +46,7 @@ async def be_replaced(slow: Consumer, groups: GroupBroker, topic: str) -> None:
         await other.commit()
 
 
-def test_the_offsets_of_a_member_that_has_left_are_refused(groups: GroupBroker, topic: str) -> None:
+def test_offsets_from_a_departed_member_are_rejected(groups: GroupBroker, topic: str) -> None:
     async def work() -> None:
         await write(groups, topic, b"first")
         async with (
@@ -62,7 +62,7 @@ def test_the_offsets_of_a_member_that_has_left_are_refused(groups: GroupBroker, 
     run(work)
 
 
-def test_a_slow_service_continues_after_the_records_that_another_member_has_processed(
+def test_a_slow_service_resumes_after_the_records_that_another_member_processed(
     groups: GroupBroker, topic: str
 ) -> None:
     handled: list[bytes | None] = []
@@ -91,9 +91,7 @@ def test_a_slow_service_continues_after_the_records_that_another_member_has_proc
     assert handled == [b"first", b"second"]
 
 
-def test_a_member_that_has_left_cannot_commit_when_its_group_is_empty(
-    groups: GroupBroker, topic: str
-) -> None:
+def test_a_departed_member_cannot_commit_to_an_empty_group(groups: GroupBroker, topic: str) -> None:
     async def work() -> None:
         await write(groups, topic, b"first")
         async with a_member(groups, topic, max_poll_interval_ms=300) as slow:
@@ -105,7 +103,7 @@ def test_a_member_that_has_left_cannot_commit_when_its_group_is_empty(
     run(work)
 
 
-def test_a_refused_commit_in_a_handler_is_no_failure_of_its_record(groups: GroupBroker, topic: str) -> None:
+def test_a_rejected_commit_in_a_handler_does_not_fail_the_record(groups: GroupBroker, topic: str) -> None:
     async def work() -> None:
         async def handle(record: RawRecord) -> None:
             leave_during_slow_calls(slow)

@@ -1,4 +1,4 @@
-"""A consumer that is used in an unusual way raises a clear error, and loses no record."""
+"""Tests that unusual consumer usage raises a clear error and loses no records."""
 
 import asyncio
 from typing import Any
@@ -38,7 +38,7 @@ async def write(servers: str, topic: str, count: int) -> Topic[bytes | None, int
     return numbers
 
 
-def test_a_consumer_without_async_with_is_an_error(ottla_servers: str, topic: str) -> None:
+def test_using_a_consumer_without_async_with_is_an_error(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         with pytest.raises(RuntimeError, match="Use `async with Consumer"):
             await reader(ottla_servers, topic).poll()
@@ -48,7 +48,7 @@ def test_a_consumer_without_async_with_is_an_error(ottla_servers: str, topic: st
     run(work)
 
 
-def test_a_waiting_task_learns_that_the_consumer_is_closed(ottla_servers: str, topic: str) -> None:
+def test_a_waiting_task_is_notified_when_the_consumer_closes(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with reader(ottla_servers, topic) as consumer:
             waiting = asyncio.create_task(consumer.poll())
@@ -82,7 +82,7 @@ def test_a_cancelled_poll_loses_no_record(ottla_servers: str, topic: str) -> Non
     run(work)
 
 
-def test_processing_can_be_repeated_after_an_error(ottla_servers: str, topic: str) -> None:
+def test_processing_can_be_restarted_after_an_error(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         seen = []
 
@@ -117,7 +117,7 @@ def test_a_handler_may_be_a_lambda_that_calls_a_coroutine_function(ottla_servers
     run(work)
 
 
-def test_a_missing_topic_is_named(ottla_servers: str, topic: str) -> None:
+def test_a_missing_topic_is_reported(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with reader(
             ottla_servers, topic, allow_auto_create_topics=False, default_api_timeout_ms=300
@@ -146,7 +146,7 @@ def test_new_partitions_are_read(ottla_servers: str, topic: str) -> None:
     run(work)
 
 
-def test_a_deleted_topic_is_named(ottla_servers: str, topic: str) -> None:
+def test_a_deleted_topic_is_reported(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         numbers = await write(ottla_servers, topic, 1)
         async with (
@@ -164,7 +164,7 @@ def test_a_deleted_topic_is_named(ottla_servers: str, topic: str) -> None:
 
 
 @pytest.mark.parametrize("kind", [Consumer, ShareConsumer])
-def test_a_closed_consumer_refuses_to_commit(ottla_servers: str, topic: str, kind: Any) -> None:
+def test_a_closed_consumer_rejects_commits(ottla_servers: str, topic: str, kind: Any) -> None:
     async def work() -> None:
         async with kind(topic, group_id=topic, bootstrap_servers=ottla_servers) as consumer:
             pass
@@ -174,7 +174,7 @@ def test_a_closed_consumer_refuses_to_commit(ottla_servers: str, topic: str, kin
     run(work)
 
 
-def test_a_poll_for_no_records_is_refused(ottla_servers: str, topic: str) -> None:
+def test_a_poll_for_zero_records_is_rejected(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with Consumer(topic, bootstrap_servers=ottla_servers) as consumer:
             with pytest.raises(ValueError, match="max_records must be at least 1"):

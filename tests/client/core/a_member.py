@@ -1,4 +1,4 @@
-"""A group member with a clock, and responses of its coordinator."""
+"""A test group member with a fake clock and canned coordinator responses."""
 
 from typing import Any
 

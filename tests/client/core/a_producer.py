@@ -1,4 +1,4 @@
-"""A producer with a clock, and responses of brokers."""
+"""A test producer with a fake clock and canned broker responses."""
 
 from typing import Any, NamedTuple
 

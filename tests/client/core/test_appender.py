@@ -32,16 +32,16 @@ def encoded(value: object, headers: Any = ()) -> bytearray:
 
 
 @pytest.mark.parametrize("header", [["unit", b"bpm"], deque(["unit", b"bpm"]), ("unit", FalseBytes(b"bpm"))])
-def test_a_header_is_any_sequence_of_a_name_and_bytes(header: object) -> None:
+def test_a_header_can_be_any_sequence_of_name_and_bytes(header: object) -> None:
     assert encoded(b"72", [header]) == encoded(b"72", [("unit", b"bpm")])
 
 
 @pytest.mark.parametrize("value", [bytearray(b"72"), memoryview(b"7-2")[::2], array("B", b"72")])
-def test_a_serde_may_return_any_buffer_of_bytes(value: object) -> None:
+def test_a_serde_may_return_any_bytes_like_object(value: object) -> None:
     assert encoded(value) == encoded(b"72")
 
 
 @pytest.mark.parametrize("value", ["72", 72, c_uint8(72), array("d", [72])])
-def test_text_and_numbers_are_not_taken_for_bytes(value: object) -> None:
+def test_strings_and_numbers_are_not_accepted_as_bytes(value: object) -> None:
     with pytest.raises(TypeError, match="A serde must return bytes or None"):
         encoded(value)

@@ -128,7 +128,7 @@ def test_remaining_members_keep_their_partitions_when_another_leaves(
     assert all(set(first[id_]) <= set(second[id_]) for id_ in left)
 
 
-def test_a_sticky_group_moves_as_few_partitions_as_possible_to_a_new_member() -> None:
+def test_the_sticky_assignor_moves_as_few_partitions_as_possible_to_a_new_member() -> None:
     had = {"x": [TopicPartition("a", index) for index in range(4)], "y": [TopicPartition("b", 0)]}
     topics: dict[str, tuple[str, ...]] = dict.fromkeys("xyz", ("a", "b"))
     assignment = ASSIGNORS["sticky"](members(topics, had), {"a": 4, "b": 2})
@@ -154,7 +154,7 @@ def test_cooperative_rebalances_converge_and_never_assign_a_partition_twice(
 
 
 @sticky_ones
-def test_the_owner_of_the_latest_generation_keeps_a_partition(name: str) -> None:
+def test_the_owner_with_the_latest_generation_keeps_a_partition(name: str) -> None:
     first = members({"x": ("a",)}, {"x": [TopicPartition("a", 0), TopicPartition("a", 1)]}, generation=4)
     second = members({"y": ("a",)}, {"y": [TopicPartition("a", 0), TopicPartition("a", 2)]}, generation=5)
     assignment = ASSIGNORS[name]([*first, *second], {"a": 4})
@@ -162,7 +162,7 @@ def test_the_owner_of_the_latest_generation_keeps_a_partition(name: str) -> None
 
 
 @sticky_ones
-def test_two_owners_of_the_same_generation_both_lose_the_partition(name: str) -> None:
+def test_two_owners_with_the_same_generation_both_lose_the_partition(name: str) -> None:
     both = {"x": [TopicPartition("a", 0)], "y": [TopicPartition("a", 0)]}
     assignment = ASSIGNORS[name](members({"x": ("a",), "y": ("a",)}, both), {"a": 2})
     assert shown(assignment) == {"x": "a-0", "y": "a-1"}

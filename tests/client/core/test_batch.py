@@ -1,4 +1,4 @@
-"""Batches of the producer."""
+"""Tests for producer batches."""
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -44,13 +44,13 @@ def content_of(batch: Batch) -> list[Record]:
 
 
 @given(st.lists(a_record, min_size=1, max_size=20))
-def test_the_size_of_a_batch_is_an_upper_bound(content: list[Record]) -> None:
+def test_the_batch_size_is_an_upper_bound_on_the_encoded_size(content: list[Record]) -> None:
     batch = a_batch(content)
     assert len(encoded(batch)) <= batch.size
 
 
 @given(st.lists(a_record, min_size=1, max_size=20))
-def test_an_encoded_batch_has_all_records(content: list[Record]) -> None:
+def test_an_encoded_batch_contains_all_records(content: list[Record]) -> None:
     assert content_of(a_batch(content)) == content
 
 

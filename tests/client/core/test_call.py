@@ -1,4 +1,4 @@
-"""Errors in responses."""
+"""Tests for turning response error codes into exceptions."""
 
 import pytest
 
@@ -6,11 +6,11 @@ from ottla.client.core.call import RetriableError, error_code, raise_error
 from ottla.protocol.errors import ApiError, ErrorCode
 
 
-def test_no_error_raises_nothing() -> None:
+def test_a_success_code_raises_nothing() -> None:
     raise_error(0)
 
 
-def test_an_error_has_the_message_of_the_response() -> None:
+def test_an_error_carries_the_message_from_the_response() -> None:
     with pytest.raises(ApiError, match="for this reason") as raised:
         raise_error(ErrorCode.INVALID_REQUEST, "for this reason")
     assert raised.value.code is ErrorCode.INVALID_REQUEST
@@ -22,5 +22,5 @@ def test_a_temporary_error_is_retriable() -> None:
     assert raised.value.code is ErrorCode.NOT_CONTROLLER
 
 
-def test_an_unknown_error_code_is_an_unknown_server_error() -> None:
+def test_an_unknown_error_code_maps_to_unknown_server_error() -> None:
     assert error_code(9999) is ErrorCode.UNKNOWN_SERVER_ERROR

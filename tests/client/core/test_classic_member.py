@@ -1,4 +1,4 @@
-"""A member of a classic group."""
+"""Tests for a classic consumer group member."""
 
 import pytest
 
@@ -25,14 +25,14 @@ def subscription_of(member: AMember) -> Subscription:
     return decode_subscription(member.asks(JoinGroupRequest).protocols[0].metadata)
 
 
-def test_a_member_joins_again_with_its_new_member_id() -> None:
+def test_a_member_rejoins_with_its_new_member_id() -> None:
     member = AMember()
     assert member.asks(JoinGroupRequest).member_id == ""
     assert member.refused(JoinGroupRequest, ErrorCode.MEMBER_ID_REQUIRED, member_id="me") == []
     assert member.asks(JoinGroupRequest).member_id == "me"
 
 
-def test_a_follower_sends_no_assignment_and_gets_its_partitions() -> None:
+def test_a_follower_sends_no_assignment_and_receives_its_partitions() -> None:
     member = AMember()
     assert member.joined(generation=3) == []
     request = member.asks(SyncGroupRequest)
@@ -103,7 +103,7 @@ def test_a_sticky_member_reports_its_previous_partitions() -> None:
 @pytest.mark.parametrize(
     ("code", "id_"), [(ErrorCode.UNKNOWN_MEMBER_ID, ""), (ErrorCode.ILLEGAL_GENERATION, "me")]
 )
-def test_a_removed_member_has_lost_its_partitions(code: ErrorCode, id_: str) -> None:
+def test_an_evicted_member_loses_its_partitions(code: ErrorCode, id_: str) -> None:
     member = AMember().stable(T0)
     assert member.beat(code) == [Lost((T0,))]
     assert member.asks(JoinGroupRequest).member_id == id_
@@ -171,7 +171,7 @@ def test_a_member_sends_a_leave_request() -> None:
     assert [each.member_id for each in request.members] == ["me"]
 
 
-def test_static_members_and_those_without_an_id_send_no_leave_request() -> None:
+def test_static_members_and_members_without_an_id_send_no_leave_request() -> None:
     assert AMember().core.leave() is None
     assert AMember(instance="i").stable(T0).core.leave() is None
 
@@ -186,7 +186,7 @@ def test_a_returning_static_leader_may_skip_the_assignment() -> None:
     assert member.asks(SyncGroupRequest).assignments == []
 
 
-def test_a_static_member_rejoins_if_its_old_assignment_has_other_topics() -> None:
+def test_a_static_member_rejoins_if_its_old_assignment_covers_other_topics() -> None:
     member = AMember(instance="i")
     member.joined()
     assert member.synced(TopicPartition("old", 0)) == []

@@ -1,4 +1,4 @@
-"""A client's metadata."""
+"""Tests for the client's cluster metadata cache."""
 
 from ottla.client.core.cluster_view import NO_LEADER, ClusterView, metadata_request
 from ottla.protocol.errors import ErrorCode
@@ -28,7 +28,7 @@ def test_topics_that_were_not_requested_stay_unchanged() -> None:
     assert sorted(view.topics) == ["a", "b"]
 
 
-def test_a_response_about_all_topics_removes_deleted_ones() -> None:
+def test_a_response_for_all_topics_removes_deleted_topics() -> None:
     view = a_view({"a": [1]})
     view.update(metadata({"b": [2]}), everything=True)
     assert sorted(view.topics) == ["b"]
@@ -52,7 +52,7 @@ def test_a_recreated_topic_accepts_lower_leader_epochs() -> None:
     assert view.leader(TopicPartition("t", 0)) == 1
 
 
-def test_a_partition_without_an_available_leader_has_none() -> None:
+def test_a_partition_with_an_unavailable_leader_is_leaderless() -> None:
     response = metadata({"t": [2]})
     response.topics[0].partitions[0].error_code = ErrorCode.LEADER_NOT_AVAILABLE
     view = ClusterView()
@@ -60,7 +60,7 @@ def test_a_partition_without_an_available_leader_has_none() -> None:
     assert view.leader(TopicPartition("t", 0)) == NO_LEADER
 
 
-def test_a_request_is_for_some_topics_or_for_all() -> None:
+def test_a_metadata_request_covers_specific_topics_or_all_topics() -> None:
     assert metadata_request(None).topics is None
     assert [topic.name for topic in metadata_request({"b", "a"}).topics or []] == ["a", "b"]
     assert metadata_request(["a"], create=True).allow_auto_topic_creation

@@ -43,39 +43,39 @@ def test_an_empty_assignment_has_no_partitions() -> None:
     assert decode_assignment(b"") == []
 
 
-def test_a_subscription_of_the_first_version_can_be_decoded() -> None:
+def test_a_version_0_subscription_can_be_decoded() -> None:
     data = bytes.fromhex("0000 00000002 0001 61 0001 62 ffffffff")
     assert decode_subscription(data) == Subscription(("a", "b"))
 
 
-def test_a_subscription_of_a_newer_version_is_decoded_as_the_latest_known_one() -> None:
+def test_a_newer_subscription_version_is_decoded_as_the_latest_known_version() -> None:
     data = bytearray(encode_subscription(Subscription(("a",), rack="r")))
     data[:2] = (9).to_bytes(2, "big")
     assert decode_subscription(bytes(data) + b"what is new") == Subscription(("a",), rack="r")
 
 
-def test_invalid_subscriptions_are_refused() -> None:
+def test_invalid_subscriptions_are_rejected() -> None:
     for data in (b"", b"\xff\xff", b"\x00\x00\x00"):
         with pytest.raises(ProtocolError):
             decode_subscription(data)
 
 
 @given(some_partitions, st.integers(-1, 2**31 - 1))
-def test_sticky_user_data_contain_the_owned_partitions_and_the_generation(
+def test_sticky_user_data_contains_the_owned_partitions_and_the_generation(
     owned: tuple[TopicPartition, ...], generation: int
 ) -> None:
     subscription = Subscription(("a",), user_data=encode_owned(owned, generation))
     assert with_owned(subscription) == subscription._replace(owned=owned, generation=generation)
 
 
-def test_sticky_user_data_of_the_first_version_have_no_generation() -> None:
+def test_the_oldest_sticky_user_data_format_has_no_generation() -> None:
     data = bytes.fromhex("00000001 0001 61 00000001 00000003")
     remembered = with_owned(Subscription(("a",), user_data=data))
     assert (remembered.owned, remembered.generation) == ((TopicPartition("a", 3),), -1)
 
 
 @given(st.binary(max_size=20))
-def test_invalid_sticky_user_data_never_raise_an_error(data: bytes) -> None:
+def test_invalid_sticky_user_data_never_raises_an_error(data: bytes) -> None:
     subscription = Subscription(("a",), user_data=data)
     assert with_owned(subscription).topics == ("a",)
 

@@ -1,4 +1,4 @@
-"""The records of a batch, as the application gets them."""
+"""Tests for decoding a batch into the records that the application receives."""
 
 from itertools import chain
 
@@ -12,7 +12,7 @@ from ottla.protocol.records.records import Record, record_bytes
 
 
 @pytest.mark.parametrize("timestamp_type", [CREATE_TIME, LOG_APPEND_TIME])
-def test_a_record_has_nothing_of_the_one_before_it(timestamp_type: int) -> None:
+def test_a_record_inherits_no_fields_from_the_previous_record(timestamp_type: int) -> None:
     written = [
         Record(
             offset=at,

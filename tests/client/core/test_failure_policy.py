@@ -1,4 +1,4 @@
-"""Outages are waited for, other errors are retried, and then the record is given up."""
+"""Tests for the failure policy: wait out outages, retry other errors, then give up on the record."""
 
 import errno
 import socket
@@ -82,11 +82,11 @@ def test_an_unavailable_system_is_an_outage(error: Exception) -> None:
     ],
     ids=repr,
 )
-def test_an_error_that_a_record_can_cause_is_no_outage(error: Exception) -> None:
+def test_an_error_that_a_record_can_cause_is_not_an_outage(error: Exception) -> None:
     assert not FailurePolicy().is_outage(error)
 
 
-def test_outages_use_up_no_attempt() -> None:
+def test_outages_do_not_count_as_attempts() -> None:
     policy = FailurePolicy([7])
     decision = NOT_FAILED
     steps = []
@@ -102,40 +102,40 @@ def test_outages_use_up_no_attempt() -> None:
     ]
 
 
-def test_named_classes_add_to_the_default() -> None:
+def test_configured_outage_classes_extend_the_defaults() -> None:
     policy = FailurePolicy(outage_errors=[KeyError])
     assert policy.is_outage(KeyError())
     assert policy.is_outage(ConnectionError())
 
 
-def test_a_function_replaces_the_default_except_for_brokers() -> None:
+def test_an_outage_predicate_replaces_the_defaults_except_for_broker_errors() -> None:
     policy = FailurePolicy(outage_errors=lambda error: False)
     assert not policy.is_outage(ConnectionError())
     assert policy.is_outage(CallTimedOut())
 
 
-def test_an_error_that_was_only_being_handled_is_no_cause() -> None:
+def test_an_implicit_exception_context_does_not_count_as_a_cause() -> None:
     error = KeyError()
     error.__context__ = ConnectionError()
     assert not FailurePolicy().is_outage(error)
 
 
-def test_the_reason_of_an_error_of_urllib_is_its_cause() -> None:
+def test_the_reason_of_a_urllib_error_counts_as_its_cause() -> None:
     assert FailurePolicy().is_outage(URLError(ConnectionRefusedError()))
 
 
 @pytest.mark.parametrize("error", [KeyError(), ConnectionError(), SkippedByOperator()], ids=repr)
-def test_a_permanent_error_gets_no_retry(error: Exception) -> None:
+def test_a_permanent_error_is_not_retried(error: Exception) -> None:
     policy = FailurePolicy(permanent_errors=[LookupError, ConnectionError])
     assert policy.decide(error).action is Action.GIVE_UP
 
 
-def test_an_error_for_which_the_function_fails_is_no_outage() -> None:
+def test_an_error_is_not_an_outage_if_the_predicate_raises() -> None:
     assert not FailurePolicy(outage_errors=lambda error: error.args[0] == 503).is_outage(KeyError())
 
 
 @pytest.mark.parametrize("status", [400, 404, 429, 500, 502, 503, 504])
-def test_a_permanent_class_still_waits_for_http_429_502_and_503(status: int) -> None:
+def test_http_429_502_and_503_are_outages_even_for_a_permanent_error_class(status: int) -> None:
     with HTTPError("http://lab", status, "", Message(), BytesIO()) as urllib_error:
         for error in (
             urllib_error,
@@ -157,6 +157,6 @@ def test_permanent_errors_take_priority_over_outage_errors() -> None:
     assert policy.decide(KeyError()).action is Action.GIVE_UP
 
 
-def test_a_permanent_error_whose_attributes_raise_is_given_up() -> None:
+def test_a_permanent_error_stays_permanent_if_its_attributes_raise() -> None:
     error = error_of("ward.Rejected", status=property(lambda _: 1 // 0))
     assert FailurePolicy(permanent_errors=[type(error)]).decide(error).action is Action.GIVE_UP

@@ -1,4 +1,4 @@
-"""Fetch sessions of a consumer."""
+"""Tests for consumer fetch sessions."""
 
 from ottla.client.core.consumer.fetcher import Fetch
 from tests.client.core.test_fetcher import T0, T1, AFetcher
@@ -33,7 +33,7 @@ def test_a_revoked_partition_is_forgotten() -> None:
     assert forgotten.partitions == [1]
 
 
-def test_after_a_disconnection_a_new_session_has_all_partitions() -> None:
+def test_a_new_session_after_a_disconnect_includes_all_partitions() -> None:
     fetcher = AFetcher().reading(t0=5, t1=6)
     opened(fetcher)
     fetcher.core.handle_disconnect(fetcher.fetch(), fetcher.now_ms)
@@ -42,7 +42,7 @@ def test_after_a_disconnection_a_new_session_has_all_partitions() -> None:
     assert (fetch.request.session_epoch, partitions(fetch)) == (0, [0, 1])
 
 
-def test_the_last_request_ends_the_session() -> None:
+def test_the_final_request_closes_the_session() -> None:
     fetcher = AFetcher().reading(t0=5)
     assert fetcher.core.last_fetches() == []
     opened(fetcher)

@@ -71,7 +71,7 @@ def values(of: FetchedPartition) -> list[bytes | None]:
     return [record.value for record in all_records(of)]
 
 
-def test_records_have_their_partition_and_offset() -> None:
+def test_records_carry_their_partition_and_offset() -> None:
     (record,) = all_records(fetched(a_batch(7, b"v")))
     assert (record.topic, record.partition, record.offset) == (*T0, 7)
     assert (record.timestamp, record.leader_epoch) == (5, 3)
@@ -104,12 +104,12 @@ def test_the_position_advances_with_each_list_of_small_batches() -> None:
     [([[b"x" * 20_000]] * 7, [3, 3, 1]), ([[b"x"], [b"x"] * 600, [b"x"]], [1, 500, 101])],
     ids=["bytes", "records"],
 )
-def test_batches_are_joined_only_up_to_a_limit(batches: list[list[bytes]], lengths: list[int]) -> None:
+def test_batches_are_merged_only_up_to_a_limit(batches: list[list[bytes]], lengths: list[int]) -> None:
     found = fetched(*(a_batch(1000 * number, *batch) for number, batch in enumerate(batches)))
     assert list(map(len, iter(found.next_records, []))) == lengths
 
 
-def test_small_transactions_are_joined_across_their_markers() -> None:
+def test_small_transactions_are_merged_across_their_markers() -> None:
     data = []
     for offset in range(0, 6, 2):
         data += [a_batch(offset, b"a", producer=ONE, transactional=True)]
@@ -122,7 +122,7 @@ def test_small_transactions_are_joined_across_their_markers() -> None:
 
 
 @pytest.mark.parametrize("damaged", [1, 100, 199, 200])
-def test_a_flipped_bit_that_lowers_an_offset_skips_no_other_record(damaged: int) -> None:
+def test_a_bit_flip_that_lowers_an_offset_does_not_skip_other_records(damaged: int) -> None:
     offsets = [offset ^ 1024 if offset == 1024 + damaged else offset for offset in range(1024, 1424)]
     found = fetched(*(a_batch(offset, b"a") for offset in offsets), position=1024)
 

@@ -101,7 +101,7 @@ def test_a_duration_is_subtracted_from_the_current_time() -> None:
     assert fetcher.core.positions_to_look_up(fetcher.now_ms, WALL_MS) == {T0: WALL_MS - 3_600_000}
 
 
-def test_a_failed_look_up_is_retried_later() -> None:
+def test_a_failed_offset_lookup_is_retried_later() -> None:
     fetcher = AFetcher()
     fetcher.core.assign([T0])
     fetcher.core.set_looked_up(T0, None, fetcher.now_ms)
@@ -137,7 +137,7 @@ def test_an_empty_response_is_followed_by_another_fetch() -> None:
     assert fetcher.fetch().offsets == {T0: 5}
 
 
-def test_a_response_to_a_fetch_before_a_seek_is_ignored() -> None:
+def test_a_fetch_response_from_before_a_seek_is_ignored() -> None:
     fetcher = AFetcher().reading(t0=5)
     fetch = fetcher.fetch()
     fetcher.core.seek(T0, 50)
@@ -145,7 +145,7 @@ def test_a_response_to_a_fetch_before_a_seek_is_ignored() -> None:
     assert fetcher.fetch().offsets == {T0: 50}
 
 
-def test_fetched_data_of_a_revoked_partition_is_not_current() -> None:
+def test_fetched_data_for_a_revoked_partition_is_stale() -> None:
     fetcher = AFetcher().reading(t0=5, t1=0)
     first, second = fetcher.respond(fetcher.fetch(), b"a")
     fetcher.core.assign([T1])
@@ -163,7 +163,7 @@ def test_partitions_keep_their_positions_in_a_new_assignment() -> None:
 @pytest.mark.parametrize(
     "code", [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.UNKNOWN_TOPIC_ID, ErrorCode.FENCED_LEADER_EPOCH]
 )
-def test_a_wrong_leader_is_replaced_after_a_metadata_refresh(code: ErrorCode) -> None:
+def test_a_stale_leader_is_replaced_after_a_metadata_refresh(code: ErrorCode) -> None:
     fetcher = AFetcher().reading(t0=5)
     assert fetcher.respond(fetcher.fetch(), code=code) == []
     assert fetcher.core.needs_metadata
@@ -182,20 +182,20 @@ def test_a_fetch_is_retried_after_a_disconnection() -> None:
     assert fetcher.fetch().offsets == {T0: 5}
 
 
-def test_an_offset_out_of_range_is_reset() -> None:
+def test_an_out_of_range_offset_is_reset() -> None:
     fetcher = AFetcher("earliest").reading(t0=99)
     fetcher.respond(fetcher.fetch(), code=ErrorCode.OFFSET_OUT_OF_RANGE)
     assert fetcher.core.positions_to_look_up(fetcher.now_ms, WALL_MS) == {T0: EARLIEST}
 
 
-def test_an_offset_out_of_range_without_a_reset_policy_is_an_error() -> None:
+def test_an_out_of_range_offset_without_a_reset_policy_is_an_error() -> None:
     fetcher = AFetcher("none").reading(t0=99)
     fetcher.respond(fetcher.fetch(), code=ErrorCode.OFFSET_OUT_OF_RANGE)
     assert isinstance(fetcher.core.failure, OffsetOutOfRange)
     assert str(fetcher.core.failure) == "Fetch position 99 is out of range for partition t-0"
 
 
-def test_an_error_that_is_not_retriable_is_raised() -> None:
+def test_a_non_retriable_error_is_raised() -> None:
     fetcher = AFetcher().reading(t0=5)
     with pytest.raises(ApiError) as raised:
         fetcher.respond(fetcher.fetch(), code=ErrorCode.TOPIC_AUTHORIZATION_FAILED)
@@ -216,7 +216,7 @@ def test_a_fetch_can_start_within_a_batch() -> None:
     assert [record.value for record in fetched.next_records()] == [b"b", b"c"]
 
 
-def test_a_partition_that_is_assigned_again_starts_a_new_session() -> None:
+def test_a_reassigned_partition_starts_a_new_session() -> None:
     """In the old session, the node would not send the end of the partition until it changes."""
     fetcher = AFetcher().reading(t0=9)
     fetcher.respond(fetcher.fetch(), session_id=7)
@@ -230,7 +230,7 @@ def test_a_session_continues_when_a_partition_is_added() -> None:
     assert fetcher.reading(t0=9, t1=9).fetch().request.session_epoch == 1
 
 
-def test_the_end_of_a_partition_is_known_after_a_seek_during_the_fetch() -> None:
+def test_the_end_offset_is_recorded_despite_a_seek_during_the_fetch() -> None:
     fetcher = AFetcher().reading(t0=5)
     fetch = fetcher.fetch()
     fetcher.core.seek(T0, 9)
@@ -249,7 +249,7 @@ def test_a_partition_that_only_waits_for_a_response_has_no_deadline() -> None:
     assert fetcher.core.next_deadline() is None
 
 
-def test_an_offset_that_is_found_after_a_seek_is_not_used() -> None:
+def test_an_offset_lookup_that_completes_after_a_seek_is_ignored() -> None:
     fetcher = AFetcher("earliest")
     fetcher.core.assign([T0, T1])
     fetcher.core.seek(T0, 5)
@@ -265,13 +265,13 @@ def redirected_to_node_2() -> AFetcher:
     return fetcher
 
 
-def test_the_preferred_read_replica_is_used_also_after_a_seek() -> None:
+def test_the_preferred_read_replica_is_still_used_after_a_seek() -> None:
     fetcher = redirected_to_node_2()
     fetcher.core.seek(T0, 0)
     assert fetcher.fetch().node == 2
 
 
-def test_a_preferred_read_replica_that_the_metadata_lacks_causes_a_refresh_and_a_back_off() -> None:
+def test_an_unknown_preferred_read_replica_causes_a_metadata_refresh_and_a_backoff() -> None:
     fetcher = redirected_to_node_2()
     del fetcher.view.nodes[2]
     assert fetcher.core.fetches(fetcher.now_ms) == []
@@ -280,7 +280,7 @@ def test_a_preferred_read_replica_that_the_metadata_lacks_causes_a_refresh_and_a
     assert fetcher.fetch().node == 1
 
 
-def test_the_leader_is_used_after_an_error_of_the_preferred_read_replica() -> None:
+def test_the_leader_is_used_after_the_preferred_read_replica_returns_an_error() -> None:
     fetcher = redirected_to_node_2()
     fetcher.respond(fetcher.fetch(), code=ErrorCode.OFFSET_OUT_OF_RANGE)
     fetch = fetcher.fetch()

@@ -1,4 +1,4 @@
-"""The metadata of a committed offset never marks an unhandled record as handled."""
+"""Tests that committed offset metadata never marks an unhandled record as handled."""
 
 from ottla.client import ConsumerRecord
 from ottla.client.core.admin.committed_offsets import CommittedOffset
@@ -14,20 +14,20 @@ def covered(position: CommittedOffset, leader_epoch: int = 0) -> list[int]:
     ]
 
 
-def test_the_ranges_are_read_back() -> None:
+def test_handled_ranges_survive_a_round_trip() -> None:
     assert POSITION.metadata == "ottla.handled:5:0:1+2,1+1"
     assert covered(POSITION) == [6, 7, 9]
 
 
-def test_metadata_of_another_offset_is_ignored() -> None:
+def test_metadata_for_a_different_offset_is_ignored() -> None:
     assert covered(POSITION._replace(offset=4)) == []
 
 
-def test_records_of_a_newer_leader_are_not_handled() -> None:
+def test_records_from_a_newer_leader_epoch_do_not_count_as_handled() -> None:
     assert covered(POSITION, leader_epoch=1) == []
 
 
-def test_ranges_beyond_the_size_limit_are_left_out() -> None:
+def test_ranges_beyond_the_size_limit_are_dropped() -> None:
     ranges = [range(at, at + 11) for at in range(1, 50_000, 20)]
     position = HandledRanges(ranges).added_to(CommittedOffset(0))
     kept = HandledRanges.of(position).ranges

@@ -23,7 +23,7 @@ def test_no_batch_is_sent_without_a_producer_id() -> None:
     assert header(producer, producer.sent()).producer_id == 70
 
 
-def test_sequences_count_the_records_of_each_partition() -> None:
+def test_sequence_numbers_count_records_per_partition() -> None:
     producer = identified()
     seen = []
     for partition, count in ((T0, 3), (T1, 1), (T0, 2), (T0, 1), (T1, 1)):
@@ -35,7 +35,7 @@ def test_sequences_count_the_records_of_each_partition() -> None:
     assert seen == [(0, 0), (1, 0), (0, 3), (0, 5), (1, 1)]
 
 
-def test_a_batch_keeps_its_sequence_number_in_all_attempts() -> None:
+def test_a_batch_keeps_its_sequence_number_across_retries() -> None:
     producer = identified()
     producer.append()
     first = producer.sent()
@@ -65,7 +65,7 @@ def test_a_duplicate_counts_as_written() -> None:
         ErrorCode.INVALID_PRODUCER_EPOCH,
     ],
 )
-def test_an_unknown_producer_continues_with_the_next_epoch(code: ErrorCode) -> None:
+def test_an_unknown_producer_error_bumps_the_epoch(code: ErrorCode) -> None:
     producer = identified()
     producer.append()
     producer.respond(producer.sent())
@@ -75,7 +75,7 @@ def test_an_unknown_producer_continues_with_the_next_epoch(code: ErrorCode) -> N
     assert (again.producer_id, again.producer_epoch, again.base_sequence) == (70, 3, 0)
 
 
-def test_brokers_refuse_a_failed_batch_that_arrives_after_newer_records() -> None:
+def test_a_failed_batch_bumps_the_epoch_so_that_brokers_reject_it_if_it_arrives_late() -> None:
     """They do if the newer records have a higher epoch."""
     producer = identified(retries=1)
     producer.append()
@@ -87,7 +87,7 @@ def test_brokers_refuse_a_failed_batch_that_arrives_after_newer_records() -> Non
     assert (newer.producer_id, newer.producer_epoch, newer.base_sequence) == (70, 3, 0)
 
 
-def test_a_producer_gets_a_new_id_after_its_last_epoch() -> None:
+def test_a_producer_needs_a_new_id_when_its_epochs_are_exhausted() -> None:
     producer = identified(epoch=32_767, retries=1)
     producer.append()
     producer.respond(producer.sent(), ErrorCode.RECORD_LIST_TOO_LARGE)

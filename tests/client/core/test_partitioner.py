@@ -22,18 +22,18 @@ from ottla.protocol.murmur2 import murmur2, partition_for_key
         (b"abc", 479470107),
     ],
 )
-def test_the_hash_is_the_same_as_in_the_kafka_clients(data: bytes, signed: int) -> None:
+def test_the_key_hash_matches_the_kafka_clients(data: bytes, signed: int) -> None:
     assert murmur2(data) == signed & 0xFFFFFFFF
 
 
 @given(st.binary(max_size=40), st.integers(1, 1000))
-def test_a_key_always_has_the_same_partition(key: bytes, partitions: int) -> None:
+def test_a_key_always_maps_to_the_same_partition(key: bytes, partitions: int) -> None:
     assert 0 <= partition_for_key(key, partitions) < partitions
     partitioner = a_partitioner(partitions, batch_bytes=100)
     assert partitioner.partition(key, 10) == partition_for_key(key, partitions)
 
 
-def test_a_partitioner_keeps_no_key() -> None:
+def test_a_partitioner_keeps_no_reference_to_the_key() -> None:
     partitioner = a_partitioner(3, batch_bytes=100)
     key = bytes(1_000)
     references = sys.getrefcount(key)
@@ -47,7 +47,7 @@ def a_partitioner(partitions: int, batch_bytes: int, choices: Iterable[int] = ()
     return Partitioner(range(partitions), batch_bytes, lambda known: next(following))
 
 
-def test_records_without_a_key_have_the_same_partition_for_about_a_batch() -> None:
+def test_keyless_records_stick_to_one_partition_for_about_a_batch() -> None:
     partitioner = a_partitioner(3, 100, [2, 0])
     chosen = [partitioner.partition(None, 30) for _ in range(6)]
     assert chosen == [2, 2, 2, 2, 0, 0]

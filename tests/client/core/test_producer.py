@@ -1,4 +1,4 @@
-"""Batching, retries and results of the producer."""
+"""Tests for producer batching, retries and delivery results."""
 
 import pytest
 
@@ -41,7 +41,7 @@ def test_a_flush_sends_all_batches_immediately() -> None:
     assert len(producer.ready(flush=True)) == 1
 
 
-def test_one_request_contains_all_partitions_of_a_leader() -> None:
+def test_one_request_contains_all_partitions_with_the_same_leader() -> None:
     producer = AProducer()
     for partition in (T0, T1, T2):
         producer.append(partition)
@@ -62,14 +62,14 @@ def test_a_partition_has_one_batch_in_flight() -> None:
     assert producer.core.is_idle
 
 
-def test_each_record_of_a_batch_has_its_offset() -> None:
+def test_each_record_in_a_batch_gets_its_own_offset() -> None:
     producer = AProducer()
     tickets = [producer.append() for _ in range(3)]
     outcomes = producer.respond(producer.sent(), base_offset=40)
     assert outcomes == [Delivered(ticket, T0, 40 + at) for at, ticket in enumerate(tickets)]
 
 
-def test_without_acknowledgement_the_offset_is_unknown() -> None:
+def test_the_offset_is_unknown_without_an_acknowledgement() -> None:
     producer = AProducer(acks=0)
     ticket = producer.append()
     assert producer.receive(producer.sent(), None) == [Delivered(ticket, T0, -1)]
@@ -97,7 +97,7 @@ def test_a_batch_is_sent_to_the_new_leader_after_a_metadata_refresh(code: ErrorC
     assert producer.respond(send, base_offset=1) == [Delivered(ticket, T0, 1)]
 
 
-def test_pauses_increase_with_each_attempt() -> None:
+def test_the_backoff_increases_with_each_attempt() -> None:
     producer = AProducer(retry_backoff_ms=100, retry_backoff_max_ms=300, linger_ms=0)
     producer.append()
     pauses = []
@@ -118,7 +118,7 @@ def test_a_batch_fails_after_the_configured_number_of_retries() -> None:
     assert outcome == [NotDelivered(ticket, T0, ErrorCode.NOT_ENOUGH_REPLICAS, "too few")]
 
 
-def test_an_error_that_is_not_retriable_fails_the_batch() -> None:
+def test_a_non_retriable_error_fails_the_batch() -> None:
     producer = AProducer()
     tickets = [producer.append(), producer.append()]
     outcome = producer.respond(producer.sent(), ErrorCode.INVALID_RECORD, message="bad")
@@ -195,7 +195,7 @@ def test_a_partition_without_a_leader_needs_new_metadata() -> None:
     assert producer.sent().node == 2
 
 
-def test_a_batch_that_is_missing_in_the_response_has_failed() -> None:
+def test_a_batch_missing_from_the_response_fails() -> None:
     producer = AProducer()
     ticket = producer.append()
     (outcome,) = producer.receive(producer.sent(), ProduceResponse())
@@ -203,7 +203,7 @@ def test_a_batch_that_is_missing_in_the_response_has_failed() -> None:
     assert outcome.ticket == ticket
 
 
-def test_a_response_counts_although_the_metadata_has_lost_the_id_of_its_topic() -> None:
+def test_a_response_is_accepted_even_if_its_topic_id_is_gone_from_the_metadata() -> None:
     producer = AProducer()
     ticket = producer.append()
     send = producer.sent()
@@ -213,7 +213,7 @@ def test_a_response_counts_although_the_metadata_has_lost_the_id_of_its_topic() 
     assert producer.respond(send) == [Delivered(ticket, T0, 0)]
 
 
-def test_a_record_with_a_forgotten_queue_follows_those_of_the_new_queue() -> None:
+def test_a_batch_for_a_discarded_queue_is_appended_to_the_new_queue() -> None:
     producer = AProducer()
     forgotten = producer.core.queue(T0)
     producer.core.forget([forgotten])

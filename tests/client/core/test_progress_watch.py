@@ -1,4 +1,4 @@
-"""A partition is stalled when it has finished no record for the stall timeout."""
+"""Tests that a partition is stalled when no record completes within the stall timeout."""
 
 from ottla.client import Health, TopicPartition
 from ottla.client.core.progress_watch import ProgressWatch
@@ -18,11 +18,11 @@ def health_at(watch: ProgressWatch, now_ms: int) -> Health:
     return Health.of_reader(watch.waiting_records(now_ms, wall_ms=86_400_000 + now_ms))
 
 
-def test_a_reader_runs_until_the_stall_timeout() -> None:
+def test_a_reader_is_reported_as_running_until_the_stall_timeout() -> None:
     assert health_at(a_watch(), 999) == Health("running")
 
 
-def test_a_stall_names_the_offset_the_first_attempt_and_the_class_of_the_error() -> None:
+def test_a_stall_reports_the_offset_first_attempt_and_error_class() -> None:
     watch = a_watch()
     watch.begin(VITALS, 7, now_ms=900)
     assert str(health_at(watch, 1_000)) == (
@@ -30,7 +30,7 @@ def test_a_stall_names_the_offset_the_first_attempt_and_the_class_of_the_error()
     )
 
 
-def test_a_reader_whose_other_keys_go_on_is_ready_and_still_names_the_record() -> None:
+def test_a_reader_that_progresses_on_other_keys_is_ready_but_reports_the_blocked_record() -> None:
     watch = a_watch()
     watch.begin(VITALS, 8, now_ms=900)
     watch.finish(VITALS, 8, now_ms=900)
@@ -39,7 +39,7 @@ def test_a_reader_whose_other_keys_go_on_is_ready_and_still_names_the_record() -
     assert [record.offset for record in health.waiting_records] == [7]
 
 
-def test_a_revoked_record_is_no_stall() -> None:
+def test_a_revoked_record_does_not_count_as_a_stall() -> None:
     watch = a_watch()
     watch.keep_only(lambda partition, offset: partition != VITALS)
     assert health_at(watch, 1_000) == Health("running")

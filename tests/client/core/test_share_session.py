@@ -1,4 +1,4 @@
-"""A share consumer acknowledges the offsets without a record, however many they are."""
+"""Tests that a share consumer acknowledges offset gaps of any size."""
 
 from ottla.client.core.consumer.share_session import Acknowledgement, ShareSession
 from ottla.client.core.consumer.share_settings import ShareConsumerSettings
@@ -38,7 +38,7 @@ def acknowledged(session: ShareSession) -> list[tuple[int, ...]]:
     return [(each.first_offset, each.last_offset, *each.acknowledge_types) for each in batches]
 
 
-def test_a_gap_of_any_size_is_one_acknowledgement() -> None:
+def test_a_gap_of_any_size_needs_one_acknowledgement() -> None:
     session = a_session()
     records = batch("a", "b") + patched(batch("c"), base_offset=FAR)
     assert receive(session, records, (1, 5, 2), (6, FAR + 9, 1)) == [(1, 2), (FAR, 1)]
@@ -53,14 +53,14 @@ def test_a_gap_of_any_size_is_one_acknowledgement() -> None:
     assert not session.has_acknowledgements
 
 
-def test_a_damaged_batch_is_not_a_gap() -> None:
+def test_a_corrupt_batch_is_not_a_gap() -> None:
     session = a_session()
     damaged = corrupt(patched(batch("a"), base_offset=2, last_offset_delta=2**30))
     assert receive(session, damaged, (0, 5, 1), (6, FAR, 2)) == []
     assert acknowledged(session) == [(0, 1, GAP), (2**30 + 3, FAR, GAP)]
 
 
-def test_an_offset_that_the_application_has_acknowledged_is_not_a_gap_too() -> None:
+def test_an_acknowledged_offset_is_not_also_reported_as_a_gap() -> None:
     session = a_session()
     receive(session, b"", (0, 9, 2))
     session.acknowledge(PARTITION, 4, ACCEPT)

@@ -1,4 +1,4 @@
-"""A record that fails reaches the dead-letter topic at any size, and its content stays out of the log."""
+"""Tests that a failed record of any size is dead-lettered, and that its content is never logged."""
 
 import asyncio
 import re
@@ -73,7 +73,7 @@ def dead_letter_of(
     ("value", "reason"),
     [(b'{"milligrams":"Ana 987654321"}', "$.milligrams"), (b'{"milligrams":987654321}', "LookupError")],
 )
-def test_the_log_names_the_place_and_the_reason_but_not_the_data(
+def test_the_log_shows_the_position_and_reason_but_not_the_data(
     ottla_servers: str,
     topic: str,
     caplog: pytest.LogCaptureFixture,
@@ -88,20 +88,20 @@ def test_the_log_names_the_place_and_the_reason_but_not_the_data(
 
 
 @pytest.mark.parametrize("in_transactions", [False, True])
-def test_a_large_record_arrives_if_the_topic_accepts_it(
+def test_a_large_record_is_dead_lettered_if_the_topic_accepts_it(
     ottla_servers: str, topic: str, in_transactions: bool
 ) -> None:
     letter = dead_letter_of(ottla_servers, topic, LARGE, in_transactions=in_transactions, bytes_max=3_000_000)
     assert (letter.key, letter.value) == (b"key", LARGE)
 
 
-def test_a_large_record_arrives_if_it_fits_in_compressed_form(ottla_servers: str, topic: str) -> None:
+def test_a_large_record_is_dead_lettered_if_it_fits_when_compressed(ottla_servers: str, topic: str) -> None:
     value = b"x" * 2_000_000
     assert dead_letter_of(ottla_servers, topic, value, in_transactions=False).value == value
 
 
 @pytest.mark.parametrize("in_transactions", [False, True])
-def test_only_the_place_of_a_record_arrives_if_the_topic_refuses_its_size(
+def test_only_the_record_position_is_dead_lettered_if_the_record_is_too_large(
     ottla_servers: str, topic: str, in_transactions: bool
 ) -> None:
     letter = dead_letter_of(ottla_servers, topic, LARGE, in_transactions=in_transactions)
@@ -109,7 +109,7 @@ def test_only_the_place_of_a_record_arrives_if_the_topic_refuses_its_size(
     assert dict(letter.headers)["__connect.errors.offset"] == b"0"
 
 
-def test_a_record_waits_for_a_serde_that_has_lost_a_connection(ottla_servers: str, topic: str) -> None:
+def test_a_record_waits_while_its_serde_is_disconnected(ottla_servers: str, topic: str) -> None:
     failures = [ConnectionResetError(), TimeoutError()]
     handled: list[bytes | None] = []
 
@@ -137,7 +137,7 @@ def test_a_record_waits_for_a_serde_that_has_lost_a_connection(ottla_servers: st
     assert handled[0] == b"1"
 
 
-def test_a_dead_letter_that_fails_again_is_not_copied_for_ever(ottla_servers: str, topic: str) -> None:
+def test_a_dead_letter_that_fails_again_is_not_copied_forever(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=ottla_servers) as producer:
             await producer.send(topic, b"1")
@@ -154,7 +154,7 @@ def test_a_dead_letter_that_fails_again_is_not_copied_for_ever(ottla_servers: st
 
 
 @pytest.mark.parametrize(("base", "in_transactions"), [(Exception, False), (KafkaError, True)])
-def test_an_error_whose_text_fails_has_a_dead_letter(
+def test_an_error_that_cannot_be_printed_still_produces_a_dead_letter(
     ottla_servers: str, topic: str, base: type[Exception], in_transactions: bool
 ) -> None:
     error = type("Unprintable", (base,), {"__str__": lambda self: self.missing})
@@ -163,7 +163,7 @@ def test_an_error_whose_text_fails_has_a_dead_letter(
     assert ("__connect.errors.exception.class.name", b"Unprintable") in letter.headers
 
 
-def test_a_new_dead_letter_topic_keeps_30_days(bootstrap: str, topic: str) -> None:
+def test_a_new_dead_letter_topic_has_30_days_of_retention(bootstrap: str, topic: str) -> None:
     async def work() -> None:
         async def handle(record: ConsumerRecord[Any, Any]) -> None:
             consumer.stop()
@@ -180,7 +180,7 @@ def test_a_new_dead_letter_topic_keeps_30_days(bootstrap: str, topic: str) -> No
     run(work)
 
 
-def test_a_dead_letter_and_its_warning_have_the_frames_of_the_error_and_no_message(
+def test_a_dead_letter_and_its_warning_include_the_stack_frames_but_not_the_error_message(
     ottla_servers: str, topic: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     attempts = []

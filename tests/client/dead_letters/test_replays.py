@@ -19,7 +19,9 @@ from tests.support.waiting import wait_until_async
 
 @pytest.mark.parametrize("kind", ["group", "transactions", "share-group"])
 @pytest.mark.integration
-def test_one_member_of_the_group_that_failed_gets_a_replay(ottla_servers: str, topic: str, kind: str) -> None:
+def test_only_one_member_of_the_failing_group_receives_a_replay(
+    ottla_servers: str, topic: str, kind: str
+) -> None:
     random = Random(kind)
     failures = {number: random.randrange(3) for number in range(8)}
     attempts = Counter[int]()
@@ -75,7 +77,7 @@ def test_one_member_of_the_group_that_failed_gets_a_replay(ottla_servers: str, t
     assert sorted(bystander) == list(failures)
 
 
-def test_a_share_consumer_polls_a_replay_from_the_queue_of_the_brokers(
+def test_a_share_consumer_receives_a_replay_from_the_broker_side_dead_letter_queue(
     ottla_servers: str, topic: str
 ) -> None:
     async def work() -> None:
@@ -129,7 +131,7 @@ def test_a_consumer_with_stored_offsets_must_accept_replays(
     run(work)
 
 
-def test_the_headers_of_a_record_can_not_direct_its_replay() -> None:
+def test_record_headers_cannot_redirect_a_replay() -> None:
     common: dict[str, Any] = {"attempts": 1, "now_ms": 1, "timestamp_ms": 1}
     forged = letter_headers(None, CONNECT, {"topic": "other"}, reader="group:other", **common)
     headers = letter_headers(forged, CONNECT, {"topic": "beds"}, reader=None, **common)

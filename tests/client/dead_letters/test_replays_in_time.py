@@ -1,4 +1,4 @@
-"""Dead letters and their replays do not wait needlessly. The time is simulated."""
+"""Tests that dead letters and replays aren't delayed needlessly, in simulated time."""
 
 import asyncio
 from typing import Any
@@ -68,7 +68,7 @@ def test_a_consumer_creates_its_missing_dead_letter_topic(kind: str) -> None:
 
 
 @pytest.mark.parametrize(("kind", "count"), [("group", 1), ("transactions", 1), ("share-group", 12)])
-def test_replays_wait_neither_for_retries_nor_for_fetches(kind: str, count: int) -> None:
+def test_replays_do_not_wait_for_retries_or_fetches(kind: str, count: int) -> None:
     async def work() -> None:
         await machine.start()
         await write(count)

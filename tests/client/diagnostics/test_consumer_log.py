@@ -1,4 +1,4 @@
-"""The log of a consumer shows its connection and its group."""
+"""Tests that a consumer logs connection and group events."""
 
 import pytest
 
@@ -10,7 +10,7 @@ from tests.sim.scenarios.single_node import HOST, PORT, single_node
 from tests.support.waiting import wait_until_async
 
 
-def test_the_loss_and_the_return_of_all_brokers_are_logged_once(caplog: pytest.LogCaptureFixture) -> None:
+def test_losing_and_regaining_all_brokers_are_each_logged_once(caplog: pytest.LogCaptureFixture) -> None:
     def warnings() -> list[str]:
         return [each.message for each in caplog.records if "The connection to" in each.message]
 

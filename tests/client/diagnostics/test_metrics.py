@@ -1,4 +1,4 @@
-"""`metrics()` has the names of Java's client."""
+"""Tests that `metrics()` uses the same names as the Java client."""
 
 from ottla.client import MetricName
 from ottla.client.blocking import Consumer, Producer

@@ -1,4 +1,4 @@
-"""The check of a listener draws no conclusion from silence."""
+"""Tests that the listener check draws no conclusions from a silent node."""
 
 import asyncio
 import socket
@@ -11,7 +11,7 @@ from ottla.client.diagnostics.protocol_check import find_problem
 
 
 @pytest.mark.parametrize("protocol", ["PLAINTEXT", "SSL"])
-def test_a_frozen_node_is_not_said_to_use_another_protocol(protocol: Literal["PLAINTEXT", "SSL"]) -> None:
+def test_a_frozen_node_is_not_reported_as_a_protocol_mismatch(protocol: Literal["PLAINTEXT", "SSL"]) -> None:
     with socket.create_server(("127.0.0.1", 0)) as frozen:
         host, port = frozen.getsockname()
         problem = asyncio.run(find_problem(host, port, ClientSettings(security_protocol=protocol), 0.05))

@@ -37,7 +37,7 @@ async def get(address: str, path: str) -> tuple[int, str]:
 
 
 @pytest.mark.parametrize("class_", [Consumer, ShareConsumer])
-def test_a_stalled_worker_is_alive_and_not_ready_and_counts_its_dead_letters(
+def test_a_stalled_worker_is_live_but_not_ready_and_counts_its_dead_letters(
     ottla_servers: str, topic: str, address: str, class_: Any
 ) -> None:
     async def handle(record: Record) -> None:
@@ -84,7 +84,7 @@ def test_a_supervisor_serves_all_its_consumers(ottla_servers: str, topic: str, a
     run(work)
 
 
-def test_a_port_that_is_taken_names_the_setting(ottla_servers: str, address: str) -> None:
+def test_the_error_for_a_port_in_use_names_the_setting(ottla_servers: str, address: str) -> None:
     async def work() -> None:
         settings: dict[str, Any] = {"bootstrap_servers": ottla_servers, "application_server": address}
         async with Consumer([], **settings):
@@ -94,7 +94,7 @@ def test_a_port_that_is_taken_names_the_setting(ottla_servers: str, address: str
     run(work)
 
 
-def test_a_failed_start_frees_the_port(address: str) -> None:
+def test_a_failed_startup_releases_the_port(address: str) -> None:
     async def work() -> None:
         for _ in range(2):
             with pytest.raises(ConnectionFailed):

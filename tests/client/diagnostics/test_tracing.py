@@ -27,7 +27,7 @@ def exporter() -> Iterator[InMemorySpanExporter]:
 
 
 @pytest.mark.parametrize(("method", "operation"), [("send", "send"), ("enqueue", "create")])
-def test_a_handler_continues_the_trace_of_the_producer(
+def test_a_handler_continues_the_producer_trace(
     ottla_servers: str, topic: str, exporter: InMemorySpanExporter, method: str, operation: str
 ) -> None:
     with Producer(bootstrap_servers=ottla_servers, enable_tracing=True) as producer:
@@ -46,7 +46,7 @@ def test_a_handler_continues_the_trace_of_the_producer(
     )
 
 
-def test_a_span_has_the_class_of_an_error_but_not_its_text(exporter: InMemorySpanExporter) -> None:
+def test_a_span_records_the_error_class_but_not_the_message(exporter: InMemorySpanExporter) -> None:
     record = ConsumerRecord(
         "results", 0, 7, 0, b"ana", b"HIV positive", (("traceparent", b"\xff"), ("a", None))
     )
@@ -57,7 +57,7 @@ def test_a_span_has_the_class_of_an_error_but_not_its_text(exporter: InMemorySpa
     assert "HIV" not in span.to_json()
 
 
-def test_an_object_with_an_async_call_runs_in_its_span(exporter: InMemorySpanExporter) -> None:
+def test_an_async_callable_object_runs_in_its_span(exporter: InMemorySpanExporter) -> None:
     class Handler:
         async def __call__(self, record: ConsumerRecord[Any, Any]) -> bool:
             return trace.get_current_span().is_recording()

@@ -29,7 +29,7 @@ async def first_batches(consumer: Consumer[Any, Any], count: int, **options: Any
     return batches
 
 
-def test_a_batch_is_complete_after_its_time(bootstrap: str, topic: str) -> None:
+def test_a_partial_batch_is_delivered_after_the_batch_wait(bootstrap: str, topic: str) -> None:
     async def work() -> None:
         await write(bootstrap, topic, b"0")
         async with a_consumer(bootstrap, topic) as consumer:
@@ -101,7 +101,7 @@ def test_a_commit_in_a_handler_includes_its_batch(bootstrap: str, topic: str) ->
     run(work)
 
 
-def test_the_records_of_an_incomplete_batch_are_read_again(bootstrap: str, topic: str) -> None:
+def test_records_from_an_incomplete_batch_are_read_again(bootstrap: str, topic: str) -> None:
     async def work() -> None:
         await write(bootstrap, topic, b"0", b"1")
         async with a_consumer(bootstrap, topic) as consumer:
@@ -116,7 +116,7 @@ def test_the_records_of_an_incomplete_batch_are_read_again(bootstrap: str, topic
     run(work)
 
 
-def test_a_blocking_consumer_takes_batches_too(bootstrap: str, topic: str) -> None:
+def test_a_blocking_consumer_also_supports_batches(bootstrap: str, topic: str) -> None:
     batches = []
 
     def handle(records: list[Any]) -> None:

@@ -1,4 +1,4 @@
-"""What each call of a handler can rely on, however `process` schedules it."""
+"""Tests for the guarantees that every handler call has, however `process` schedules it."""
 
 import asyncio
 import gc
@@ -65,7 +65,7 @@ def test_each_call_has_its_own_task_and_context(factory: Any) -> None:
 
 
 @with_each_factory
-def test_the_done_callbacks_of_a_call_run_before_the_next_call(factory: Any) -> None:
+def test_done_callbacks_run_before_the_next_handler_call(factory: Any) -> None:
     events = []
 
     async def handle(_: Consumer, offsets: list[int]) -> None:
@@ -78,7 +78,7 @@ def test_the_done_callbacks_of_a_call_run_before_the_next_call(factory: Any) -> 
     assert events == ["call", "callback"] * _COUNT
 
 
-def test_a_kept_exception_keeps_no_later_record() -> None:
+def test_a_retained_exception_does_not_keep_later_records_alive() -> None:
     errors: list[Exception] = []
     alive = set[int]()
 
@@ -97,7 +97,7 @@ def test_a_kept_exception_keeps_no_later_record() -> None:
 
 
 @with_and_without_batches
-def test_no_call_begins_after_a_stop(batch_size: int | None) -> None:
+def test_no_handler_call_starts_after_stop(batch_size: int | None) -> None:
     calls = []
 
     async def handle(consumer: Consumer, offsets: list[int]) -> None:
@@ -109,7 +109,7 @@ def test_no_call_begins_after_a_stop(batch_size: int | None) -> None:
 
 
 @with_and_without_batches
-def test_no_call_begins_for_a_record_that_was_read_before_a_seek(batch_size: int | None) -> None:
+def test_records_read_before_a_seek_are_not_passed_to_the_handler(batch_size: int | None) -> None:
     handled: list[int] = []
 
     async def handle(consumer: Consumer, offsets: list[int]) -> None:
@@ -135,7 +135,7 @@ def test_no_offset_is_committed_before_its_handler_has_returned(batch_size: int 
     assert committed == [3]
 
 
-def test_a_batch_keeps_its_limit_of_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_batch_respects_its_byte_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(backlog, "_BYTES_MAX", 4_000)
     sizes = []
 
@@ -148,7 +148,7 @@ def test_a_batch_keeps_its_limit_of_bytes(monkeypatch: pytest.MonkeyPatch) -> No
 
 @pytest.mark.parametrize("is_stopped", [False, True])
 @pytest.mark.parametrize("how", ["repeatedly", "with all its tasks"])
-def test_cancelling_process_cancels_the_call_and_fails_no_record(how: str, is_stopped: bool) -> None:
+def test_cancelling_process_cancels_the_call_without_failing_the_record(how: str, is_stopped: bool) -> None:
     """AnyIO cancels a task in each iteration of the loop, and `asyncio.run` cancels all tasks at its end."""
     calls: list[Any] = []
     failures: list[BaseException] = []
@@ -185,7 +185,7 @@ def test_cancelling_process_cancels_the_call_and_fails_no_record(how: str, is_st
     assert not failures
 
 
-def test_a_batch_that_must_not_wait_has_the_fetched_records() -> None:
+def test_a_batch_with_zero_wait_contains_the_already_fetched_records() -> None:
     sizes = []
 
     async def handle(_: Consumer, offsets: list[int]) -> None:
@@ -195,7 +195,7 @@ def test_a_batch_that_must_not_wait_has_the_fetched_records() -> None:
     assert sizes == [5, 5, 2]
 
 
-def test_the_commit_at_a_stop_passes_the_records_that_an_earlier_owner_has_handled() -> None:
+def test_the_shutdown_commit_includes_records_that_an_earlier_owner_handled() -> None:
     async def check(node: SimulatedNode) -> None:
         async def fail_the_first(record: ConsumerRecord[Any, Any]) -> None:
             if record.offset == 0:

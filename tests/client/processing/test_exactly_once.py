@@ -58,7 +58,7 @@ def test_each_record_is_processed_exactly_once_despite_failures(groups: GroupBro
     run(work)
 
 
-def test_transactions_of_a_slow_service_do_not_time_out(topic: str) -> None:
+def test_transactions_in_a_slow_service_do_not_time_out(topic: str) -> None:
     async def work(servers: str) -> None:
         async with Producer(bootstrap_servers=servers) as producer:
             for _ in range(40):
@@ -88,7 +88,7 @@ def test_transactions_of_a_slow_service_do_not_time_out(topic: str) -> None:
         run(lambda: work(running.bootstrap))
 
 
-def test_a_producer_without_transactions_is_refused_at_once(ottla_servers: str, topic: str) -> None:
+def test_a_non_transactional_producer_is_rejected_immediately(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async def handle(record: ConsumerRecord[bytes | None, bytes | None]) -> None:
             raise AssertionError("there is no record")
@@ -103,7 +103,7 @@ def test_a_producer_without_transactions_is_refused_at_once(ottla_servers: str, 
     run(work)
 
 
-def test_the_next_call_skips_a_record_that_cannot_be_decoded(ottla_servers: str, topic: str) -> None:
+def test_the_next_call_skips_an_undecodable_record(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         numbers, processed = Topic(topic, value=int), []
         async with (
@@ -176,7 +176,7 @@ def test_a_record_that_always_fails_goes_to_the_dead_letter_topic_unchanged(
     run(work)
 
 
-def test_a_service_continues_after_an_error_with_the_first_unprocessed_record(
+def test_a_service_resumes_at_the_first_unprocessed_record_after_an_error(
     ottla_servers: str, topic: str
 ) -> None:
     async def work() -> None:

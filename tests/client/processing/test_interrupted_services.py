@@ -1,4 +1,4 @@
-"""`process_in_transactions` can be called again after any end, and still processes each record once."""
+"""Tests that `process_in_transactions` can restart after any exit and still process each record once."""
 
 import asyncio
 import signal
@@ -81,7 +81,7 @@ def _ctrl_c_interrupts() -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("_ctrl_c_interrupts")
-def test_a_handler_that_ctrl_c_has_interrupted_writes_into_no_later_transaction(
+def test_a_handler_interrupted_by_ctrl_c_cannot_write_to_a_later_transaction(
     ottla_servers: str, topic: str
 ) -> None:
     calls: list[int] = []

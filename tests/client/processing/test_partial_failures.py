@@ -1,4 +1,4 @@
-"""A call that hangs or a write that fails shows in the health, and holds up as little as possible."""
+"""Tests that hung calls and failed writes appear in the health check and block as little as possible."""
 
 import asyncio
 import contextvars
@@ -34,7 +34,7 @@ PULSES = Topic("pulses", key=str, value=int)
 MEMBER: dict[str, Any] = {"bootstrap_servers": SERVERS, "group_id": "ward", "auto_offset_reset": "earliest"}
 
 
-def test_a_thread_that_hangs_holds_only_its_key_and_the_consumer_is_not_alive(
+def test_a_hung_thread_blocks_only_its_key_and_fails_the_liveness_check(
     ottla_servers: str, topic: str
 ) -> None:
     released = threading.Event()
@@ -61,7 +61,7 @@ def test_a_thread_that_hangs_holds_only_its_key_and_the_consumer_is_not_alive(
     run(work)
 
 
-def test_a_refused_write_of_a_blocking_producer_fails_the_record_that_enqueued_it(
+def test_a_rejected_blocking_producer_write_fails_the_record_that_enqueued_it(
     ottla_servers: str, topic: str
 ) -> None:
     def forward(record: Record) -> None:
@@ -76,7 +76,7 @@ def test_a_refused_write_of_a_blocking_producer_fails_the_record_that_enqueued_i
         consumer.process(forward, retry_delays_ms=())
 
 
-def test_a_handler_that_enqueues_keeps_the_order_of_its_partition(ottla_servers: str, topic: str) -> None:
+def test_a_handler_that_enqueues_preserves_partition_order(ottla_servers: str, topic: str) -> None:
     offsets = []
 
     async def work() -> None:
@@ -97,7 +97,7 @@ def test_a_handler_that_enqueues_keeps_the_order_of_its_partition(ottla_servers:
     assert offsets == list(range(60))
 
 
-def test_a_close_with_a_timeout_fails_the_unwritten_records() -> None:
+def test_closing_with_a_timeout_fails_the_unwritten_records() -> None:
     async def work() -> None:
         with broker() as running:
             producer = Producer(bootstrap_servers=running.bootstrap)
@@ -110,7 +110,7 @@ def test_a_close_with_a_timeout_fails_the_unwritten_records() -> None:
     run(work)
 
 
-def test_a_loop_that_takes_no_more_records_is_stalled() -> None:
+def test_a_loop_that_stops_reading_records_is_stalled() -> None:
     async def check(node: SimulatedNode) -> None:
         await node.create(PULSES.name)
         await node.send(PULSES, ana=72, luis=80)
@@ -125,7 +125,7 @@ def test_a_loop_that_takes_no_more_records_is_stalled() -> None:
     with_a_node(check)
 
 
-def test_transactions_finish_beside_a_rate_limit_and_repeat_a_call_once() -> None:
+def test_transactions_finish_under_a_rate_limit_and_repeat_a_call_at_most_once() -> None:
     async def check(node: SimulatedNode) -> None:
         calls_by_second = Counter[int]()
         successes = Counter[int]()
@@ -193,7 +193,7 @@ def test_a_consumer_is_not_ready_while_a_call_for_its_new_partitions_hangs(
     with_a_node(check)
 
 
-def test_large_records_behind_a_waiting_one_leave_memory_for_other_partitions() -> None:
+def test_large_records_behind_a_blocked_record_leave_memory_for_other_partitions() -> None:
     async def check(node: SimulatedNode) -> None:
         async def handle(record: Record) -> None:
             if record.topic == "scans":
@@ -214,7 +214,7 @@ def test_large_records_behind_a_waiting_one_leave_memory_for_other_partitions() 
 
 
 @pytest.mark.parametrize(("failure_s", "is_survived"), [(5, True), (20, False)])
-def test_a_broker_error_is_retried_for_11_s_even_if_records_are_not(
+def test_a_broker_error_is_retried_for_11_s_even_with_record_retries_disabled(
     failure_s: int, is_survived: bool
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -260,7 +260,7 @@ def test_transactions_with_a_dead_letter_topic_require_retry_delays(ottla_server
 
 @pytest.mark.parametrize("method", ["send", "enqueue"])
 @pytest.mark.parametrize("is_in_own_thread", [False, True])
-def test_a_dead_letter_never_commits_what_its_handler_wrote(
+def test_writes_from_a_dead_lettered_handler_call_are_never_committed(
     ottla_servers: str, topic: str, method: str, is_in_own_thread: bool
 ) -> None:
     numbers = range(30)

@@ -28,7 +28,7 @@ def a_consumer(bootstrap: str, topic: Any) -> Consumer[Any, Any]:
     return Consumer(topic, bootstrap_servers=bootstrap, group_id=name, auto_offset_reset="earliest")
 
 
-def test_a_signal_ends_the_processing_after_the_current_records(ottla_servers: str, topic: str) -> None:
+def test_a_signal_stops_processing_after_the_current_records(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         done = []
 
@@ -49,7 +49,7 @@ def test_a_signal_ends_the_processing_after_the_current_records(ottla_servers: s
     run(work)
 
 
-def test_records_with_different_keys_are_processed_at_the_same_time(ottla_servers: str, topic: str) -> None:
+def test_records_with_different_keys_are_processed_concurrently(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         order: defaultdict[bytes | None, list[bytes | None]] = defaultdict(list)
         running, most = 0, 0
@@ -74,7 +74,7 @@ def test_records_with_different_keys_are_processed_at_the_same_time(ottla_server
     run(work)
 
 
-def test_as_many_plain_functions_run_at_once_as_allowed(ottla_servers: str, topic: str) -> None:
+def test_plain_functions_run_concurrently_up_to_the_limit(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         all_run = threading.Barrier(40)
 
@@ -89,7 +89,7 @@ def test_as_many_plain_functions_run_at_once_as_allowed(ottla_servers: str, topi
     run(work)
 
 
-def test_a_failed_record_is_tried_again(ottla_servers: str, topic: str) -> None:
+def test_a_failed_record_is_retried(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         attempts = []
 
@@ -147,7 +147,7 @@ def test_without_a_dead_letter_topic_the_error_is_raised_and_the_record_read_aga
     run(work)
 
 
-def test_a_cancelled_service_stops_at_once(ottla_servers: str, topic: str) -> None:
+def test_a_cancelled_service_stops_immediately(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         started, ended = asyncio.Event(), []
 

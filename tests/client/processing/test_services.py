@@ -1,4 +1,4 @@
-"""What services need around their handlers: a clean start and end, stored offsets, supervision and health."""
+"""Tests for service support: clean startup and shutdown, stored offsets, supervision and health."""
 
 import asyncio
 import signal
@@ -31,7 +31,7 @@ from tests.support.waiting import wait_until_async
 
 
 @pytest.mark.parametrize("topic_exists", [True, False])
-def test_a_consumer_without_a_group_gets_all_records_after_its_start(
+def test_a_consumer_without_a_group_receives_all_records_written_after_startup(
     bootstrap: str, topic: str, topic_exists: bool
 ) -> None:
     async def work() -> None:
@@ -58,7 +58,7 @@ def test_headers_are_written_and_read_as_strings(ottla_servers: str, topic: str)
 
 
 @pytest.mark.parametrize("has_group", [True, False])
-def test_a_blocking_service_continues_at_the_offset_in_its_own_sqlite_connection(
+def test_a_blocking_service_resumes_from_the_offset_stored_in_its_sqlite_connection(
     ottla_servers: str, topic: str, has_group: bool
 ) -> None:
     outages = [ConnectionError()]
@@ -89,7 +89,7 @@ def storing_consumer(servers: str, topic: str, stored_offset: int) -> Consumer[A
     return consumer
 
 
-def test_a_stored_offset_after_the_end_of_its_partition_ends_the_consumer(
+def test_a_stored_offset_beyond_the_end_of_the_partition_fails_the_consumer(
     ottla_servers: str, topic: str
 ) -> None:
     async def work() -> None:
@@ -101,7 +101,7 @@ def test_a_stored_offset_after_the_end_of_its_partition_ends_the_consumer(
     run(work)
 
 
-def test_a_recreated_topic_ends_a_consumer_with_stored_offsets(ottla_servers: str, topic: str) -> None:
+def test_a_recreated_topic_fails_a_consumer_with_stored_offsets(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, b"old")
         async with (
@@ -117,7 +117,7 @@ def test_a_recreated_topic_ends_a_consumer_with_stored_offsets(ottla_servers: st
     run(work)
 
 
-def test_a_stored_offset_of_a_deleted_record_continues_at_the_next_one(
+def test_a_consumer_resumes_at_the_next_record_if_the_stored_offset_was_deleted(
     ottla_servers: str, topic: str
 ) -> None:
     async def work() -> None:
@@ -131,7 +131,7 @@ def test_a_stored_offset_of_a_deleted_record_continues_at_the_next_one(
 
 
 @pytest.mark.parametrize("kind", [Consumer, ShareConsumer])
-def test_a_consumer_that_closes_has_not_failed(ottla_servers: str, topic: str, kind: Any) -> None:
+def test_a_closing_consumer_is_not_reported_as_failed(ottla_servers: str, topic: str, kind: Any) -> None:
     async def work() -> None:
         async with kind(topic, bootstrap_servers=ottla_servers, group_id=topic) as consumer:
             closed = asyncio.create_task(consumer.close())
@@ -186,7 +186,7 @@ def test_a_supervisor_lets_handlers_finish_until_its_timeout(
 
 
 @pytest.mark.parametrize("is_frozen", [False, True])
-def test_the_health_of_idle_clients_follows_the_broker(is_frozen: bool) -> None:
+def test_the_health_of_idle_clients_tracks_broker_availability(is_frozen: bool) -> None:
     async def statuses_after(seconds: int) -> list[str]:
         for _ in range(seconds):
             await asyncio.sleep(1)
@@ -216,7 +216,7 @@ def test_the_health_of_idle_clients_follows_the_broker(is_frozen: bool) -> None:
     world.run(work())
 
 
-def test_a_cooperative_member_commits_when_it_closes_while_a_rebalance_waits() -> None:
+def test_a_cooperative_member_commits_when_it_closes_during_a_pending_rebalance() -> None:
     def member(**settings: Any) -> Consumer:
         strategy = ["cooperative-sticky"]
         return Consumer("t", group_id="g", partition_assignment_strategy=strategy, **SETTINGS, **settings)
@@ -240,7 +240,7 @@ def test_a_cooperative_member_commits_when_it_closes_while_a_rebalance_waits() -
 
 
 @pytest.mark.integration
-def test_a_loop_that_blocks_for_each_record_of_a_backlog_stays_in_its_group() -> None:
+def test_a_loop_that_blocks_on_every_backlog_record_stays_in_its_group() -> None:
     async def work() -> None:
         await write(node.bootstrap, "t", *[b""] * 40)
         async with Consumer(
@@ -261,7 +261,7 @@ def test_a_loop_that_blocks_for_each_record_of_a_backlog_stays_in_its_group() ->
         run(work)
 
 
-def test_processing_with_dead_letters_can_begin_during_an_outage() -> None:
+def test_processing_with_dead_letters_can_start_during_an_outage() -> None:
     async def work() -> None:
         await machine.start()
         async with a_consumer(SETTINGS["bootstrap_servers"], "t") as consumer:
@@ -285,7 +285,7 @@ async def committed_records(servers: str, topic: str) -> list[Record]:
     return records
 
 
-def test_a_record_that_always_outlasts_its_transaction_becomes_a_dead_letter() -> None:
+def test_a_record_that_always_exceeds_the_transaction_timeout_is_dead_lettered() -> None:
     async def work() -> None:
         async def handle(record: Record) -> None:
             await producer.send("out", record.value)

@@ -20,7 +20,7 @@ def test_one_signal_stops_all_services() -> None:
     assert stopped == ["first", "second"]
 
 
-def test_the_earlier_handler_returns_when_the_last_service_ends() -> None:
+def test_the_previous_signal_handler_is_restored_when_the_last_service_exits() -> None:
     earlier = signal.getsignal(signal.SIGTERM)
     with closing(asyncio.new_event_loop()) as loop, ExitStack() as first:
         first.enter_context(stopped_by_signals(loop.stop, loop))

@@ -45,7 +45,7 @@ FAULTS = [
 
 @pytest.mark.parametrize(("fault", "error"), FAULTS)
 @pytest.mark.parametrize("in_transactions", [False, True])
-def test_a_blocking_consumer_raises_the_fault_of_its_handler(
+def test_a_blocking_consumer_propagates_a_handler_exception(
     ottla_servers: str,
     topic: str,
     fault: Callable[[Record], None],
@@ -66,7 +66,7 @@ def test_a_blocking_consumer_raises_the_fault_of_its_handler(
 
 
 @pytest.mark.parametrize(("fault", "error"), FAULTS)
-def test_process_raises_the_fault_of_a_coroutine_in_the_task_of_its_caller(
+def test_process_raises_a_coroutine_exception_in_the_calling_task(
     ottla_servers: str, topic: str, fault: Callable[[Record], None], error: type[BaseException]
 ) -> None:
     async def handle(record: Record) -> None:
@@ -82,7 +82,7 @@ def test_process_raises_the_fault_of_a_coroutine_in_the_task_of_its_caller(
     run(work)
 
 
-def test_process_leaves_the_signals_to_the_application(ottla_servers: str, topic: str) -> None:
+def test_process_leaves_signal_handling_to_the_application(ottla_servers: str, topic: str) -> None:
     before, during = signal.getsignal(signal.SIGTERM), list[object]()
 
     async def work() -> None:
@@ -120,7 +120,7 @@ def test_a_listener_chooses_where_to_start(groups: GroupBroker, topic: str, poli
 
 
 @pytest.mark.integration
-def test_a_listener_may_take_longer_than_the_session(topic: str) -> None:
+def test_a_listener_may_run_longer_than_the_session_timeout(topic: str) -> None:
     generations: list[int] = []
 
     async def work() -> None:
@@ -167,7 +167,7 @@ def test_a_listener_that_exceeds_the_poll_interval_loses_its_partitions(
     run(work)
 
 
-def test_the_next_poll_raises_the_error_of_a_listener_and_the_one_after_it_reads_on(
+def test_the_next_poll_raises_a_listener_error_and_later_polls_continue(
     ottla_servers: str, topic: str
 ) -> None:
     async def work() -> None:
@@ -186,7 +186,7 @@ def test_the_next_poll_raises_the_error_of_a_listener_and_the_one_after_it_reads
     run(work)
 
 
-def test_a_blocking_listener_runs_in_the_thread_that_reads(ottla_servers: str, topic: str) -> None:
+def test_a_blocking_listener_runs_in_the_polling_thread(ottla_servers: str, topic: str) -> None:
     threads: list[threading.Thread] = []
 
     class Listener(blocking.RebalanceListener):
@@ -219,7 +219,7 @@ def test_a_blocking_listener_can_exit(ottla_servers: str, topic: str) -> None:
         next(consumer)
 
 
-def test_a_blocking_consumer_deserializes_in_the_thread_that_reads(ottla_servers: str, topic: str) -> None:
+def test_a_blocking_consumer_deserializes_in_the_polling_thread(ottla_servers: str, topic: str) -> None:
     class ThreadNames:
         def serialize(self, data: str) -> bytes:
             return data.encode()
@@ -233,7 +233,7 @@ def test_a_blocking_consumer_deserializes_in_the_thread_that_reads(ottla_servers
         assert next(consumer).value == consumer.poll()[0].value == threading.current_thread().name
 
 
-def test_the_end_of_a_block_does_not_commit_the_last_record(ottla_servers: str, topic: str) -> None:
+def test_leaving_the_with_block_does_not_commit_the_last_record(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, 5)
         async with Consumer(topic, **member_settings(ottla_servers, topic)) as consumer:
@@ -257,7 +257,7 @@ async def yielding_later(record: Record) -> AsyncIterator[Record]:
 
 
 @pytest.mark.parametrize("handler", [yielding, yielding_later])
-def test_a_handler_with_yield_is_refused_because_it_would_never_run(
+def test_a_generator_handler_is_rejected_because_it_would_never_run(
     ottla_servers: str, topic: str, handler: Any
 ) -> None:
     with blocking.Consumer(topic, bootstrap_servers=ottla_servers) as consumer:
@@ -267,7 +267,9 @@ def test_a_handler_with_yield_is_refused_because_it_would_never_run(
 
 
 @pytest.mark.parametrize("handler", [yielding, yielding_later])
-def test_a_wrapped_handler_with_yield_handles_no_record(ottla_servers: str, topic: str, handler: Any) -> None:
+def test_a_wrapped_generator_handler_does_not_mark_records_as_handled(
+    ottla_servers: str, topic: str, handler: Any
+) -> None:
     def wrapper(record: object) -> Any:
         consumer.stop()
         return handler(record)

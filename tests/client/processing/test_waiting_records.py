@@ -1,4 +1,4 @@
-"""A record that waits for a retry or for the end of an outage holds up as little as possible."""
+"""Tests that a record waiting for a retry or for an outage to end blocks as little as possible."""
 
 import asyncio
 from contextlib import ExitStack
@@ -33,7 +33,7 @@ async def process_until(consumer: Consumer, last: bytes, **options: Any) -> list
 
 
 @pytest.mark.parametrize("concurrency", [1, 20])
-def test_neither_other_keys_nor_a_stop_wait_for_a_retry(
+def test_a_pending_retry_delays_neither_other_keys_nor_shutdown(
     ottla_servers: str, topic: str, concurrency: int
 ) -> None:
     async def work() -> None:
@@ -48,7 +48,7 @@ def test_neither_other_keys_nor_a_stop_wait_for_a_retry(
     run(work)
 
 
-def test_a_successor_does_not_repeat_the_records_that_overtook_a_waiting_record(
+def test_the_next_owner_does_not_repeat_records_that_overtook_a_waiting_record(
     bootstrap: str, topic: str
 ) -> None:
     async def work() -> None:
@@ -85,7 +85,7 @@ def test_a_key_with_a_long_backlog_leaves_memory_for_other_partitions(ottla_serv
     run(work)
 
 
-def test_a_named_outage_uses_up_no_attempt(ottla_servers: str, topic: str) -> None:
+def test_a_configured_outage_error_does_not_count_as_an_attempt(ottla_servers: str, topic: str) -> None:
     offsets = []
 
     async def work() -> None:
@@ -146,7 +146,7 @@ def test_a_commit_during_an_outage_does_not_repeat_its_handler(topic: str) -> No
     assert offsets == [0, 1]
 
 
-def test_a_commit_in_a_share_handler_accepts_no_waiting_record(ottla_servers: str, topic: str) -> None:
+def test_a_commit_in_a_share_handler_does_not_accept_waiting_records(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async def handle(record: Any) -> None:
             if record.offset == 0:
@@ -161,7 +161,7 @@ def test_a_commit_in_a_share_handler_accepts_no_waiting_record(ottla_servers: st
     run(work)
 
 
-def test_a_commit_in_a_transactional_handler_is_refused(ottla_servers: str, topic: str) -> None:
+def test_a_commit_in_a_transactional_handler_is_rejected(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         await write(ottla_servers, topic, b"0")
         async with (
@@ -174,7 +174,7 @@ def test_a_commit_in_a_transactional_handler_is_refused(ottla_servers: str, topi
     run(work)
 
 
-def test_processing_that_would_never_commit_is_refused(ottla_servers: str, topic: str) -> None:
+def test_processing_that_would_never_commit_is_rejected(ottla_servers: str, topic: str) -> None:
     consumer: Consumer = Consumer(
         topic, bootstrap_servers=ottla_servers, group_id=topic, enable_auto_commit=False
     )

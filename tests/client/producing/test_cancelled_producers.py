@@ -1,4 +1,4 @@
-"""A producer that closes without a broker reports its lost records, and keeps a cancellation."""
+"""Tests that closing a producer without a broker reports lost records and preserves cancellation."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -22,7 +22,7 @@ async def lose_a_record(node: SimulatedNode, then: Callable[[], Awaitable[None]]
 @pytest.mark.parametrize(
     ("block_s", "timeout_s"), [(60, 2), (60, 10), (0, 2)], ids=["unsent", "expired", "while closing"]
 )
-def test_a_cancellation_is_kept_and_the_loss_is_logged(
+def test_cancellation_propagates_and_lost_records_are_logged(
     block_s: int, timeout_s: int, caplog: pytest.LogCaptureFixture
 ) -> None:
     async def check(node: SimulatedNode) -> None:
@@ -35,7 +35,7 @@ def test_a_cancellation_is_kept_and_the_loss_is_logged(
     assert "HIV" not in caplog.text
 
 
-def test_close_in_a_finally_block_keeps_the_cancellation(caplog: pytest.LogCaptureFixture) -> None:
+def test_close_in_a_finally_block_preserves_cancellation(caplog: pytest.LogCaptureFixture) -> None:
     async def serve(node: SimulatedNode) -> None:
         try:
             await node.producer.enqueue("results", "second")
@@ -54,7 +54,7 @@ def test_close_in_a_finally_block_keeps_the_cancellation(caplog: pytest.LogCaptu
 
 
 @pytest.mark.parametrize("error", [None, ValueError, SystemExit, KeyboardInterrupt])
-def test_other_exits_raise_the_loss(error: type[BaseException] | None) -> None:
+def test_other_exits_raise_an_error_for_lost_records(error: type[BaseException] | None) -> None:
     async def leave() -> None:
         if error is not None:
             raise error

@@ -1,4 +1,4 @@
-"""A producer that outlives the topics that it has written to. The time is simulated."""
+"""Tests for a producer that outlives the topics it wrote to, in simulated time."""
 
 import asyncio
 import gc
@@ -34,7 +34,7 @@ async def write_to_another_topic(producer: Producer) -> None:
         await producer.send("tuesday", b"x")
 
 
-def test_only_a_record_creates_a_deleted_topic_again() -> None:
+def test_a_deleted_topic_is_recreated_only_by_a_new_record() -> None:
     async def work(admin: Admin, producer: Producer) -> None:
         await producer.send("monday", b"x")
         await admin.delete_topics(["monday"])
@@ -46,7 +46,7 @@ def test_only_a_record_creates_a_deleted_topic_again() -> None:
     simulate(work)
 
 
-def test_a_producer_keeps_no_queue_of_a_deleted_topic() -> None:
+def test_a_producer_drops_the_queues_for_a_deleted_topic() -> None:
     async def work(admin: Admin, producer: Producer) -> None:
         await producer.send("forgotten", b"x")
         await admin.delete_topics(["forgotten"])
@@ -57,7 +57,7 @@ def test_a_producer_keeps_no_queue_of_a_deleted_topic() -> None:
     simulate(work)
 
 
-def test_a_record_that_waits_for_memory_while_its_topic_is_deleted_is_written() -> None:
+def test_a_record_waiting_for_memory_is_written_even_if_its_topic_is_deleted_meanwhile() -> None:
     async def work(admin: Admin, producer: Producer) -> None:
         await producer.send("monday", b"x")
         await producer.enqueue("tuesday", bytes(900))
@@ -69,7 +69,7 @@ def test_a_record_that_waits_for_memory_while_its_topic_is_deleted_is_written() 
     simulate(work, buffer_memory=1_200, linger_ms=3_000)
 
 
-def test_a_record_that_waits_for_memory_gets_a_partition_of_the_topic_that_exists_after_the_wait() -> None:
+def test_a_record_waiting_for_memory_is_partitioned_for_the_recreated_topic() -> None:
     async def work(admin: Admin, producer: Producer) -> None:
         await admin.create_topic("monday", 1, 1)
         await producer.send("monday", b"x")

@@ -46,7 +46,7 @@ def test_a_callback_can_close_its_producer(ottla_servers: str, topic: str) -> No
         wait_until(has_closed.is_set)
 
 
-def test_a_callback_that_blocks_delays_no_record(ottla_servers: str, topic: str) -> None:
+def test_a_blocking_callback_does_not_delay_records(ottla_servers: str, topic: str) -> None:
     may_return = threading.Event()
 
     def block(result: object) -> None:
@@ -59,7 +59,7 @@ def test_a_callback_that_blocks_delays_no_record(ottla_servers: str, topic: str)
 
 
 @pytest.mark.parametrize("error", [SystemExit, asyncio.CancelledError, StopIteration, ValueError])
-def test_the_error_of_a_callback_is_logged_without_its_text(
+def test_a_callback_error_is_logged_without_its_message(
     ottla_servers: str, topic: str, error: type[BaseException], caplog: pytest.LogCaptureFixture
 ) -> None:
     results = list[object]()
@@ -89,7 +89,7 @@ def test_a_cancelled_error_in_a_callback_does_not_stop_an_asyncio_producer(
     run(work)
 
 
-def test_sys_exit_in_a_callback_ends_an_asyncio_program_after_the_other_callbacks(
+def test_sys_exit_in_a_callback_exits_an_asyncio_program_after_the_other_callbacks(
     ottla_servers: str, topic: str
 ) -> None:
     results = list[object]()
@@ -106,7 +106,7 @@ def test_sys_exit_in_a_callback_ends_an_asyncio_program_after_the_other_callback
     assert len(results) == 1
 
 
-def test_a_coroutine_function_is_refused_as_a_callback(topic: str) -> None:
+def test_a_coroutine_function_is_rejected_as_a_callback(topic: str) -> None:
     async def never_awaited(result: object) -> None: ...
 
     callback: Any = never_awaited

@@ -1,4 +1,4 @@
-"""A producer writes or refuses a record at each edge of its sizes and timeouts."""
+"""Tests for the producer at the boundaries of its size limits and timeouts."""
 
 import asyncio
 from contextlib import ExitStack
@@ -19,9 +19,7 @@ pytestmark = pytest.mark.integration
 
 
 @pytest.mark.parametrize("edge", [64, 8_192, 16_384, 65_536])
-def test_records_of_all_sizes_around_a_constant_are_written(
-    ottla_servers: str, topic: str, edge: int
-) -> None:
+def test_records_of_every_size_near_a_boundary_are_written(ottla_servers: str, topic: str, edge: int) -> None:
     async def work() -> None:
         sizes = range(max(0, edge - 100), edge + 2)
         async with Producer(bootstrap_servers=ottla_servers) as producer:
@@ -35,7 +33,7 @@ def test_records_of_all_sizes_around_a_constant_are_written(
 
 @pytest.mark.parametrize("limit", [1_000, 70_000])
 @pytest.mark.parametrize("setting", ["max_request_size", "buffer_memory"])
-def test_exactly_the_records_above_a_limit_are_refused(
+def test_only_records_above_the_size_limit_are_rejected(
     ottla_servers: str, topic: str, setting: str, limit: int
 ) -> None:
     async def work() -> None:
@@ -53,7 +51,7 @@ def test_exactly_the_records_above_a_limit_are_refused(
     run(work)
 
 
-def test_a_partition_that_was_just_added_gets_records(bootstrap: str, topic: str) -> None:
+def test_a_newly_added_partition_accepts_records(bootstrap: str, topic: str) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=bootstrap) as producer:
             await producer.send(topic, "1")
@@ -64,7 +62,7 @@ def test_a_partition_that_was_just_added_gets_records(bootstrap: str, topic: str
     run(work)
 
 
-def test_concurrent_sends_are_written_in_the_order_of_the_calls(ottla_servers: str, topic: str) -> None:
+def test_concurrent_sends_are_written_in_call_order(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=ottla_servers, buffer_memory=200_000) as producer:
             for start in (0, 90):  # the topic is new, then known
@@ -90,7 +88,7 @@ def test_a_record_expires_on_time_while_the_broker_is_down(topic: str, timeout_m
     run(work)
 
 
-def test_a_record_expires_on_time_while_its_request_has_no_response() -> None:
+def test_a_record_expires_on_time_while_its_request_is_unanswered() -> None:
     async def work() -> None:
         async with (
             hostile_broker({ProduceRequest: b""}) as servers,
@@ -131,7 +129,7 @@ def test_concurrent_sends_keep_their_order_while_a_schema_is_registered(
         run(lambda: work(url))
 
 
-def test_a_send_does_not_overtake_sends_that_have_waited_for_the_registration(
+def test_a_send_does_not_overtake_sends_that_waited_for_schema_registration(
     ottla_servers: str, topic: str
 ) -> None:
     async def work() -> None:

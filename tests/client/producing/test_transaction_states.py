@@ -25,7 +25,9 @@ def committed(servers: str, topic: str) -> list[bytes | None]:
         return list(iter(lambda: next(consumer).value, b"end"))
 
 
-def test_records_of_a_block_that_raises_do_not_join_the_next_transaction(bootstrap: str, topic: str) -> None:
+def test_records_from_a_block_that_raises_do_not_join_the_next_transaction(
+    bootstrap: str, topic: str
+) -> None:
     bills, payments = f"{topic}.bills", f"{topic}.payments"
     with blocking.Producer(bootstrap_servers=bootstrap, transactional_id=topic) as producer:
         with suppress(ZeroDivisionError), producer.transaction():
@@ -38,7 +40,7 @@ def test_records_of_a_block_that_raises_do_not_join_the_next_transaction(bootstr
     assert committed(bootstrap, bills) == committed(bootstrap, payments) == [b"X-ray"]
 
 
-def test_a_send_that_outlives_its_transaction_is_refused(bootstrap: str, topic: str) -> None:
+def test_a_send_that_outlives_its_transaction_is_rejected(bootstrap: str, topic: str) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=bootstrap, transactional_id=topic) as producer:
             with suppress(ApiError):
@@ -54,7 +56,7 @@ def test_a_send_that_outlives_its_transaction_is_refused(bootstrap: str, topic: 
     assert committed(bootstrap, topic) == [b"committed"]
 
 
-def test_a_transaction_with_a_refused_record_is_not_committed(ottla_servers: str, topic: str) -> None:
+def test_a_transaction_with_a_rejected_record_is_not_committed(ottla_servers: str, topic: str) -> None:
     with blocking.Producer(bootstrap_servers=ottla_servers, transactional_id=topic) as producer:
         producer.begin_transaction()
         producer.send(topic, "aborted")
@@ -66,7 +68,7 @@ def test_a_transaction_with_a_refused_record_is_not_committed(ottla_servers: str
     assert committed(ottla_servers, topic) == []
 
 
-def test_records_outside_a_transaction_are_refused(ottla_servers: str, topic: str) -> None:
+def test_records_outside_a_transaction_are_rejected(ottla_servers: str, topic: str) -> None:
     with blocking.Producer(bootstrap_servers=ottla_servers, transactional_id=topic) as producer:
         for _ in range(2):  # before and after a transaction
             for write in (producer.send, producer.enqueue):
@@ -172,7 +174,7 @@ def test_a_service_processes_only_committed_input(ottla_servers: str, topic: str
     run(work)
 
 
-def test_a_record_whose_result_the_broker_refuses_is_a_failed_record(ottla_servers: str, topic: str) -> None:
+def test_an_input_record_fails_if_the_broker_rejects_its_output(ottla_servers: str, topic: str) -> None:
     results, dead = f"{topic}.results", f"{topic}.dead"
 
     async def work() -> None:

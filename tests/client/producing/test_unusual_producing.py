@@ -1,4 +1,4 @@
-"""A producer that is used in an unusual way raises a clear error, and loses no record."""
+"""Tests that unusual producer usage raises a clear error and loses no records."""
 
 import asyncio
 from typing import Any
@@ -28,7 +28,7 @@ def test_a_producer_can_be_started_by_several_tasks(ottla_servers: str, topic: s
     run(work)
 
 
-def test_a_closed_producer_refuses_records(ottla_servers: str, topic: str) -> None:
+def test_a_closed_producer_rejects_records(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=ottla_servers) as producer:
             await producer.send(topic, "1")
@@ -70,7 +70,7 @@ def test_a_producer_belongs_to_one_event_loop(ottla_servers: str, topic: str) ->
         ({"timestamp_ms": 2**63}, "timestamp_ms must be in milliseconds since 1970"),
     ],
 )
-def test_an_argument_of_the_wrong_type_is_refused_and_other_records_are_written(
+def test_an_argument_of_the_wrong_type_is_rejected_without_affecting_other_records(
     ottla_servers: str, topic: str, arguments: dict[str, Any], reason: str
 ) -> None:
     async def work() -> None:
@@ -83,7 +83,7 @@ def test_an_argument_of_the_wrong_type_is_refused_and_other_records_are_written(
     run(work)
 
 
-def test_a_callback_that_fails_is_logged_and_other_records_are_completed(
+def test_a_failing_callback_is_logged_and_other_records_still_complete(
     ottla_servers: str, topic: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     def fail(result: RecordMetadata | ApiError) -> None:
@@ -107,7 +107,7 @@ def test_a_thousand_tasks_share_a_small_buffer(ottla_servers: str, topic: str) -
     run(work)
 
 
-def test_cancelled_calls_lose_no_other_record(ottla_servers: str, topic: str) -> None:
+def test_cancelled_calls_do_not_lose_other_records(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with Producer(bootstrap_servers=ottla_servers) as producer:
             for steps in range(30):
@@ -122,7 +122,7 @@ def test_cancelled_calls_lose_no_other_record(ottla_servers: str, topic: str) ->
     run(work)
 
 
-def test_a_record_that_is_too_large_for_its_topic_fails_alone(ottla_servers: str, topic: str) -> None:
+def test_an_oversized_record_fails_without_affecting_others(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with Admin(bootstrap_servers=ottla_servers) as admin:
             await admin.create_topic(topic, configs={"max.message.bytes": "2000"})
@@ -137,7 +137,7 @@ def test_a_record_that_is_too_large_for_its_topic_fails_alone(ottla_servers: str
     run(work)
 
 
-def test_a_partition_hash_replaces_the_hash_of_the_key(ottla_servers: str, topic: str) -> None:
+def test_a_custom_partition_hash_replaces_the_default_key_hash(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with Admin(bootstrap_servers=ottla_servers) as admin:
             await admin.create_topic(topic, 3)

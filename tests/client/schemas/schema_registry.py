@@ -1,4 +1,4 @@
-"""A schema registry with a broker of its own."""
+"""A test schema registry with a dedicated broker."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager

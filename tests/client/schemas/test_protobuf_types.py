@@ -31,13 +31,13 @@ def serde_of(name: str) -> Protobuf[Any]:
     return serde
 
 
-def test_another_message_of_the_same_file_is_refused() -> None:
+def test_another_message_type_from_the_same_file_is_rejected() -> None:
     data = serde_of("ward.Stay.Moved").serialize(class_of("ward.Stay.Moved")(bed=7))
     with pytest.raises(ValueError, match="it is not a `Bed`"):
         serde_of("ward.Bed").deserialize(data)
 
 
-def test_a_message_of_another_file_is_read_if_it_has_the_same_name() -> None:
+def test_a_message_with_the_same_name_from_another_file_is_accepted() -> None:
     data = serde_of("ward.Bed").serialize(class_of("ward.Bed")(number=7))
     text = 'syntax = "proto3"; package copy; message Fee { int32 cents = 1; } message Bed { int32 n = 1; }'
     assert Protobuf(REGISTRY, class_of("copy.Bed", text)).deserialize(data).n == 7
@@ -45,13 +45,13 @@ def test_a_message_of_another_file_is_read_if_it_has_the_same_name() -> None:
         Protobuf(REGISTRY, class_of("copy.Fee", text)).deserialize(data)
 
 
-def test_indexes_that_count_the_entries_of_maps_are_understood() -> None:
+def test_message_indexes_that_count_map_entries_are_understood() -> None:
     left = serde_of("ward.Stay.Left")
     of_confluent_kafka = left.serialize(class_of("ward.Stay.Left")())[:5] + b"\4\2\4" + b"\x08\7"
     assert left.deserialize(of_confluent_kafka).day == 7
     assert OneOf[Any](serde_of("ward.Bed"), left).deserialize(of_confluent_kafka).day == 7
 
 
-def test_messages_that_clients_number_differently_can_not_share_a_topic() -> None:
+def test_messages_that_clients_index_differently_cannot_share_a_topic() -> None:
     with pytest.raises(ValueError, match="before any map fields"):
         OneOf(serde_of("ward.Stay.Moved"), serde_of("ward.Stay.Left"))

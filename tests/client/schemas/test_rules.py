@@ -41,12 +41,12 @@ def with_rule(url: str, mode: RuleMode = RuleMode.WRITEREAD, *, is_disabled: boo
 
 
 @pytest.mark.parametrize("writer", WRITERS)
-def test_a_rule_for_writers_is_refused(url: str, writer: str) -> None:
+def test_a_schema_with_a_write_rule_is_rejected(url: str, writer: str) -> None:
     with pytest.raises(RegistryError, match="ENCRYPT"):
         WRITERS[writer](url, *with_rule(url))
 
 
-def test_a_disabled_rule_or_one_for_readers_does_not_concern_a_writer(url: str) -> None:
+def test_disabled_rules_and_read_rules_do_not_affect_a_writer(url: str) -> None:
     for subject, id_ in (with_rule(url, is_disabled=True), with_rule(url, RuleMode.READ)):
         assert SchemaRegistry(url).register_blocking(subject, TEXT).number == id_
 

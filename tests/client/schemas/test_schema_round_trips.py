@@ -1,4 +1,4 @@
-"""Values with schemas read back equal, and are exchanged with Confluent's serializers."""
+"""Tests that values with schemas round-trip and interoperate with Confluent's serializers."""
 
 import json
 from collections.abc import Iterator
@@ -91,7 +91,7 @@ TEXTS = st.text("añ\0😀", max_size=3)
 )
 @few_examples
 @given(data=st.data())
-def test_avro_has_confluents_bytes_and_reads_back_equal(
+def test_avro_bytes_match_confluent_and_round_trip(
     url: str, confluent: SchemaRegistryClient, type_: Any, hint: Any, values: Any, data: st.DataObject
 ) -> None:
     schema, value, class_ = record("Box", field=type_), data.draw(values), box(hint)
@@ -113,7 +113,7 @@ def test_avro_has_confluents_bytes_and_reads_back_equal(
         ("string", datetime(2026, 1, 1, 0, 0, 0, 1999, UTC), datetime(2026, 1, 1, 0, 0, 0, 1999, UTC)),
     ],
 )
-def test_avro_has_the_precision_of_its_schema(url: str, type_: Any, written: Any, read: Any) -> None:
+def test_avro_values_use_the_precision_of_their_schema(url: str, type_: Any, written: Any, read: Any) -> None:
     class_ = box(type(written))
     serde = avro(url, record("Box", field=type_), class_)
     assert serde.deserialize(serde.serialize(class_(written))) == class_(read)
@@ -129,7 +129,9 @@ def test_avro_has_the_precision_of_its_schema(url: str, type_: Any, written: Any
         (MILLIS, {"field": datetime(2026, 1, 1, tzinfo=UTC).replace(tzinfo=None)}, "a different `datetime`"),
     ],
 )
-def test_avro_refuses_a_value_that_would_change(url: str, type_: Any, value: Any, reason: str) -> None:
+def test_avro_rejects_a_value_that_would_not_round_trip(
+    url: str, type_: Any, value: Any, reason: str
+) -> None:
     with pytest.raises(TypeError, match=reason) as raised:
         avro(url, record("Box", field=type_), dict).serialize(value)
     assert SECRET not in "".join(format_exception(raised.value))
@@ -149,9 +151,7 @@ EVENTS = [record("Admitted", bed="int"), record("Discharged", bed="int")]
 
 
 @pytest.mark.parametrize("event", [Admitted(3), Discharged(3)])
-def test_the_class_chooses_the_record_of_a_union(
-    url: str, confluent: SchemaRegistryClient, event: Any
-) -> None:
+def test_the_class_selects_the_union_branch(url: str, confluent: SchemaRegistryClient, event: Any) -> None:
     schema = record("Box", field={"type": "array", "items": ["null", *EVENTS]})
     class_ = box(list[Admitted | Discharged | None])
     named = {"field": [(f"lab.{type(event).__name__}", {"bed": 3}), None]}
@@ -164,7 +164,7 @@ def test_the_class_chooses_the_record_of_a_union(
     assert whole.deserialize(whole.serialize(event)) == event
 
 
-def test_avro_with_references_is_exchanged_with_confluent(url: str, confluent: SchemaRegistryClient) -> None:
+def test_avro_with_references_interoperates_with_confluent(url: str, confluent: SchemaRegistryClient) -> None:
     bed, stay = json.dumps(record("Bed", number="int")), json.dumps(record("Stay", bed="Bed"))
     schema = record("Move", stay="lab.Stay", to=["null", "lab.Bed"])
     to_bed, to_stay = SchemaReference("lab.Bed", "bed", 1), SchemaReference("lab.Stay", "stay", 1)
@@ -194,7 +194,7 @@ class Finding:
         levels=st.lists(st.floats(allow_nan=False, allow_infinity=False)),
     )
 )
-def test_json_with_a_schema_is_exchanged_with_confluent(
+def test_json_schema_interoperates_with_confluent(
     url: str, confluent: SchemaRegistryClient, finding: Finding
 ) -> None:
     serde = JsonSchema(SchemaRegistry(url), Finding)
@@ -219,7 +219,7 @@ def framed_by_confluent(like: bytes, indexes: list[int], message: Any) -> bytes:
 
 @few_examples
 @given(TEXTS)
-def test_protobuf_has_confluents_bytes_and_refuses_another_message_of_its_file(text: str) -> None:
+def test_protobuf_bytes_match_confluent_and_sibling_messages_are_rejected(text: str) -> None:
     for message, indexes in (
         (DoubleValue(value=len(text)), [0]),
         (StringValue(value=text), [7]),
@@ -240,7 +240,7 @@ def test_invalid_message_indexes_are_undecodable(indexes: bytes) -> None:
         serde.deserialize(serde.serialize(Timestamp())[:5] + indexes)
 
 
-def test_protobuf_refuses_a_message_that_is_too_deep_to_be_read() -> None:
+def test_protobuf_rejects_a_message_nested_too_deeply_to_read() -> None:
     message = inner = Struct()
     for _ in range(60):
         inner = inner.fields["inner"].struct_value
@@ -249,7 +249,7 @@ def test_protobuf_refuses_a_message_that_is_too_deep_to_be_read() -> None:
         protobuf(Struct).serialize(message)
 
 
-def test_protobuf_refuses_a_message_of_another_class() -> None:
+def test_protobuf_rejects_a_message_of_another_class() -> None:
     with pytest.raises(TypeError, match="Expected `Timestamp`, got `StringValue`"):
         protobuf(Timestamp).serialize(StringValue(value=SECRET))
 
@@ -266,7 +266,7 @@ def test_protobuf_refuses_a_message_of_another_class() -> None:
         (record("Bill", fee=MONEY), {"fee": "\x01"}, {"fee": Decimal("0.01")}),
     ],
 )
-def test_a_field_that_an_older_record_lacks_has_its_default_in_the_logical_type(
+def test_a_field_missing_from_an_older_record_gets_its_default_as_a_logical_type(
     type_: Any, default: Any, expected: Any, outermost: str
 ) -> None:
     def schema(visit: Any) -> Any:
@@ -284,7 +284,7 @@ def test_a_field_that_an_older_record_lacks_has_its_default_in_the_logical_type(
 
 
 @pytest.mark.parametrize("type_", ["int", {"type": "int"}, ["null", "int"]])
-def test_an_avro_int_has_32_bits(type_: Any) -> None:
+def test_an_avro_int_is_limited_to_32_bits(type_: Any) -> None:
     serde = avro(f"mock://ints-{type_}", record("Count", field=type_), dict)
     for number in (-(2**31), 2**31 - 1):
         serde.serialize({"field": number})
@@ -294,7 +294,7 @@ def test_an_avro_int_has_32_bits(type_: Any) -> None:
 
 
 @pytest.mark.parametrize("fold", [0, 1])
-def test_avro_keeps_a_time_of_the_hour_that_repeats_in_autumn(fold: int) -> None:
+def test_an_ambiguous_dst_time_survives_an_avro_round_trip(fold: int) -> None:
     moment = datetime(2025, 10, 26, 2, 30, 0, 1500, ZoneInfo("Europe/Madrid"), fold=fold)
     serde = avro("mock://autumn", record("Dose", field=MILLIS), dict)
     read = serde.deserialize(serde.serialize({"field": moment}))

@@ -56,7 +56,9 @@ def test_records_are_written_and_read(ottla_servers: str, topic: str, url: str, 
     run(work)
 
 
-def test_confluents_client_reads_and_writes_the_same_avro(ottla_servers: str, topic: str, url: str) -> None:
+def test_the_confluent_client_reads_and_writes_the_same_avro(
+    ottla_servers: str, topic: str, url: str
+) -> None:
     client, context = SchemaRegistryClient({"url": url}), SerializationContext(topic, MessageField.VALUE)
 
     async def work() -> None:
@@ -110,7 +112,7 @@ def test_a_serde_is_registered_for_each_of_its_topics(ottla_servers: str, topic:
     assert {f"{topic}-value", f"{topic}-copy-value"} <= set(subjects(url))
 
 
-def test_an_unreachable_registry_is_named(ottla_servers: str, topic: str) -> None:
+def test_an_unreachable_registry_is_reported(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         vitals = Topic(topic, value=JsonSchema(SchemaRegistry("http://127.0.0.1:9"), Vital))
         async with Producer(bootstrap_servers=ottla_servers) as producer:

@@ -44,7 +44,7 @@ def test_wrappers_do_not_change_the_bytes_of_keys_values_or_state(example: Examp
 
 
 @pytest.mark.needs("kafka")
-def test_the_bytes_match_those_from_kafkas_java_serializers() -> None:
+def test_the_bytes_match_the_kafka_java_serializers() -> None:
     examples = [example for example in EXAMPLES if example.in_java]
     lines = "\n".join(str(example.in_java) for example in examples)
     command = java(str(ROOT / "tests/support/java/Serialize.java"), flags=("-Xmx64m",))
@@ -56,7 +56,7 @@ def test_the_bytes_match_those_from_kafkas_java_serializers() -> None:
 
 
 @pytest.mark.parametrize("example", EXAMPLES)
-def test_none_at_any_depth_only_allows_null(example: Example) -> None:
+def test_adding_none_at_any_depth_only_makes_the_type_nullable(example: Example) -> None:
     for serde in map(serde_for, spellings(in_all_wrappers(example.type_) | None)):
         assert serde.serialize(example.value) == example.encoded
         assert serde.deserialize(example.encoded) == example.value
@@ -140,7 +140,7 @@ def test_the_declared_type_validates_data_without_quoting_it(type_: Any, invalid
 
 
 @pytest.mark.parametrize(("type_", "value"), [(Blood, "a"), (Floor | None, 1), (Literal["a"], Blood.A)])
-def test_a_store_rejects_a_value_that_would_read_back_changed(type_: Any, value: Any) -> None:
+def test_a_store_rejects_a_value_that_would_not_round_trip(type_: Any, value: Any) -> None:
     with pytest.raises(InvalidData, match="read back"):
         exact_serializer(serde_for(type_))(value)
 
@@ -174,17 +174,17 @@ class Float64(float):
         (Dose, Dose.model_construct(mg=Float64(0.5)), b'{"mg":0.5}'),
     ],
 )
-def test_a_subclass_of_float_is_written_as_a_float(type_: Any, value: Any, encoded: bytes) -> None:
+def test_a_float_subclass_is_written_as_a_float(type_: Any, value: Any, encoded: bytes) -> None:
     assert exact_serializer(serde_for(type_))(value) == encoded
 
 
-def test_nan_is_also_rejected_in_a_subclass_of_float() -> None:
+def test_nan_is_also_rejected_in_a_float_subclass() -> None:
     with pytest.raises(InvalidData, match="NaN"):
         serde_for(float).serialize(Float64(math.nan))
 
 
 @pytest.mark.parametrize("schema", ['"double"', '["null", "string", "double"]'])
-def test_avro_accepts_a_subclass_of_float(schema: str) -> None:
+def test_avro_accepts_a_float_subclass(schema: str) -> None:
     serde = Avro(SchemaRegistry(f"mock://{uuid4()}"), schema, float)
     serde.register_blocking("means")
     assert serde.serialize(Float64(0.5)) == serde.serialize(0.5)

@@ -1,4 +1,4 @@
-"""A value that a store writes as JSON reads back equal, or is refused. No error quotes the value."""
+"""Tests that a store's JSON values either round-trip or are rejected, and that errors never quote them."""
 
 import math
 from dataclasses import dataclass, make_dataclass
@@ -93,7 +93,7 @@ def json_schema(type_: Any) -> Serde[Any]:
         (Admitted | Moved, Moved(ward="b")),
     ],
 )
-def test_pydantic_models_read_back_equal(type_: Any, value: Any) -> None:
+def test_pydantic_models_round_trip(type_: Any, value: Any) -> None:
     serde = serde_for(type_)
     assert serde.deserialize(serde.serialize(value)) == value
 
@@ -117,21 +117,21 @@ _EVENT: Any = Opened | Closed | Emptied
 
 
 @pytest.mark.parametrize("event", [Opened(1), Closed(1), Emptied()], ids=repr)
-def test_a_union_of_dataclasses_reads_back_equal_even_with_equal_fields(event: object) -> None:
+def test_a_dataclass_union_round_trips_even_with_identical_fields(event: object) -> None:
     serde = serde_for(_EVENT)
     assert serde.deserialize(serde.serialize(event)) == event
 
 
-def test_a_union_of_dataclasses_has_the_json_of_tagged_structs() -> None:
+def test_a_dataclass_union_is_encoded_like_tagged_structs() -> None:
     assert serde_for(_EVENT).serialize(Closed(1)) == b'{"type":"Closed","bed":1}'
 
 
-def test_a_union_of_dataclasses_is_refused_if_a_field_would_hide_the_tag() -> None:
+def test_a_dataclass_union_is_rejected_if_a_field_would_hide_the_tag() -> None:
     with pytest.raises(TypeError, match="can't have a field named `type`"):
         serde_for(_EVENT | make_dataclass("Typed", [("type", str)]))
 
 
-def test_a_class_needs_no_equality() -> None:
+def test_a_class_does_not_have_to_define_equality() -> None:
     assert serde_for(Incomparable).serialize(Incomparable(1)) == b'{"n":1}'
 
 
@@ -157,7 +157,7 @@ def test_a_class_needs_no_equality() -> None:
         (Custom(), SECRET, r"ValueError \(test_json_round_trips.py, line"),
     ],
 )
-def test_a_value_that_would_change_is_refused_and_not_quoted(type_: Any, value: Any, reason: str) -> None:
+def test_a_lossy_value_is_rejected_without_being_quoted(type_: Any, value: Any, reason: str) -> None:
     with pytest.raises(TypeError, match=reason) as raised:
         Topic("a", value=type_).serialize(value, None)
     assert SECRET not in "".join(format_exception(raised.value))
@@ -203,7 +203,9 @@ ANYTHING = st.one_of(*VALID.values(), st.floats(), st.binary(max_size=3), st.tup
 @pytest.mark.parametrize("kind", ["plain", "dict", "dataclass", "struct", "pydantic", "schema"])
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.data())
-def test_valid_values_read_back_equal_and_others_do_so_or_are_refused(kind: str, data: st.DataObject) -> None:
+def test_valid_values_round_trip_and_invalid_ones_round_trip_or_are_rejected(
+    kind: str, data: st.DataObject
+) -> None:
     hint, is_valid = data.draw(st.sampled_from(list(VALID))), data.draw(st.booleans())
     value = data.draw(VALID[hint] if is_valid else ANYTHING)
     fields: Any = [("n", int), ("field", hint)]
@@ -228,13 +230,13 @@ def test_valid_values_read_back_equal_and_others_do_so_or_are_refused(kind: str,
 @pytest.mark.parametrize(
     ("type_", "value"), [(list[Decimal], [Decimal("sNaN")]), (dict[str, Decimal], {"a": Decimal("sNaN")})]
 )
-def test_a_signaling_nan_is_refused_by_stores(type_: Any, value: Any) -> None:
+def test_stores_reject_a_signaling_nan(type_: Any, value: Any) -> None:
     with pytest.raises(InvalidData, match="Decimal"):
         exact_serializer(serde_for(type_))(value)
 
 
 @pytest.mark.parametrize("fold", [0, 1])
-def test_json_keeps_a_time_of_the_hour_that_repeats_in_autumn(fold: int) -> None:
+def test_an_ambiguous_dst_time_survives_a_json_round_trip(fold: int) -> None:
     serde = serde_for(list[datetime])
     moment = datetime(2025, 10, 26, 2, 30, tzinfo=ZoneInfo("Europe/Madrid"), fold=fold)
     assert serde.deserialize(serde.serialize([moment])) == [datetime(2025, 10, 26, fold, 30, tzinfo=UTC)]
@@ -259,6 +261,6 @@ class Route:
         (b'{"first":{"number":1},"others":[{"number":2}]}', Route(Room(1), (Room(2),))),
     ],
 )
-def test_a_key_that_was_read_without_its_defaults_is_written_like_an_equal_one(data: bytes, key: Any) -> None:
+def test_a_key_read_without_its_defaults_serializes_like_an_equal_key(data: bytes, key: Any) -> None:
     serde = serde_for(type(key))
     assert serde.serialize(serde.deserialize(data)) == serde.serialize(key)

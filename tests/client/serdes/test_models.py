@@ -1,4 +1,4 @@
-"""A model is written as it says. Only stores demand that a value reads back equal."""
+"""Tests that a model controls its own serialization, and that only stores require a round trip."""
 
 import json
 from dataclasses import dataclass
@@ -37,19 +37,19 @@ MODELS = [
 
 
 @pytest.mark.parametrize("model", MODELS)
-def test_a_topic_gets_the_json_of_the_model(model: BaseModel) -> None:
+def test_a_topic_uses_the_json_that_the_model_produces(model: BaseModel) -> None:
     assert serde_for(type(model)).serialize(model) == model.model_dump_json().encode()
 
 
 @pytest.mark.parametrize("value", [*MODELS, {"id": UUID(int=1)}, {1: "a"}, {"level": float("nan")}])
-def test_only_a_store_refuses_a_value_that_would_change(value: Any) -> None:
+def test_only_a_store_rejects_a_value_that_would_not_round_trip(value: Any) -> None:
     serde = nullable(type(value))
     assert serde.serialize(value)
     with pytest.raises(InvalidData):
         exact_serializer(serde)(value)
 
 
-def test_a_model_of_another_class_is_refused() -> None:
+def test_a_model_of_another_class_is_rejected() -> None:
     with pytest.raises(InvalidData):
         serde_for(Patient).serialize(MODELS[1])  # type: ignore[arg-type]
 
@@ -83,7 +83,7 @@ TEXTS = {"type": "map", "values": "string"}
         ({"id": UUID(int=1)}, {"id": "string"}, {"id": str(UUID(int=1))}),
     ],
 )
-def test_avro_has_the_output_of_the_model(value: Any, fields: Any, expected: Any) -> None:
+def test_avro_encodes_the_serialized_form_of_the_model(value: Any, fields: Any, expected: Any) -> None:
     schema = record("Value", **fields)
     schemaless_writer(out := BytesIO(), schema, expected)
     assert avro(schema, type(value)).serialize(value)[5:] == out.getvalue()
@@ -103,7 +103,7 @@ class Stay(BaseModel):
     at: datetime
 
 
-def test_avro_reads_models_back_with_the_classes_of_their_unions() -> None:
+def test_avro_restores_the_union_member_classes_in_models() -> None:
     events = [record("Admitted", bed="int"), record("Discharged", bed="int")]
     serde = avro(record("Stay", events={"type": "array", "items": events}, chart="string", at=MILLIS), Stay)
     stay = Stay(
@@ -115,13 +115,13 @@ def test_avro_reads_models_back_with_the_classes_of_their_unions() -> None:
 
 
 @pytest.mark.parametrize("fields", [{}, {"at": MILLIS}], ids=["no such field", "no time zone"])
-def test_avro_refuses_output_of_a_model_that_its_schema_would_lose(fields: Any) -> None:
+def test_avro_rejects_model_output_that_the_schema_would_drop(fields: Any) -> None:
     dose = create_model("Dose", at=(datetime | None, None))
     with pytest.raises(TypeError, match=r"\.at`|\[\.\.\.]"):
         avro(record("Dose", **fields), dose).serialize(dose(at="2026-03-01T00:00"))
 
 
-def test_a_store_with_schemas_refuses_a_value_that_would_change() -> None:
+def test_a_store_with_schemas_rejects_a_value_that_would_not_round_trip() -> None:
     one_of = OneOf(JsonSchema(registry(), Event, subject_strategy="record"))
     one_of.register_blocking("events-value")
     for serde in (one_of, avro(record("Event", details=TEXTS), Event)):
@@ -142,5 +142,5 @@ def test_a_dataclass_can_hold_a_model() -> None:
         assert serde.deserialize(serde.serialize(Envelope(stay))) == Envelope(stay)
 
 
-def test_a_model_in_a_dict_is_written_as_it_says() -> None:
+def test_a_model_inside_a_dict_uses_its_own_serialization() -> None:
     assert serde_for(dict).serialize({"patient": MODELS[0]}) == b'{"patient":{"bed":1}}'

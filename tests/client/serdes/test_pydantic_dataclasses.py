@@ -79,7 +79,7 @@ def test_a_pydantic_dataclass_is_rejected_at_any_depth(type_: Any) -> None:
         Topic("doses", value=type_)
 
 
-def test_serdes_with_schemas_reject_it_too() -> None:
+def test_schema_serdes_also_reject_a_pydantic_dataclass() -> None:
     registry = SchemaRegistry("mock://doses")
     schema = json.dumps({"type": "record", "name": "Dose", "fields": [{"name": "mg", "type": "int"}]})
     with pytest.raises(TypeError, match=REJECTION):
@@ -96,14 +96,16 @@ def test_serdes_with_schemas_reject_it_too() -> None:
         (tuple[Dose, Order | None], b'[{"mg": -5}, null]'),
     ],
 )
-def test_it_is_accepted_and_validated_where_pydantic_decodes_it(type_: Any, data: bytes) -> None:
+def test_a_pydantic_dataclass_is_accepted_and_validated_where_pydantic_decodes_it(
+    type_: Any, data: bytes
+) -> None:
     serde = Topic("doses", value=type_).value
     assert serde.deserialize(data.replace(b"-", b""))
     with pytest.raises(ValueError, match=r"greater_than|Invalid value"):
         serde.deserialize(data)
 
 
-def test_a_step_may_return_one_until_a_later_step_has_to_write_it() -> None:
+def test_a_stream_step_may_return_a_pydantic_dataclass_until_it_must_be_serialized() -> None:
     def to_dose(mg: int) -> Dose:
         return Dose(mg)
 

@@ -1,4 +1,4 @@
-"""Keys and values as bytes."""
+"""Tests for serializing keys and values."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -38,7 +38,7 @@ class Checked(BaseModel):
         (int | str, "a", b'"a"'),
     ],
 )
-def test_data_is_the_same_after_it_was_written_and_read(type_: Any, data: Any, encoded: bytes) -> None:
+def test_data_survives_a_round_trip(type_: Any, data: Any, encoded: bytes) -> None:
     serde = serde_for(type_)
     assert serde.serialize(data) == encoded
     assert serde.deserialize(encoded) == data
@@ -47,18 +47,18 @@ def test_data_is_the_same_after_it_was_written_and_read(type_: Any, data: Any, e
 
 
 @pytest.mark.parametrize("type_", [Plain, Fast, Checked])
-def test_json_with_a_wrong_type_is_an_error(type_: Any) -> None:
+def test_json_of_the_wrong_type_is_an_error(type_: Any) -> None:
     with pytest.raises(ValueError, match="pulse"):
         serde_for(type_).deserialize(b'{"pulse":"fast"}')
 
 
 @pytest.mark.parametrize("type_", [bytes, str, int, Plain, Fast, Checked])
-def test_data_of_another_type_is_refused(type_: Any) -> None:
+def test_data_of_another_type_is_rejected(type_: Any) -> None:
     with pytest.raises((TypeError, ValueError), match=r"float|model_type"):
         serde_for(type_).serialize(1.5)
 
 
-def test_topics_without_types_accept_text() -> None:
+def test_untyped_topics_accept_strings() -> None:
     assert Topic("a").serialize("ñ", "key") == (b"\xc3\xb1", b"key")  # type: ignore[arg-type]
 
 
@@ -69,7 +69,7 @@ def test_a_nullable_value_can_be_null() -> None:
 
 
 @pytest.mark.parametrize(("type_", "value"), [(int, 72), (str, "ana"), (list[int], [72]), (int | str, "ana")])
-def test_a_type_with_none_also_allows_null_and_keeps_its_format(type_: Any, value: Any) -> None:
+def test_an_optional_type_allows_null_and_keeps_its_format(type_: Any, value: Any) -> None:
     serde, data = serde_for(type_ | None), serde_for(type_).serialize(value)
     assert (serde.serialize(value), serde.serialize(None)) == (data, None)
     assert (serde.deserialize(data), serde.deserialize(None)) == (value, None)

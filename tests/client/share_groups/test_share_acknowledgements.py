@@ -1,4 +1,4 @@
-"""A share consumer sends each acknowledgement, or says that it has failed."""
+"""Tests that a share consumer sends every acknowledgement or reports its failure."""
 
 import asyncio
 from collections.abc import Sequence
@@ -22,7 +22,7 @@ async def a_worker(servers: str, topic: str, *values: int) -> ShareConsumer[Any,
 
 
 @pytest.mark.parametrize("steps", range(1, 4))
-def test_a_cancelled_commit_loses_no_later_acknowledgement(
+def test_a_cancelled_commit_does_not_lose_later_acknowledgements(
     ottla_servers: str, topic: str, steps: int
 ) -> None:
     async def work() -> None:
@@ -44,9 +44,7 @@ def test_a_cancelled_commit_loses_no_later_acknowledgement(
     run(work)
 
 
-def test_the_error_of_a_callback_is_raised_once_and_the_consumer_reads_on(
-    ottla_servers: str, topic: str
-) -> None:
+def test_a_callback_error_is_raised_once_and_the_consumer_continues(ottla_servers: str, topic: str) -> None:
     def fail(outcomes: Sequence[AcknowledgedOffsets]) -> None:
         raise KeyError("injected")
 
@@ -66,7 +64,7 @@ def test_the_error_of_a_callback_is_raised_once_and_the_consumer_reads_on(
     run(work)
 
 
-def test_the_waiting_records_of_a_lost_connection_are_delivered_once(ottla_servers: str, topic: str) -> None:
+def test_buffered_records_from_a_lost_connection_are_delivered_once(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         async with await a_worker(ottla_servers, topic, 1, 2) as consumer:
             await anext(consumer)
@@ -93,7 +91,7 @@ def test_a_slow_loop_sends_acknowledgements_before_its_next_fetch(ottla_servers:
 
 
 @pytest.mark.parametrize("concurrency", [1, 2])
-def test_a_handler_that_renews_its_record_gets_it_once(
+def test_a_handler_that_renews_its_record_receives_it_only_once(
     ottla_servers: str, topic: str, concurrency: int
 ) -> None:
     async def work() -> None:
@@ -113,7 +111,7 @@ def test_a_handler_that_renews_its_record_gets_it_once(
     run(work)
 
 
-def test_close_reports_the_acknowledgements_that_a_stopped_node_has_not_got(topic: str) -> None:
+def test_close_reports_acknowledgements_that_a_stopped_node_never_received(topic: str) -> None:
     async def work() -> None:
         outcomes: list[AcknowledgedOffsets] = []
         with broker() as node:

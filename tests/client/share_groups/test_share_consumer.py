@@ -89,7 +89,7 @@ def test_a_record_is_delivered_again_after_an_exception(share_servers: str, topi
 
 
 @pytest.mark.integration
-def test_released_records_come_back_and_rejected_ones_do_not(share_servers: str, topic: str) -> None:
+def test_released_records_are_redelivered_and_rejected_ones_are_not(share_servers: str, topic: str) -> None:
     async def work() -> None:
         numbers = await prepare(share_servers, topic, 1, 2, 3)
         async with ShareConsumer(numbers, group_id=topic, bootstrap_servers=share_servers) as consumer:
@@ -107,7 +107,7 @@ def test_released_records_come_back_and_rejected_ones_do_not(share_servers: str,
     run(work)
 
 
-def test_a_renewed_record_comes_again_until_it_is_accepted(share_servers: str, topic: str) -> None:
+def test_a_renewed_record_is_returned_again_until_it_is_accepted(share_servers: str, topic: str) -> None:
     async def work() -> None:
         numbers = await prepare(share_servers, topic, 1, 2)
         async with ShareConsumer(numbers, group_id=topic, bootstrap_servers=share_servers) as consumer:
@@ -124,7 +124,7 @@ def test_a_renewed_record_comes_again_until_it_is_accepted(share_servers: str, t
     run(work)
 
 
-def test_an_unknown_kind_of_acknowledgement_is_refused(share_servers: str, topic: str) -> None:
+def test_an_unknown_acknowledgement_type_is_rejected(share_servers: str, topic: str) -> None:
     async def work() -> None:
         numbers = await prepare(share_servers, topic, 1)
         async with ShareConsumer(numbers, group_id=topic, bootstrap_servers=share_servers) as consumer:
@@ -152,7 +152,7 @@ def test_records_before_an_undecodable_one_are_delivered(ottla_servers: str, top
     run(work)
 
 
-def test_the_blocking_consumer_gets_a_released_record_again(share_servers: str, topic: str) -> None:
+def test_the_blocking_consumer_receives_a_released_record_again(share_servers: str, topic: str) -> None:
     numbers = asyncio.run(prepare(share_servers, topic, 1))
     with blocking.ShareConsumer(numbers, group_id=topic, bootstrap_servers=share_servers) as consumer:
         outcomes: list[AcknowledgedOffsets] = []
@@ -163,7 +163,7 @@ def test_the_blocking_consumer_gets_a_released_record_again(share_servers: str, 
         assert [record.delivery_count for record in consumer.poll(timeout_ms=60_000)] == [2]
 
 
-def test_an_exception_releases_only_the_current_record_of_the_blocking_consumer(
+def test_an_exception_in_the_blocking_consumer_releases_only_the_current_record(
     ottla_servers: str, topic: str
 ) -> None:
     numbers = asyncio.run(prepare(ottla_servers, topic, 1, 0))
@@ -176,7 +176,7 @@ def test_an_exception_releases_only_the_current_record_of_the_blocking_consumer(
         assert [record.value for record in second.poll(timeout_ms=60_000)] == [0]
 
 
-def test_a_cluster_without_share_groups_is_told_how_to_enable_them() -> None:
+def test_the_error_for_disabled_share_groups_explains_how_to_enable_them() -> None:
     async def work(servers: str) -> None:
         async with ShareConsumer("scans", group_id="radiology", bootstrap_servers=servers) as consumer:
             with pytest.raises(ApiError, match=r"upgrade --feature share\.version=1"):
@@ -187,7 +187,7 @@ def test_a_cluster_without_share_groups_is_told_how_to_enable_them() -> None:
         run(lambda: work(node.bootstrap))
 
 
-def test_the_end_of_a_block_does_not_accept_the_last_record(ottla_servers: str, topic: str) -> None:
+def test_leaving_the_with_block_does_not_accept_the_last_record(ottla_servers: str, topic: str) -> None:
     numbers = asyncio.run(prepare(ottla_servers, topic, 1))
     for delivery_count in (1, 2):
         with blocking.ShareConsumer(numbers, group_id=topic, bootstrap_servers=ottla_servers) as consumer:
@@ -224,7 +224,7 @@ def test_process_accepts_handled_records_and_rejects_dead_letters(share_servers:
     run(work)
 
 
-def test_a_blocking_process_releases_the_record_whose_error_it_raises(ottla_servers: str, topic: str) -> None:
+def test_blocking_process_releases_the_failed_record_when_it_raises(ottla_servers: str, topic: str) -> None:
     def handle(record: ConsumerRecord[Any, int]) -> None:
         if not record.value:
             raise ZeroDivisionError
@@ -237,9 +237,7 @@ def test_a_blocking_process_releases_the_record_whose_error_it_raises(ottla_serv
 
 
 @pytest.mark.integration
-def test_process_sends_acknowledgements_while_a_later_record_takes_long(
-    ottla_servers: str, topic: str
-) -> None:
+def test_process_sends_acknowledgements_while_a_later_record_is_slow(ottla_servers: str, topic: str) -> None:
     async def work() -> None:
         numbers = await prepare(ottla_servers, topic, 1, 2)
         outcomes: list[AcknowledgedOffsets] = []

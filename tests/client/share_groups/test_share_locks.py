@@ -1,4 +1,4 @@
-"""A share consumer hands out only records that the broker has still locked for it."""
+"""Tests that a share consumer returns only records whose acquisition lock it still holds."""
 
 import asyncio
 from collections.abc import Iterator
@@ -25,7 +25,7 @@ def servers() -> Iterator[str]:
         yield node.bootstrap
 
 
-def test_records_that_wait_for_longer_than_a_lock_lasts_are_delivered_once(servers: str, topic: str) -> None:
+def test_records_that_wait_longer_than_the_lock_duration_are_delivered_once(servers: str, topic: str) -> None:
     async def work() -> None:
         outcomes: list[AcknowledgedOffsets] = []
         async with await a_worker(servers, topic, *range(30)) as consumer:
@@ -39,7 +39,7 @@ def test_records_that_wait_for_longer_than_a_lock_lasts_are_delivered_once(serve
     run(work)
 
 
-def test_a_record_whose_lock_has_ended_comes_only_from_the_next_delivery(servers: str, topic: str) -> None:
+def test_a_record_with_an_expired_lock_is_returned_only_when_redelivered(servers: str, topic: str) -> None:
     async def work() -> None:
         async with await a_worker(servers, topic, 1, 2) as consumer:
             await anext(consumer)
@@ -51,7 +51,7 @@ def test_a_record_whose_lock_has_ended_comes_only_from_the_next_delivery(servers
     run(work)
 
 
-def test_records_keep_their_locks_while_the_first_of_their_key_waits_for_a_retry(
+def test_records_keep_their_locks_while_an_earlier_record_with_the_same_key_awaits_a_retry(
     servers: str, topic: str
 ) -> None:
     async def work() -> None:

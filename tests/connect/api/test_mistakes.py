@@ -1,4 +1,4 @@
-"""What Python's habits make an author write either works, or is refused with advice."""
+"""Tests that common Python idioms in a plugin either work or are rejected with advice."""
 
 import asyncio
 import json
@@ -36,7 +36,7 @@ def test_instances_do_not_share_a_mutable_default() -> None:
     assert first._seen is not second._seen
 
 
-def test_an_attribute_with_an_underscore_is_no_setting() -> None:
+def test_an_underscore_attribute_is_not_a_setting() -> None:
     class Lab(Configurable):
         _connection: "NotImported"  # type: ignore[name-defined]  # noqa: F821
         _count: int = 0
@@ -56,13 +56,13 @@ def test_a_subclass_changes_a_default_without_an_annotation() -> None:
 
 
 @pytest.mark.parametrize("annotation", [list[int], list[Path], Literal[1, 2], "NotImported"])
-def test_a_type_that_a_setting_would_not_have_is_refused(annotation: object) -> None:
+def test_an_unsupported_setting_type_is_rejected(annotation: object) -> None:
     lab: Any = type("Lab", (Configurable,), {"__annotations__": {"ports": annotation}})
     with pytest.raises(ConfigException, match=r"Lab\.ports is a setting"):
         lab.from_properties({"ports": "1"})
 
 
-def test_a_second_dataclass_decorator_is_refused_because_it_drops_checks() -> None:
+def test_a_second_dataclass_decorator_is_rejected_because_it_drops_checks() -> None:
     @dataclass
     class Lab(Configurable):
         port: int = setting(default=1, at_least=1)
@@ -90,12 +90,12 @@ async def _async_generator(_: object) -> AsyncIterator[None]:
         (Source, {"run": _async_generator}, "must not `yield`"),
     ],
 )
-def test_a_class_that_can_not_work_is_refused(base: type, body: dict[str, Any], advice: str) -> None:
+def test_an_unusable_class_is_rejected(base: type, body: dict[str, Any], advice: str) -> None:
     with pytest.raises(ConfigException, match=advice):
         type("Lab", (base,), body)
 
 
-def test_a_missing_method_is_named() -> None:
+def test_a_missing_method_is_reported() -> None:
     with pytest.raises(ConfigException, match="must define the method write"):
         SinkDriver(type("Lab", (Sink,), {}), {})
 
@@ -121,7 +121,7 @@ class TakingAsynchronously(Source):
 
 
 @pytest.mark.parametrize("source", [Taking, TakingAsynchronously])
-def test_the_records_that_poll_has_yielded_before_retry_count(source: type[Source]) -> None:
+def test_records_that_poll_yields_before_raising_retry_are_kept(source: type[Source]) -> None:
     assert read(source, 2) == [1, 2]
 
 
@@ -142,11 +142,11 @@ class ReusingInRun(Source):
 
 
 @pytest.mark.parametrize("source", [Reusing, ReusingInRun])
-def test_a_source_may_change_a_value_that_it_has_passed(source: type[Source]) -> None:
+def test_a_source_may_mutate_a_value_after_emitting_it(source: type[Source]) -> None:
     assert read(source, 2) == [{"beds": [1]}, {"beds": [2]}]
 
 
-def test_a_generator_may_change_an_offset_that_it_has_yielded() -> None:
+def test_a_generator_may_mutate_an_offset_after_yielding_it() -> None:
     with SourceDriver(Reusing, {}) as driver:
         assert driver.read(1)[0].source_offset == {"id": 1}
 
@@ -165,14 +165,14 @@ class WithOwnLoop(Source):
 
 
 @pytest.mark.parametrize("source", [WithoutAwait, WithOwnLoop])
-def test_a_thread_that_uses_the_task_is_pointed_to_blocking(source: type[Source]) -> None:
+def test_using_the_task_from_a_thread_suggests_the_blocking_api(source: type[Source]) -> None:
     driver = SourceDriver(source, {})
     with pytest.raises(ConnectError, match=r"self\.blocking"), driver:
         driver.read(1)
 
 
 @pytest.mark.parametrize("library_function", [json.loads, fastavro.parse_schema])
-def test_an_error_in_a_library_names_the_line_of_the_author(library_function: Any) -> None:
+def test_an_error_inside_a_library_points_to_the_plugin_line(library_function: Any) -> None:
     with pytest.raises(ValueError, match=r"Expecting|private") as caught:
         library_function("private")
     assert explain(caught.value).endswith(f"(test_mistakes.py, line {caught.tb.tb_lineno})")

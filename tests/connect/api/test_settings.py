@@ -21,7 +21,7 @@ class Lab(Configurable):
     password: Secret | None = None
 
 
-def test_texts_become_values_of_the_annotated_types() -> None:
+def test_strings_are_converted_to_the_annotated_types() -> None:
     given = {
         "host": " a ",
         "port": "1",
@@ -46,12 +46,12 @@ def test_texts_become_values_of_the_annotated_types() -> None:
         ("mode", "", "String must be one of: push, pull"),
     ],
 )
-def test_a_wrong_value_is_refused_with_kafkas_words(key: str, text: str, reason: str) -> None:
+def test_an_invalid_value_is_rejected_with_the_kafka_error_message(key: str, text: str, reason: str) -> None:
     with pytest.raises(ConfigException, match=f"^Invalid value {text} for configuration {key}: {reason}$"):
         Lab.from_properties({"host": "a", key: text})
 
 
-def test_a_key_without_a_default_is_required() -> None:
+def test_a_setting_without_a_default_is_required() -> None:
     with pytest.raises(ConfigException, match='Missing required configuration "host"'):
         Lab.from_properties({})
 
@@ -60,11 +60,11 @@ def test_a_secret_is_not_printed() -> None:
     assert f"{Lab.from_properties({'host': 'a', 'password': 'word'}).password}" == "[hidden]"
 
 
-def test_the_text_below_a_setting_documents_it() -> None:
+def test_the_docstring_below_a_setting_documents_it() -> None:
     assert documentation(Lab) == {"host": "The laboratory's server."}
 
 
-def test_an_attribute_that_is_no_setting_is_explained() -> None:
+def test_an_attribute_that_is_not_a_setting_gets_a_helpful_error() -> None:
     class Wrong(Configurable):
         rows: dict[str, int]
 

@@ -1,4 +1,4 @@
-"""A connector can't use the topics of its workers, even if it has their login."""
+"""Tests that a connector can't use the workers' internal topics, even with their credentials."""
 
 import pytest
 
@@ -23,7 +23,7 @@ SOURCE = {"name": "a", "connector.class": "GeneratorSource", "topic": "a"}
         SOURCE | {"offsets.storage.topic": "configs"},
     ],
 )
-def test_no_key_can_name_a_topic_of_the_workers(properties: dict[str, str]) -> None:
+def test_no_setting_can_name_a_worker_topic(properties: dict[str, str]) -> None:
     with pytest.raises(ConfigException, match="belongs to the workers"):
         configure_connector(properties, WORKER)
 
@@ -42,7 +42,7 @@ def test_a_sink_can_read_all_other_topics_and_a_source_can_name_the_shared_offse
 
 
 @pytest.mark.parametrize("topic", ["configs", "offsets", "statuses"])
-def test_a_record_that_is_routed_to_a_topic_of_the_workers_is_wrong(topic: str) -> None:
+def test_a_record_routed_to_a_worker_topic_is_invalid(topic: str) -> None:
     router = {"type": "RegexRouter", "regex": ".*", "replacement": topic}
     keys = {"transforms": "route"} | {f"transforms.route.{key}": text for key, text in router.items()}
     pipeline = Pipeline(configure_connector(SOURCE | keys, WORKER), WORKER)

@@ -1,4 +1,4 @@
-"""The files with the credentials of a worker are closed to its connectors, wherever they are."""
+"""Tests that connectors can't read the worker's credential files, wherever they are."""
 
 from pathlib import Path
 
@@ -25,7 +25,7 @@ def reaches(worker: WorkerConfig, file: Path) -> bool:
     return worker.allows(file) or worker.resolve(variable) != variable
 
 
-def test_a_connector_can_not_read_the_settings_of_the_worker(tmp_path: Path) -> None:
+def test_a_connector_cannot_read_the_worker_settings(tmp_path: Path) -> None:
     worker = worker_in(tmp_path, "sasl.password=swordfish")
     assert not reaches(worker, tmp_path / "worker.properties")
 
@@ -40,12 +40,12 @@ def test_a_connector_can_not_read_the_settings_of_the_worker(tmp_path: Path) -> 
         "sasl.oauthbearer.token.endpoint.url=file://{}",
     ],
 )
-def test_a_connector_can_not_read_a_file_with_which_the_worker_logs_in(tmp_path: Path, setting: str) -> None:
+def test_a_connector_cannot_read_a_worker_credential_file(tmp_path: Path, setting: str) -> None:
     worker = worker_in(tmp_path, setting.format(tmp_path / "own"))
     assert (reaches(worker, tmp_path / "own"), reaches(worker, tmp_path / "other")) == (False, True)
 
 
-def test_a_connector_can_not_read_the_jaas_file_or_the_files_that_it_names(
+def test_a_connector_cannot_read_the_jaas_file_or_the_files_it_references(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "jaas").write_text(
@@ -56,11 +56,11 @@ def test_a_connector_can_not_read_the_jaas_file_or_the_files_that_it_names(
     assert [name for name in ("jaas", "own", "other") if reaches(worker, tmp_path / name)] == ["other"]
 
 
-def test_a_connector_can_share_the_trust_store_of_the_worker(tmp_path: Path) -> None:
+def test_a_connector_can_share_the_worker_truststore(tmp_path: Path) -> None:
     assert reaches(worker_in(tmp_path, f"ssl.truststore.location={tmp_path}/own"), tmp_path / "own")
 
 
-def test_a_connector_can_not_read_a_key_that_the_directory_of_a_key_store_links_to(tmp_path: Path) -> None:
+def test_a_connector_cannot_read_a_key_linked_from_the_keystore_directory(tmp_path: Path) -> None:
     (tmp_path / "tls").mkdir()
     (tmp_path / "tls/tls.key").symlink_to(tmp_path / "own")
     worker = worker_in(tmp_path, f"ssl.keystore.location={tmp_path}/tls")

@@ -1,4 +1,4 @@
-"""A configuration can name the code in `plugin.path`, and no other."""
+"""Tests that a configuration can load code only from `plugin.path`."""
 
 import pickle
 import sys
@@ -33,7 +33,7 @@ def plugins(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Plugins
         "FileStreamSource",
     ],
 )
-def test_kafkas_connectors_have_its_names_and_aliases(name: str, plugins: Plugins) -> None:
+def test_kafka_connectors_keep_their_kafka_names_and_aliases(name: str, plugins: Plugins) -> None:
     assert plugins.find(Source, name).__name__ == "FileStreamSource"
 
 
@@ -42,7 +42,7 @@ def test_a_plain_function_is_a_transformation(plugins: Plugins) -> None:
     assert changed == SourceRecord(topic="t", value="A")
 
 
-def test_a_child_process_can_get_the_plugins_after_a_function_was_used(plugins: Plugins) -> None:
+def test_a_child_process_can_receive_the_plugins_after_a_function_plugin_was_used(plugins: Plugins) -> None:
     plugins.find(Transformation, "ward_steps.loud")
     received = pickle.loads(pickle.dumps(plugins))
     assert received.find(Transformation, "ward_steps.loud").class_name == "ward_steps.loud"
@@ -51,12 +51,12 @@ def test_a_child_process_can_get_the_plugins_after_a_function_was_used(plugins: 
 @pytest.mark.parametrize(
     "name", ["os.system", "shutil.rmtree", "ward_steps.rmtree", "ward_steps.os.system", "", "."]
 )
-def test_other_code_can_not_be_named(name: str, plugins: Plugins) -> None:
+def test_code_outside_the_plugin_path_cannot_be_loaded(name: str, plugins: Plugins) -> None:
     with pytest.raises(UnknownPlugin):
         plugins.find(Transformation, name)
 
 
-def test_a_module_that_can_not_be_imported_is_explained(plugins: Plugins) -> None:
+def test_an_import_failure_is_explained(plugins: Plugins) -> None:
     with pytest.raises(UnknownPlugin, match=r"ward_broken can't be imported: .*ward_broken\.py, line 1"):
         plugins.find(Source, "ward_broken.Lab")
 
@@ -82,7 +82,7 @@ def test_providers_give_a_connector_only_what_the_worker_allows(tmp_path: Path) 
     assert worker_with_providers(tmp_path / "open").resolve(given) == given | {"open:key": "open"}
 
 
-def test_variables_of_a_connector_never_reach_the_credentials_of_the_worker(
+def test_connector_variables_never_resolve_to_worker_credentials(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("WARD_WORKER", "secret")
@@ -116,7 +116,7 @@ def test_variables_of_a_connector_never_reach_the_credentials_of_the_worker(
     assert worker.resolve({"own": own, "other": other}) == {"own": own, "other": "open open"}
 
 
-def test_a_connector_can_not_define_providers(tmp_path: Path) -> None:
+def test_a_connector_cannot_define_providers(tmp_path: Path) -> None:
     with pytest.raises(ConfigException, match="Define them in the worker"):
         worker_with_providers(tmp_path).resolve({"config.providers": "file"})
 
@@ -125,7 +125,7 @@ def test_a_connector_can_not_define_providers(tmp_path: Path) -> None:
     ("name", "is_allowed"),
     [("a.txt", True), ("a.py", False), ("a/__init__.pyc", False), ("a.so", False), ("users", False)],
 )
-def test_connectors_can_not_reach_code_or_passwords_of_the_worker(
+def test_connectors_cannot_access_worker_code_or_passwords(
     tmp_path: Path, name: str, *, is_allowed: bool
 ) -> None:
     files = tmp_path / "files"
@@ -135,7 +135,7 @@ def test_connectors_can_not_reach_code_or_passwords_of_the_worker(
 
 
 @pytest.mark.parametrize("module", ["ward_uploads.evil", "ward_uploads.deep.evil", "ward_link.evil"])
-def test_a_module_in_an_allowed_folder_below_the_plugins_is_not_imported(
+def test_a_module_in_an_allowed_directory_under_the_plugin_path_is_not_imported(
     tmp_path: Path, module: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sys, "path", list(sys.path))
@@ -150,6 +150,6 @@ def test_a_module_in_an_allowed_folder_below_the_plugins_is_not_imported(
 
 
 @pytest.mark.parametrize("name", ["offsets", "offsets.tmp", "offsets.lock"])
-def test_connectors_can_not_reach_the_files_of_offsets(tmp_path: Path, name: str) -> None:
+def test_connectors_cannot_access_offset_files(tmp_path: Path, name: str) -> None:
     keys = {"allowed.paths": str(tmp_path), "offset.storage.file.filename": str(tmp_path / "offsets")}
     assert not WorkerConfig.from_properties(keys).allows(tmp_path / name)

@@ -1,4 +1,4 @@
-"""Kafka's two connectors for one file."""
+"""Tests for Kafka's FileStream source and sink connectors."""
 
 import os
 from pathlib import Path
@@ -32,7 +32,7 @@ def test_the_source_resumes_exactly_after_any_line(file: Path) -> None:
     check_source(FileStreamSource, lambda: {"file": file, "topic": "t"}, values)
 
 
-def test_a_line_counts_when_it_has_ended(file: Path) -> None:
+def test_a_line_is_read_only_once_it_is_complete(file: Path) -> None:
     with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
         found = []
         for byte in "é\r\nb\n".encode():
@@ -91,7 +91,7 @@ def test_a_truncated_file_is_read_from_its_beginning(file: Path) -> None:
         assert lines(source, 1) == ["b"]
 
 
-def test_a_source_without_a_file_says_what_to_set() -> None:
+def test_the_error_for_a_source_without_a_file_names_the_setting() -> None:
     with pytest.raises(ConnectError, match="Set `file` to a path"):
         SourceDriver(FileStreamSource, {"topic": "t"})
 
@@ -111,14 +111,14 @@ def test_the_sink_prints_values_as_java_does(file: Path) -> None:
     assert file.read_text() == "null\n{bed=7}\n[true]\n"
 
 
-def test_the_sink_does_not_continue_a_line_that_was_cut(file: Path) -> None:
+def test_the_sink_does_not_append_to_a_partially_written_line(file: Path) -> None:
     file.write_text("whole\ncu")
     with SinkDriver(FileStreamSink, {"file": file}) as sink:
         sink.write("cut")
     assert file.read_text() == "whole\ncu\ncut\n"
 
 
-def test_a_file_that_is_overwritten_with_a_longer_one_is_read_from_its_beginning(tmp_path: Path) -> None:
+def test_a_file_overwritten_with_longer_content_is_read_from_the_beginning(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("old\n")
     with SourceDriver(FileStreamSource, {"file": tmp_path / "a", "topic": "t"}) as source:
         source.read()
@@ -127,7 +127,7 @@ def test_a_file_that_is_overwritten_with_a_longer_one_is_read_from_its_beginning
 
 
 @pytest.mark.parametrize(("old_name", "rest"), [("lines.txt.1", ["b"]), ("other", [])])
-def test_a_rotation_during_a_stop_is_noticed(old_name: str, rest: list[str], file: Path) -> None:
+def test_a_rotation_during_downtime_is_detected(old_name: str, rest: list[str], file: Path) -> None:
     file.write_text("a\n")
     with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
         source.read(1)
@@ -142,7 +142,7 @@ def test_a_rotation_during_a_stop_is_noticed(old_name: str, rest: list[str], fil
 
 
 @pytest.mark.parametrize("size", [2, 2**17 + 1])
-def test_the_nuls_that_a_truncation_leaves_are_skipped(size: int, file: Path) -> None:
+def test_nul_bytes_left_by_a_truncation_are_skipped(size: int, file: Path) -> None:
     file.write_bytes(bytes(size) + b"a\n")
     with SourceDriver(FileStreamSource, {"file": file, "topic": "t"}) as source:
         assert lines(source, 1) == ["a"]

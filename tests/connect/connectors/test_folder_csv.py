@@ -70,7 +70,7 @@ def test_skipped_lines_may_be_undecodable_and_fill_several_batches(tmp_path: Pat
         assert values(source) == [{"bed": "1"}]
 
 
-def test_a_skipped_line_that_is_too_long_names_the_limit(tmp_path: Path) -> None:
+def test_the_error_for_an_overlong_skipped_line_names_the_limit(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("x" * 2000 + "\nbed\n1\n")
     with (
         watching(tmp_path, **CSV, **{"csv.skip.lines": 1, "record.max.bytes": 1024}) as source,

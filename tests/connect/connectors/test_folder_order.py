@@ -29,7 +29,7 @@ def test_a_backlog_without_final_line_breaks_stays_in_order(
         assert [record.value["bed"] for record in source.read(4)] == ["1", "2", "3", "4"]
 
 
-def test_a_file_that_is_still_growing_does_not_hold_up_newer_files(tmp_path: Path) -> None:
+def test_a_growing_file_does_not_block_newer_files(tmp_path: Path) -> None:
     write_backlog(tmp_path, "bed\n1", "bed\n2\n")
     with watching(tmp_path, format="csv") as source:
         found = values(source)
@@ -39,19 +39,19 @@ def test_a_file_that_is_still_growing_does_not_hold_up_newer_files(tmp_path: Pat
         assert found + values(source) == [{"bed": "2"}]
 
 
-def test_a_file_with_an_unfinished_title_holds_up_newer_files_only_once(tmp_path: Path) -> None:
+def test_a_file_with_an_unfinished_title_delays_newer_files_only_once(tmp_path: Path) -> None:
     write_backlog(tmp_path, "No data", "Beds\nbed\n2\n")
     with watching(tmp_path, format="csv", **BRIEFLY, **{"csv.skip.lines": 1}) as source:
         assert source.read(1)[0].value == {"bed": "2"}
 
 
-def test_a_last_row_that_is_never_read_does_not_hold_up_newer_files(tmp_path: Path) -> None:
+def test_a_last_row_that_is_never_read_does_not_block_newer_files(tmp_path: Path) -> None:
     write_backlog(tmp_path, "bed\n1", "bed\n2\n")
     with watching(tmp_path, format="csv", **{"last.line.wait.ms": -1}) as source:
         assert values(source) == [{"bed": "2"}]
 
 
-def test_an_unfinished_log_line_does_not_hold_up_other_logs(tmp_path: Path) -> None:
+def test_an_unfinished_log_line_does_not_block_other_logs(tmp_path: Path) -> None:
     write_backlog(tmp_path, "unfinished", "complete\n")
     with watching(tmp_path) as source:
         assert values(source) == ["complete"]

@@ -1,4 +1,4 @@
-"""Each record in the files of a folder is read once, however the files grow or are renamed."""
+"""Tests that each record in a directory's files is read once, however the files grow or are renamed."""
 
 import csv
 import gzip
@@ -36,7 +36,7 @@ def values(source: SourceDriver) -> list[Any]:
 
 
 @pytest.mark.integration
-def test_it_resumes_exactly_after_any_row_of_any_file(tmp_path: Path) -> None:
+def test_the_source_resumes_exactly_after_any_row_of_any_file(tmp_path: Path) -> None:
     (tmp_path / "a.csv").write_text('bed,note\n1,"two\nlines"\n\n2,\n')
     (tmp_path / "b.csv").write_text("ward\nnorth\n")
     rows = [{"bed": "1", "note": "two\nlines"}, {"bed": "2", "note": ""}, {"ward": "north"}]
@@ -52,7 +52,7 @@ def test_it_resumes_exactly_after_any_row_of_any_file(tmp_path: Path) -> None:
         *(pytest.param(each, marks=pytest.mark.slow) for each in ("utf-8", "utf-16-be")),
     ],
 )
-def test_a_file_that_grows_byte_by_byte_gives_the_same_rows(encoding: str, tmp_path: Path) -> None:
+def test_a_file_that_grows_byte_by_byte_yields_the_same_rows(encoding: str, tmp_path: Path) -> None:
     text = ("\ufeff" if encoding == "utf-16-be" else "") + 'name,note\r\nJosé,"a\r\nb"\r\n\u0a0d\u0d0a,\r\n'
     found = []
     with watching(tmp_path, format="csv") as source:
@@ -78,7 +78,7 @@ def test_rows_read_back_as_they_were_written(rows: list[list[str]]) -> None:
 @pytest.mark.parametrize("is_running", [True, False])
 @pytest.mark.parametrize("pattern", ["*", "*.log"])
 @pytest.mark.parametrize("copies", [True, False], ids=["copied and truncated", "renamed"])
-def test_rotation_loses_and_repeats_nothing(
+def test_rotation_causes_no_loss_or_duplicates(
     copies: bool, pattern: str, is_running: bool, tmp_path: Path
 ) -> None:
     log, rotated = tmp_path / "a.log", tmp_path / "a.log.1"
@@ -114,7 +114,7 @@ def test_two_files_with_the_same_content_are_both_read(tmp_path: Path) -> None:
         assert values(source) == ["ok"]
 
 
-def test_a_file_that_was_away_for_a_while_is_not_read_again(tmp_path: Path) -> None:
+def test_a_temporarily_missing_file_is_not_read_again(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("1\n")
     with watching(tmp_path) as source:
         values(source)
@@ -124,13 +124,13 @@ def test_a_file_that_was_away_for_a_while_is_not_read_again(tmp_path: Path) -> N
         assert values(source) == ["2"]
 
 
-def test_a_last_line_without_a_line_break_waits(tmp_path: Path) -> None:
+def test_a_last_line_without_a_line_break_is_held_back(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("1\n2")
     with watching(tmp_path) as patient, watching(tmp_path, **AT_ONCE) as hasty:
         assert (values(patient), values(hasty)) == (["1"], ["1", "2"])
 
 
-def test_the_late_rest_of_a_last_line_is_an_invalid_record(tmp_path: Path) -> None:
+def test_a_late_continuation_of_the_last_line_is_an_invalid_record(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("half")
     with watching(tmp_path, **AT_ONCE, **TOLERANT) as source:
         values(source)
@@ -153,14 +153,14 @@ def test_the_late_rest_of_a_last_line_is_an_invalid_record(tmp_path: Path) -> No
     ],
     ids=lambda each: repr(each)[:12],
 )
-def test_a_wrong_line_affects_only_itself(format_: str, wrong: bytes, tmp_path: Path) -> None:
+def test_an_invalid_line_affects_only_itself(format_: str, wrong: bytes, tmp_path: Path) -> None:
     (tmp_path / "a").write_bytes(b"1\n" + wrong + b"\n2\n")
     with watching(tmp_path, format=format_, **AT_ONCE, **TOLERANT, **{"record.max.bytes": 1024}) as source:
         assert values(source) == ([1, 2] if format_ == "json" else [{"1": "2"}])
         assert b"".join(each.value for each in source.failed_records) == wrong + b"\n"
 
 
-def test_a_header_that_can_not_be_read_names_its_file(tmp_path: Path) -> None:
+def test_the_error_for_an_unreadable_header_names_the_file(tmp_path: Path) -> None:
     (tmp_path / "a").write_bytes(b"n\xe4me\nana\n")
     with (
         watching(tmp_path, format="csv", **TOLERANT) as source,
@@ -169,14 +169,14 @@ def test_a_header_that_can_not_be_read_names_its_file(tmp_path: Path) -> None:
         source.read()
 
 
-def test_links_and_hidden_files_are_left_out(tmp_path: Path) -> None:
+def test_links_and_hidden_files_are_skipped(tmp_path: Path) -> None:
     (tmp_path / ".upload").write_text("a\n")
     (tmp_path / "link").symlink_to(__file__)
     with watching(tmp_path) as source:
         assert values(source) == []
 
 
-def test_a_stray_quote_does_not_take_the_rows_up_to_the_next_quote(tmp_path: Path) -> None:
+def test_a_stray_quote_does_not_swallow_rows_up_to_the_next_quote(tmp_path: Path) -> None:
     (tmp_path / "a").write_text('name\n"ana\nben\n"eva"\n')
     with watching(tmp_path, format="csv", **TOLERANT) as source:
         assert values(source) == [{"name": "ben"}, {"name": "eva"}]
@@ -188,7 +188,7 @@ def test_a_field_may_have_thousands_of_lines(tmp_path: Path) -> None:
         assert values(source) == [{"note": 'a "b"\n' * 3_000}]
 
 
-def test_a_file_that_is_uploaded_again_slowly_is_not_read_again(tmp_path: Path) -> None:
+def test_a_slowly_reuploaded_file_is_not_read_again(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("1\n2\n")
     with watching(tmp_path) as source:
         found = values(source)
@@ -221,7 +221,7 @@ def test_a_deleted_file_is_not_mistaken_for_a_later_one_after_a_restart(tmp_path
 
 
 @pytest.mark.parametrize("renames", [1, 2])
-def test_a_rotation_during_a_scan_repeats_nothing(renames: int, tmp_path: Path) -> None:
+def test_a_rotation_during_a_scan_causes_no_duplicates(renames: int, tmp_path: Path) -> None:
     log, tracker = tmp_path / "a", Tracker(tmp_path, [])
     log.write_text("1\n")
     tracker.scan(lambda _: True, 1)[0].advance(b"1\n")
@@ -242,14 +242,14 @@ def test_a_rotation_during_a_scan_repeats_nothing(renames: int, tmp_path: Path) 
     assert [(file.name, file.position) for file in tracker.scan(lambda _: True, 3)] == [("a.2", 2)]
 
 
-def test_a_file_in_utf_32_is_not_mistaken_for_utf_16(tmp_path: Path) -> None:
+def test_a_utf_32_file_is_not_mistaken_for_utf_16(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("1\n", encoding="utf-32")
     with watching(tmp_path) as source, pytest.raises(ConnectError, match="UTF-32"):
         source.read()
 
 
 @pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
-def test_utf_16_without_a_mark_is_read_only_with_its_encoding(encoding: str, tmp_path: Path) -> None:
+def test_utf_16_without_a_bom_needs_an_explicit_encoding(encoding: str, tmp_path: Path) -> None:
     (tmp_path / "a").write_text("José\nb\n", encoding=encoding)
     with watching(tmp_path, encoding="latin-1") as source, pytest.raises(ConnectError, match="utf-16-le"):
         source.read()
@@ -265,14 +265,14 @@ def test_runs_of_nuls_before_lines_are_skipped(size: int, tmp_path: Path) -> Non
     check_source(FolderSource, lambda: config, [{"bed": "1"}, {"bed": "2"}])
 
 
-def test_a_number_in_json_keeps_its_value(tmp_path: Path) -> None:
+def test_json_numbers_keep_their_exact_value(tmp_path: Path) -> None:
     (tmp_path / "a").write_text("[1.10, 0.10000000000000001, 12345678901234567890.10, 1e400]\n")
     with SourceDriver(FolderSource, {"folder": tmp_path, "topic": "t", "format": "json"}) as source:
         assert source.read(1)[0].value == [1.1, 0.1, Decimal("12345678901234567890.10"), Decimal("1e400")]
 
 
 @pytest.mark.parametrize("format_", ["lines", "json", "csv", "hl7"])
-def test_a_gzip_file_is_rejected_as_such(format_: str, tmp_path: Path) -> None:
+def test_a_gzip_file_is_recognized_and_rejected(format_: str, tmp_path: Path) -> None:
     (tmp_path / "a.gz").write_bytes(gzip.compress(b"1\n2\n"))
     with watching(tmp_path, format=format_) as source, pytest.raises(ConnectError, match=r"a\.gz: .* gzip"):
         source.read()

@@ -1,4 +1,4 @@
-"""When a file is replaced again and again, the topic ends with the file's last version."""
+"""Tests that the topic ends with a file's latest version when the file is replaced repeatedly."""
 
 import os
 from pathlib import Path
@@ -39,7 +39,7 @@ def states(source: SourceDriver) -> list[str]:
 
 
 @pytest.mark.parametrize("restarts", [False, True])
-def test_content_that_returns_after_other_content_is_read_again(restarts: bool, tmp_path: Path) -> None:
+def test_content_that_reappears_after_other_content_is_read_again(restarts: bool, tmp_path: Path) -> None:
     found = []
     with watching(tmp_path, format="csv") as source:
         for state in ("yes", "no", "yes", "yes", "no"):
@@ -80,7 +80,7 @@ def test_the_topic_ends_with_the_last_version_after_any_history(seed: int, tmp_p
 
 
 @pytest.mark.parametrize("restarts", [False, True])
-def test_content_that_returns_is_not_mistaken_for_a_renamed_backup(restarts: bool, tmp_path: Path) -> None:
+def test_reappearing_content_is_not_mistaken_for_a_renamed_backup(restarts: bool, tmp_path: Path) -> None:
     found = []
     with watching(tmp_path, pattern="*.csv") as source:
         for state in ("yes", "no", "yes", "no"):
@@ -103,7 +103,7 @@ def test_a_backup_that_is_restored_by_renaming_is_read_again(tmp_path: Path) -> 
         assert found + values(source) == ["yes", "no", "yes"]
 
 
-def test_a_file_that_is_overwritten_with_a_change_in_the_middle_and_more_rows_is_read_again(
+def test_a_file_overwritten_with_a_changed_middle_and_extra_rows_is_read_again(
     tmp_path: Path,
 ) -> None:
     others = "1,N\n" * 1100
@@ -115,7 +115,7 @@ def test_a_file_that_is_overwritten_with_a_change_in_the_middle_and_more_rows_is
         assert "4711,Y" in values(source)
 
 
-def test_content_that_returns_after_an_empty_file_is_skipped(tmp_path: Path) -> None:
+def test_content_that_reappears_after_an_empty_file_is_skipped(tmp_path: Path) -> None:
     found = []
     with watching(tmp_path) as source:
         for text in ("yes\n", "", "yes\n"):

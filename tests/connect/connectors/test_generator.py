@@ -1,4 +1,4 @@
-"""Invented records."""
+"""Tests for the source connector that generates sample records."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from ottla.testing import SourceDriver, check_source
 FAST = {"topic": "t", "records.per.second": 0}
 
 
-def test_it_resumes_exactly() -> None:
+def test_the_generator_resumes_without_gaps_or_duplicates() -> None:
     check_source(GeneratorSource, lambda: {**FAST, "template": '"{number}"', "records.max": 3}, [0, 1, 2])
 
 
@@ -24,11 +24,11 @@ def test_placeholders_are_filled_in_at_any_depth() -> None:
     )
 
 
-def test_it_is_silent_after_its_last_record() -> None:
+def test_the_generator_stops_after_its_last_record() -> None:
     with SourceDriver(GeneratorSource, {**FAST, "records.max": 5}) as source:
         assert len(source.read()) == 5
 
 
-def test_a_template_that_is_no_json_is_refused() -> None:
+def test_a_template_that_is_not_json_is_rejected() -> None:
     with pytest.raises(ConfigException, match="It is not JSON"):
         SourceDriver(GeneratorSource, {**FAST, "template": "{"})

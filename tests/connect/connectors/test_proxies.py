@@ -40,7 +40,7 @@ def test_a_bucket_is_reached_through_the_proxy() -> None:
     assert_was_used(proxy)
 
 
-def test_the_error_names_the_status_with_which_a_proxy_refuses_a_tunnel() -> None:
+def test_the_error_includes_the_status_when_a_proxy_rejects_a_tunnel() -> None:
     with (
         WebServer() as proxy,
         SinkDriver(
@@ -54,7 +54,7 @@ def test_the_error_names_the_status_with_which_a_proxy_refuses_a_tunnel() -> Non
 @pytest.mark.parametrize(
     "named", [{"http_proxy_host": "a:private@b"}, {"http_proxy_password": "private"}, {"ssl_enabled": True}]
 )
-def test_settings_that_would_not_protect_a_request_are_refused(named: dict[str, object]) -> None:
+def test_settings_that_would_leave_a_request_unprotected_are_rejected(named: dict[str, object]) -> None:
     with pytest.raises(ConfigException) as caught:
         SinkDriver(HttpSink, keys(http_api_url=SERVER, **named))
     assert "private" not in str(caught.value)

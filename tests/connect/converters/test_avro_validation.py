@@ -123,12 +123,12 @@ def test_with_the_latest_version_a_nullable_field_keeps_its_null() -> None:
     assert write_with_latest(field, None, {"allergies": None}) == {"allergies": None}
 
 
-def test_a_struct_s_default_may_rely_on_the_defaults_of_its_fields() -> None:
+def test_a_struct_default_may_rely_on_its_field_defaults() -> None:
     inner = Schema(Type.STRUCT, fields={"bed": SEVEN}, default={"bed": None})
     assert round_trip(struct(place=inner), {}) == {"place": {"bed": 7}}
 
 
-def test_a_missing_field_gets_the_latest_version_s_default_next_to_one_with_its_own() -> None:
+def test_a_missing_field_can_use_the_latest_version_default_while_another_uses_its_own() -> None:
     url = f"mock://{uuid4()}"
     round_trip(struct(bed=SEVEN, ward=Schema(Type.STRING, default="north")), {}, url=url)
 

@@ -54,7 +54,7 @@ def envelope(schema: Any, payload: Any) -> bytes:
         (2**70, "1180591620717411303424"),
     ],
 )
-def test_python_values_without_a_schema_have_a_json_form(value: Any, text: str) -> None:
+def test_schemaless_python_values_are_serialized_as_json(value: Any, text: str) -> None:
     assert PLAIN.serialize("t", None, value) == text.encode()
 
 
@@ -71,7 +71,7 @@ def test_python_values_without_a_schema_have_a_json_form(value: Any, text: str) 
         (PULSE, {"bed": "7", "bpm": 61}),
     ],
 )
-def test_values_with_a_schema_are_read_as_they_were_written(schema: Schema, value: Any) -> None:
+def test_values_with_a_schema_round_trip(schema: Schema, value: Any) -> None:
     converter = JsonConverter()
     assert converter.deserialize("t", converter.serialize("t", schema, value)) == (schema, value)
 
@@ -94,7 +94,7 @@ def test_an_error_names_the_field_and_the_type(schema: Schema | None, value: Any
 
 
 @pytest.mark.parametrize("replaces", [True, False])
-def test_a_field_is_written_or_refused_like_a_value_of_its_own(replaces: bool) -> None:
+def test_a_struct_field_is_written_or_rejected_like_a_standalone_value(replaces: bool) -> None:
     converter = JsonConverter(schemas_enable=False, replace_null_with_default=replaces)
 
     def written(schema: Schema, value: Any) -> bytes | None:
@@ -111,33 +111,33 @@ def test_a_field_is_written_or_refused_like_a_value_of_its_own(replaces: bool) -
         assert in_struct == (alone and b'{"a":%b}' % alone), (schema, value)
 
 
-def test_plain_json_with_schemas_enabled_names_the_keys_to_set() -> None:
+def test_the_error_for_plain_json_with_schemas_enabled_names_the_settings_to_change() -> None:
     with pytest.raises(DataError, match=r"key\.converter=org\S+ and key\.converter\.schemas\.enable=false"):
         JsonConverter(converter_type="key").deserialize("t", b'{"bed": 7}')
 
 
-def test_data_of_a_schema_registry_is_recognized() -> None:
+def test_schema_registry_data_is_recognized() -> None:
     with pytest.raises(DataError, match="schema registry"):
         PLAIN.deserialize("t", b"\x00\x00\x00\x00\x07\x02a")
 
 
-def test_text_after_the_json_is_not_dropped() -> None:
+def test_trailing_text_after_the_json_is_not_silently_dropped() -> None:
     with pytest.raises(DataError, match="not JSON"):
         PLAIN.deserialize("t", b'{"bed": 7}{"bed": 8}')
 
 
 @pytest.mark.parametrize("payload", ["61", 300, 1.5, True])
-def test_a_payload_that_does_not_fit_its_schema_does_not_become_another_number(payload: Any) -> None:
+def test_a_payload_that_does_not_fit_its_schema_is_not_coerced_to_another_number(payload: Any) -> None:
     with pytest.raises(DataError, match="INT8"):
         JsonConverter().deserialize("t", envelope({"type": "int8"}, payload))
 
 
-def test_an_invalid_schema_content_is_refused_at_once() -> None:
+def test_invalid_schema_content_is_rejected_immediately() -> None:
     with pytest.raises(ConfigException, match=r"schema\.content"):
         JsonConverter(schema_content='{"type": "text"}')
 
 
-def test_records_do_not_share_a_default_that_can_be_changed() -> None:
+def test_records_do_not_share_a_mutable_default() -> None:
     converter, data = (
         JsonConverter(),
         envelope({"type": "array", "items": {"type": "int8"}, "default": []}, None),
@@ -147,7 +147,7 @@ def test_records_do_not_share_a_default_that_can_be_changed() -> None:
 
 
 @pytest.mark.parametrize("replaces", [True, False])
-def test_nested_defaults_cannot_fill_the_memory(replaces: bool) -> None:
+def test_nested_defaults_cannot_exhaust_memory(replaces: bool) -> None:
     schema: dict[str, Any] = {"type": "string", "optional": True, "default": "x" * 1000}
     for _ in range(8):
         schema = {"type": "array", "optional": True, "items": schema, "default": [None] * 100}
@@ -155,7 +155,7 @@ def test_nested_defaults_cannot_fill_the_memory(replaces: bool) -> None:
         JsonConverter(replace_null_with_default=replaces).deserialize("t", envelope(schema, None))
 
 
-def test_missing_fields_cannot_fill_the_memory() -> None:
+def test_missing_fields_cannot_exhaust_memory() -> None:
     struct = {"type": "struct", "fields": [{"type": "int8", "optional": True, "field": "x" * 100_000}]}
     with pytest.raises(DataError, match="too large"):
         JsonConverter().deserialize("t", envelope({"type": "array", "items": struct}, [{}] * 10_000))

@@ -12,7 +12,7 @@ from ottla.connect.converters.string_converter import StringConverter
 @pytest.mark.parametrize(
     "data", [b"12:30", b"1,2", b"[1] more", b"2024-13-45", pytest.param(b"[" * 5000, id="deep")]
 )
-def test_a_header_that_only_begins_like_another_type_passes_unchanged(data: bytes) -> None:
+def test_a_header_that_only_starts_like_another_type_passes_through_unchanged(data: bytes) -> None:
     converter = SimpleHeaderConverter()
     assert converter.serialize("t", *converter.deserialize("t", data)) == data
 
@@ -41,17 +41,17 @@ def test_a_struct_is_printed_as_in_java() -> None:
     assert StringConverter().serialize("t", schema, {"ok": True, "bed": 7}) == b"Struct{bed=7,ok=true}"
 
 
-def test_bytes_for_the_string_converter_name_the_right_converter() -> None:
+def test_passing_bytes_to_the_string_converter_suggests_the_right_converter() -> None:
     with pytest.raises(DataError, match="ByteArrayConverter"):
         StringConverter().serialize("t", None, b"x")
 
 
 @pytest.mark.parametrize("name", ["UTF-9", "hex", "punycode"])
-def test_a_name_that_is_no_character_set_is_refused(name: str) -> None:
+def test_an_unknown_character_set_is_rejected(name: str) -> None:
     with pytest.raises(ConfigException, match="Unsupported encoding"):
         StringConverter.from_properties({"converter.encoding": name})
 
 
-def test_a_number_that_is_too_large_is_not_cut() -> None:
+def test_an_oversized_number_is_not_truncated() -> None:
     with pytest.raises(DataError, match="too large"):
         ShortConverter().serialize("t", None, 40_000)

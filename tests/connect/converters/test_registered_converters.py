@@ -1,4 +1,4 @@
-"""The converters of Avro, JSON Schema and Protobuf."""
+"""Tests for the Avro, JSON Schema and Protobuf converters."""
 
 import json
 from dataclasses import dataclass, make_dataclass, replace
@@ -65,7 +65,7 @@ def converter(class_: type[Converter], url: str, **keys: str) -> Converter:
 
 
 @ALL
-def test_each_type_of_connect_is_read_as_it_was_written(class_: type[Converter], url: str) -> None:
+def test_every_connect_type_round_trips(class_: type[Converter], url: str) -> None:
     schema, value = converter(class_, url).deserialize(
         "t", converter(class_, url).serialize("t", STAY, VALUE)
     )
@@ -81,7 +81,7 @@ def test_each_type_of_connect_is_read_as_it_was_written(class_: type[Converter],
 
 
 @ALL
-def test_a_struct_can_gain_an_optional_field_and_another_change_fails_the_task(
+def test_a_struct_can_gain_an_optional_field_but_other_changes_fail_the_task(
     class_: type[Converter], url: str
 ) -> None:
     def write(**fields: Schema) -> None:
@@ -98,7 +98,7 @@ def test_a_struct_can_gain_an_optional_field_and_another_change_fails_the_task(
 
 
 @ALL
-def test_a_value_without_a_schema_is_written_with_the_latest_one_or_refused(
+def test_a_schemaless_value_is_written_with_the_latest_schema_or_rejected(
     class_: type[Converter], url: str
 ) -> None:
     converter(class_, url).serialize("t", BED, {"number": 1})
@@ -112,7 +112,7 @@ def test_a_value_without_a_schema_is_written_with_the_latest_one_or_refused(
         converter(class_, url).serialize("t", None, {"number": 2})
 
 
-def test_avro_of_other_producers_has_unions_as_structs_and_no_schema_if_it_is_recursive(url: str) -> None:
+def test_foreign_avro_unions_become_structs_and_recursive_types_become_schemaless(url: str) -> None:
     def read(subject: str, schema: Any, value: Any) -> tuple[Schema | None, Any]:
         serde = Avro(SchemaRegistry(url), json.dumps(schema), dict)
         serde.register_blocking(subject)
@@ -124,7 +124,7 @@ def test_avro_of_other_producers_has_unions_as_structs_and_no_schema_if_it_is_re
     assert read("b", record(next=["null", "R"]), {"next": {"next": None}}) == (None, {"next": {"next": None}})
 
 
-def test_a_registry_that_is_away_makes_no_record_wrong() -> None:
+def test_an_unavailable_registry_does_not_make_a_record_invalid() -> None:
     with pytest.raises(ConnectError, match="can't be reached") as failed:
         converter(AvroConverter, "http://127.0.0.1:9").deserialize("t", b"\0\0\0\0\1")
     assert not isinstance(failed.value, DataError)
@@ -148,13 +148,13 @@ def test_a_default_of_each_type_reaches_the_sink(class_: type[Converter], url: s
 
 
 @ALL
-def test_a_default_replaces_only_a_null_that_is_not_allowed(class_: type[Converter], url: str) -> None:
+def test_a_default_replaces_null_only_where_null_is_not_allowed(class_: type[Converter], url: str) -> None:
     fields = {"a": replace(TEXT, default="x"), "b": replace(TEXT, default="x", optional=True)}
     assert read_back(class_, url, fields, {"a": None, "b": None})[1] == {"a": "x", "b": None}
 
 
 @ALL
-def test_a_value_that_breaks_its_own_schema_is_refused(class_: type[Converter], url: str) -> None:
+def test_a_value_that_violates_its_own_schema_is_rejected(class_: type[Converter], url: str) -> None:
     fields = {"a": Schema(Type.INT8), "b": DATE_SCHEMA.as_optional()}
     for wrong in ({"a": None}, {"a": 300}, {"a": 1, "b": datetime(2020, 1, 1, 5, tzinfo=UTC)}):
         with pytest.raises(DataError):
@@ -162,7 +162,7 @@ def test_a_value_that_breaks_its_own_schema_is_refused(class_: type[Converter], 
 
 
 @pytest.mark.integration
-def test_a_field_of_protobuf_keeps_its_number_and_no_number_is_given_twice(url: str) -> None:
+def test_protobuf_field_numbers_are_stable_and_never_reused(url: str) -> None:
     def numbers(names: str) -> list[str]:
         row = Schema(Type.STRUCT, fields=dict.fromkeys(names, TEXT))
         schema, _ = read_back(ProtobufConverter, url, {"after": row}, {"after": dict.fromkeys(names, "")})
@@ -172,7 +172,7 @@ def test_a_field_of_protobuf_keeps_its_number_and_no_number_is_given_twice(url: 
     assert numbers("abc") == ["1", "2", "3"]  # a record of the first version adds no version
 
 
-def test_a_property_that_a_producer_left_out_has_its_default(url: str) -> None:
+def test_a_property_omitted_by_the_producer_gets_its_default(url: str) -> None:
     text = {"type": ["string", "null"], "default": "x"}
     schema = {"type": "object", "properties": {"a": text, "b": text}}
     assert read_foreign(JsonSchemaConverter, url, schema, b'{"b": null}')[1] == {"a": "x", "b": None}
@@ -184,7 +184,7 @@ def test_a_default_that_connect_cannot_express_leaves_the_records_readable(url: 
     assert value == {"a": datetime(1970, 1, 1, tzinfo=UTC)}
 
 
-def test_a_time_beyond_a_day_is_refused(url: str) -> None:
+def test_a_time_of_day_beyond_24_hours_is_rejected(url: str) -> None:
     with pytest.raises(DataError, match="within a day"):
         read_foreign(AvroConverter, url, {"type": "int", "logicalType": "time-millis"}, b"\1")
 
@@ -206,7 +206,7 @@ def test_the_client_the_tools_and_the_converter_write_plain_bytes_without_a_leng
     assert from_json(serde.schema, to_json(serde.schema, b"\2bc").encode()) == b"\2bc"
 
 
-def test_the_tools_show_all_digits_of_json_and_write_no_nan() -> None:
+def test_the_tools_show_json_numbers_in_full_and_never_write_nan() -> None:
     number = ResolvedSchema("JSON", '{"type": "number"}')
     assert to_json(number, b"12345678901234567.89") == "12345678901234567.89"
     with pytest.raises(ValueError, match="does not support NaN"):
@@ -214,7 +214,7 @@ def test_the_tools_show_all_digits_of_json_and_write_no_nan() -> None:
 
 
 @pytest.mark.parametrize("items", ["null", {"type": "record", "name": "Empty", "fields": []}])
-def test_ten_bytes_that_stand_for_endless_empty_values_are_refused(items: Any, url: str) -> None:
+def test_ten_bytes_that_expand_to_endless_empty_values_are_rejected(items: Any, url: str) -> None:
     schema, endless = {"type": "array", "items": items}, b"\xfe" + b"\xff" * 7 + b"\x7f\0"
     assert len(read_foreign(AvroConverter, url, schema, b"\4\0")[1]) == 2
     with pytest.raises(DataError, match="too many values"):
@@ -251,14 +251,16 @@ class Dose:
 
 
 @ALL
-def test_a_dataclass_is_written_with_the_schema_of_its_annotations(class_: type[Converter], url: str) -> None:
+def test_a_dataclass_is_written_with_a_schema_derived_from_its_annotations(
+    class_: type[Converter], url: str
+) -> None:
     dose = Dose(Decimal("1.50"), date(2026, 1, 2), [Bed(7)], note=None)
     data = converter(class_, url).serialize("t", None, dose)
     assert converter(class_, url).deserialize("t", data)[1] == vars(dose) | {"beds": [{"number": 7}]}
 
 
 @pytest.mark.parametrize("annotation", [Decimal, Any, dict, int | str])
-def test_a_field_without_a_certain_schema_is_named(url: str, annotation: Any) -> None:
+def test_a_field_with_an_ambiguous_schema_is_reported(url: str, annotation: Any) -> None:
     with pytest.raises(ConnectError, match=r"Dose\.mg has no schema"):
         converter(AvroConverter, url).serialize("t", None, make_dataclass("Dose", [("mg", annotation)])(1))
 

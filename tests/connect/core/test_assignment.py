@@ -1,4 +1,4 @@
-"""Tasks are shared evenly, move little, and never run twice."""
+"""Tests that tasks are spread evenly, move as little as possible and never run twice."""
 
 from collections import Counter
 
@@ -40,7 +40,7 @@ class Group:
         return [len(each) for each in self.held.values()]
 
 
-def test_a_new_worker_gets_tasks_only_after_their_worker_has_stopped_them() -> None:
+def test_a_new_worker_gets_tasks_only_after_the_previous_owner_has_stopped_them() -> None:
     group = Group("a")
     group.rebalance(4)
     group.held["b"] = ()
@@ -48,13 +48,13 @@ def test_a_new_worker_gets_tasks_only_after_their_worker_has_stopped_them() -> N
     assert (group.rebalance(4).stopping, group.counts) == ((), [2, 2])
 
 
-def test_new_tasks_stop_no_other_task() -> None:
+def test_adding_tasks_does_not_stop_other_tasks() -> None:
     group = Group("a", "b", "c")
     group.rebalance(4)
     assert (group.rebalance(11).stopping, sorted(group.counts)) == ((), [3, 4, 4])
 
 
-def test_the_tasks_of_a_stopped_worker_move_at_once() -> None:
+def test_tasks_from_a_stopped_worker_move_immediately() -> None:
     group = Group("a", "b")
     group.rebalance(4)
     del group.held["b"]
@@ -63,7 +63,7 @@ def test_the_tasks_of_a_stopped_worker_move_at_once() -> None:
     assert group.counts == [4]
 
 
-def test_the_tasks_of_a_crashed_worker_move_after_the_delay() -> None:
+def test_tasks_from_a_crashed_worker_move_after_the_delay() -> None:
     group = Group("a", "b")
     group.rebalance(4)
     del group.held["b"]
@@ -102,7 +102,7 @@ def test_no_task_is_given_to_a_worker_while_another_holds_it(steps: list[tuple[s
 
 
 @given(st.lists(st.tuples(st.sets(st.sampled_from("abcde"), min_size=1), st.integers(0, 12)), max_size=8))
-def test_two_rebalances_share_all_tasks_evenly(steps: list[tuple[set[str], int]]) -> None:
+def test_two_rebalances_spread_all_tasks_evenly(steps: list[tuple[set[str], int]]) -> None:
     group = Group()
     group.has_stopped = True
     for names, count in steps:

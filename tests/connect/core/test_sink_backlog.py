@@ -1,4 +1,4 @@
-"""The order in which a sink gets its records, while some of them fail."""
+"""Tests for the order in which a sink receives records while some of them fail."""
 
 from collections import Counter
 from random import Random
@@ -32,7 +32,7 @@ def fail(backlog: SinkBacklog, batch: list[RawRecord], now_s: float) -> None:
 
 @pytest.mark.parametrize("keeps_order", [False, True])
 @pytest.mark.parametrize("seed", range(5))
-def test_all_records_are_written_in_order_except_those_that_one_record_holds(
+def test_all_records_are_written_in_order_except_those_behind_a_blocked_record(
     seed: int, keeps_order: bool
 ) -> None:
     random = Random(seed)
@@ -60,7 +60,7 @@ def test_all_records_are_written_in_order_except_those_that_one_record_holds(
     assert [record.offset for record in backlog.watch.waiting_records(600_000, 0)] == [bad]
 
 
-def test_in_an_outage_the_number_of_keys_does_not_raise_the_rate_of_calls() -> None:
+def test_the_call_rate_during_an_outage_does_not_grow_with_the_number_of_keys() -> None:
     backlog = backlog_of(list(range(1_000)))
     calls = 0
     now_s = 0.0
@@ -70,13 +70,13 @@ def test_in_an_outage_the_number_of_keys_does_not_raise_the_rate_of_calls() -> N
     assert calls < 20
 
 
-def test_a_postponed_record_returns_with_all_later_records_of_its_partition() -> None:
+def test_a_postponed_record_is_redelivered_with_all_later_records_in_its_partition() -> None:
     backlog = backlog_of([0] * 50)
     backlog.postpone(backlog.take(0), Retry(), 0)
     assert len(backlog.take(backlog.next_due_s)) == 50
 
 
-def test_a_record_whose_calls_hang_leaves_half_of_the_time_to_other_records() -> None:
+def test_a_record_whose_calls_hang_leaves_half_the_time_for_other_records() -> None:
     backlog = backlog_of([0])
     hanging_s = 0
     now_s = 0.0

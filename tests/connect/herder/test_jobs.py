@@ -1,4 +1,4 @@
-"""The leader asks a connector for its tasks."""
+"""Tests for how the leader obtains task configurations from a connector."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -24,16 +24,16 @@ def tasks_of(connector_class: str, keys: Mapping[str, str]) -> tuple[dict[str, s
     return asyncio.run(split(worker, {"name": "a", "connector.class": connector_class, **keys})).tasks
 
 
-def test_the_tasks_of_kafkas_connectors_name_the_class_that_java_needs() -> None:
+def test_tasks_of_kafka_connectors_include_the_java_task_class() -> None:
     [task] = tasks_of("FileStreamSink", {"topics": "t"})
     assert task["task.class"] == "org.apache.kafka.connect.file.FileStreamSinkTask"
 
 
-def test_a_huge_tasks_max_does_not_start_so_many_processes() -> None:
+def test_a_huge_tasks_max_does_not_start_that_many_processes() -> None:
     assert len(tasks_of("FileStreamSink", {"topics": "t", "tasks.max": "2000000000"})) == 100
 
 
-def test_more_tasks_than_tasks_max_are_refused_unless_that_is_turned_off() -> None:
+def test_exceeding_tasks_max_is_rejected_unless_enforcement_is_disabled() -> None:
     assert [task["table"] for task in tasks_of("Greedy", {"tasks.max.enforce": "false"})] == ["0", "1"]
     with pytest.raises(ConnectError, match="has generated 2 tasks"):
         tasks_of("Greedy", {})
@@ -56,12 +56,12 @@ def split_with_values(folder: Path, values: str) -> Split:
     return asyncio.run(split(worker, {"name": "a", "connector.class": "Copying", **keys}))
 
 
-def test_tasks_have_the_variables_whose_values_the_connector_has_copied(tmp_path: Path) -> None:
+def test_variable_values_copied_into_task_configs_are_turned_back_into_variables(tmp_path: Path) -> None:
     [task] = split_with_values(tmp_path, "pin=tiger\nuser=admin").tasks
     pin, user = (f"${{file:{tmp_path}/values:{key}}}" for key in ("pin", "user"))
     assert [task[key] for key in ("pin", "url", "as", "table")] == [pin, f"db/{pin}", user, "admin_log"]
 
 
-def test_a_variable_does_not_add_white_space_to_the_key_of_a_task(tmp_path: Path) -> None:
+def test_a_variable_does_not_add_whitespace_to_a_task_setting(tmp_path: Path) -> None:
     [task] = split_with_values(tmp_path, "pin=tiger\\n\nuser=admin").tasks
     assert WorkerConfig.from_properties(with_files(tmp_path)).resolve(task)["url"] == "db/tiger"

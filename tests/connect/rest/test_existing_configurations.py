@@ -1,4 +1,4 @@
-"""A key of a connector that we replace is applied, named in one warning, or refused with a remedy."""
+"""Tests that each setting of a connector we replace is applied, warned about, or rejected with a fix."""
 
 import asyncio
 
@@ -79,19 +79,19 @@ def errors(base: str, text: str) -> dict[str, list[str]]:
 
 
 @pytest.mark.parametrize("base", APPLIED)
-def test_applied_keys_cause_no_warning(base: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_applied_settings_cause_no_warning(base: str, caplog: pytest.LogCaptureFixture) -> None:
     assert not errors(base, APPLIED[base])
     assert not caplog.messages
 
 
 @pytest.mark.parametrize("base", HARMLESS)
-def test_one_warning_names_all_harmless_keys(base: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_one_warning_lists_all_harmless_settings(base: str, caplog: pytest.LogCaptureFixture) -> None:
     assert not errors(base, HARMLESS[base])
     assert caplog.messages == [f"The connector lab ignores these settings: {sorted(parsed(HARMLESS[base]))}"]
 
 
 @pytest.mark.parametrize(("base", "entry", "remedy"), REFUSED)
-def test_a_key_that_would_change_the_result_is_refused_with_a_remedy(
+def test_a_setting_that_would_change_the_result_is_rejected_with_a_fix(
     base: str, entry: str, remedy: str
 ) -> None:
     key = entry.partition("=")[0].replace(".salt.a", ".salt.[hidden]")
@@ -104,20 +104,20 @@ def test_hiding_a_column_needs_a_list_of_the_captured_tables(entry: str, tables:
     assert "table.include.list" in str(errors("capture", f"{entry} {tables}"))
 
 
-def test_a_former_name_yields_to_the_current_name(caplog: pytest.LogCaptureFixture) -> None:
+def test_the_current_setting_name_overrides_its_former_name(caplog: pytest.LogCaptureFixture) -> None:
     assert not errors("capture", "topic.prefix=b database.server.name=?")
     assert "['database.server.name']" in caplog.text
 
 
-def test_the_clients_of_the_reporter_can_read_only_allowed_files() -> None:
+def test_reporter_clients_can_read_only_allowed_files() -> None:
     assert "allowed.paths" in str(errors("http", "reporter.producer.ssl.keystore.location=/etc/key"))
 
 
-def test_the_error_for_a_java_connector_says_how_to_run_it() -> None:
+def test_the_error_for_a_java_connector_explains_how_to_run_it() -> None:
     given = {"name": "a", "connector.class": "io.debezium.connector.mysql.MySqlConnector"}
     assert "java-connectors.md" in str(asyncio.run(validate(worker_config(), given, [])))
 
 
-def test_a_test_driver_finds_a_misspelt_key() -> None:
+def test_a_test_driver_detects_a_misspelled_setting() -> None:
     with pytest.raises(ConfigException, match=r"Did you mean errors\.tolerance"):
         SourceDriver(GeneratorSource, {"topic": "a", "errors.tolerence": "all"})

@@ -1,4 +1,4 @@
-"""Secrets are hidden, and kept only where they were."""
+"""Tests that secrets are hidden, and that a stored secret can't be moved to another setting or target."""
 
 from pathlib import Path
 
@@ -23,7 +23,7 @@ STORED = {
 SECRETS = Secrets(STORED, PLUGINS)
 
 
-def test_settings_of_the_type_secret_and_jaas_lines_are_hidden() -> None:
+def test_secret_typed_settings_and_jaas_lines_are_hidden() -> None:
     hidden = [key for key, text in SECRETS.redacted().items() if text == "[hidden]"]
     assert hidden == ["pin", "transforms.seal.salt", "producer.override.sasl.jaas.config"]
 
@@ -55,7 +55,7 @@ def shown(connector: str, key: str, text: str) -> str:
 
 @pytest.mark.integration
 @pytest.mark.parametrize(("connector", "key", "url"), URLS)
-def test_a_url_is_hidden_only_if_it_has_a_secret(connector: str, key: str, url: str) -> None:
+def test_a_url_is_hidden_only_if_it_contains_a_secret(connector: str, key: str, url: str) -> None:
     for text in (url.format(""), url.format("ana:${env:PASSWORD}@"), "${file:/run/secrets:lab}"):
         assert shown(connector, key, text) == text
     for text in (*(url.format(f"ana:{each}@") for each in PASSWORDS), url.format("") + "?password=tiger"):
@@ -87,7 +87,7 @@ def test_a_url_is_hidden_only_if_it_has_a_secret(connector: str, key: str, url: 
         ("HttpSink", "reporter.producer.ssl.keystore.key", "tiger"),
     ],
 )
-def test_a_secret_is_hidden_whatever_its_name(connector: str, key: str, text: str) -> None:
+def test_a_secret_is_hidden_regardless_of_its_name(connector: str, key: str, text: str) -> None:
     assert shown(connector, key, text) == "[hidden]"
     assert "tiger" not in str(validated(with_setting(connector, key, text)))
 
@@ -106,7 +106,9 @@ def test_a_secret_is_hidden_whatever_its_name(connector: str, key: str, text: st
         ("Postgres", "column.mask.with.3.chars", "public.users.password"),
     ],
 )
-def test_a_declared_setting_is_shown_whatever_it_looks_like(connector: str, key: str, text: str) -> None:
+def test_a_declared_non_secret_setting_is_shown_even_if_it_looks_secret(
+    connector: str, key: str, text: str
+) -> None:
     assert shown(connector, key, text) == text
 
 
@@ -118,12 +120,12 @@ def test_a_declared_setting_is_shown_whatever_it_looks_like(connector: str, key:
         ("HttpSink", "headers", "Accept:text/plain|Authorization:Bearer tiger"),
     ],
 )
-def test_the_secret_in_a_value_is_hidden_in_messages(connector: str, key: str, text: str) -> None:
+def test_a_secret_inside_a_value_is_hidden_in_messages(connector: str, key: str, text: str) -> None:
     assert Secrets(with_setting(connector, key, text), PLUGINS).scrub("No tiger.") == "No [hidden]."
 
 
 @pytest.mark.parametrize("secret", ["tiger\\lily", "BEGIN\ntiger\nEND"])
-def test_a_secret_is_hidden_in_the_form_in_which_python_quotes_it(secret: str) -> None:
+def test_a_secret_is_also_hidden_in_its_python_repr(secret: str) -> None:
     assert Secrets(STORED | {"pin": secret}, PLUGINS).scrub(f"No {secret!r}.") == "No '[hidden]'."
 
 
@@ -154,12 +156,12 @@ def test_a_harmless_change_keeps_the_secrets(changed: dict[str, str]) -> None:
         {"topic": "[hidden]"},
     ],
 )
-def test_a_secret_can_not_be_sent_elsewhere(changed: dict[str, str]) -> None:
+def test_a_secret_cannot_be_sent_elsewhere(changed: dict[str, str]) -> None:
     with pytest.raises(ConfigException):
         SECRETS.restore(SECRETS.redacted() | changed)
 
 
-def test_a_setting_that_is_not_declared_stays_until_the_plugin_changes() -> None:
+def test_an_undeclared_setting_is_preserved_until_the_plugin_changes() -> None:
     secrets = Secrets(STORED | {"file": "tiger"}, PLUGINS)
     given = secrets.redacted() | {"host": "new.example", "pin": "new"}
     assert secrets.restore(given)["file"] == "tiger"
@@ -184,7 +186,7 @@ def test_a_secret_that_a_connector_has_copied_is_hidden_in_tasks_and_messages() 
     assert SECRETS.scrub("lion was refused") == "[hidden] was refused"
 
 
-def test_a_salt_in_the_name_of_a_setting_is_a_secret() -> None:
+def test_a_salt_in_a_setting_name_is_treated_as_a_secret() -> None:
     stored = {f"column.mask.hash.MD5.with.salt.pepper{column}": column for column in "ab"}
     secrets = Secrets(stored, PLUGINS)
     assert "pepper" not in repr([secrets.redacted(), secrets.redact_task(stored), secrets.scrub(str(stored))])

@@ -1,4 +1,4 @@
-"""A worker refuses to serve its REST interface unsafely."""
+"""Tests that a worker rejects unsafe configurations for its REST API."""
 
 from pathlib import Path
 
@@ -39,23 +39,23 @@ def login_of(properties: dict[str, str]) -> object:
         ({"rest.password.file": "/no/such/file"}, "can't be read"),
     ],
 )
-def test_an_unsafe_or_wrong_configuration_is_refused(properties: dict[str, str], message: str) -> None:
+def test_an_unsafe_or_invalid_configuration_is_rejected(properties: dict[str, str], message: str) -> None:
     with pytest.raises(ConfigException, match=message):
         login_of(properties)
 
 
-def test_behind_a_proxy_the_worker_starts_and_keeps_the_logins_that_it_has() -> None:
+def test_a_worker_behind_a_proxy_starts_and_keeps_its_configured_authentication() -> None:
     exposed = {"listeners": "http://:8083", "rest.behind.proxy": "true"}
     assert login_of(exposed) is None
     assert isinstance(login_of(exposed | SASL), ClusterAuthenticator)
 
 
-def test_required_client_certificates_are_a_login() -> None:
+def test_required_client_certificates_count_as_authentication() -> None:
     properties = {"listeners": "https://:8083", "listeners.https.ssl.client.auth": "required"}
     assert isinstance(login_of(properties), CertificateAuthenticator)
 
 
-def test_kafkas_extension_names_its_password_file_in_the_jaas_file(
+def test_the_kafka_basic_auth_extension_finds_its_password_file_in_the_jaas_file(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "users").write_text("ana: secret\n")
@@ -73,6 +73,6 @@ def test_kafkas_extension_names_its_password_file_in_the_jaas_file(
         ({"rest.advertised.host.name": "::1", "rest.advertised.port": "3"}, "https://[::1]:3"),
     ],
 )
-def test_other_workers_get_a_listener_that_they_can_reach(properties: dict[str, str], url: str) -> None:
+def test_the_advertised_url_is_reachable_by_other_workers(properties: dict[str, str], url: str) -> None:
     listeners = [parse_listener("http://localhost:1"), parse_listener("https://worker:2")]
     assert advertised_url(WorkerConfig.from_properties(properties), listeners) == url

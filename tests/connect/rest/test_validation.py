@@ -1,4 +1,4 @@
-"""What validation refuses beyond Kafka's, and what it never shows."""
+"""Tests for config validation that goes beyond Kafka's, and for the values that it never reveals."""
 
 import asyncio
 import json
@@ -31,37 +31,37 @@ def errors_of(result: dict[str, Any]) -> dict[str, list[str]]:
     }
 
 
-def test_a_file_outside_of_the_allowed_paths_is_refused(tmp_path: Path) -> None:
+def test_a_file_outside_the_allowed_paths_is_rejected(tmp_path: Path) -> None:
     source = {"name": "a", "connector.class": "FileStreamSource", "topic": "a"}
     worker = {"allowed.paths": str(tmp_path)}
     assert not errors_of(validated(source | {"file": str(tmp_path / "a")}, worker))
     assert "allowed.paths" in errors_of(validated(source | {"file": f"{tmp_path}/../a"}, worker))["file"][0]
 
 
-def test_a_path_that_can_not_exist_is_refused(tmp_path: Path) -> None:
+def test_an_impossible_path_is_rejected(tmp_path: Path) -> None:
     source = {"name": "a", "connector.class": "FileStreamSource", "topic": "a", "file": f"{tmp_path}/a\0b"}
     assert list(errors_of(validated(source, {"allowed.paths": str(tmp_path)}))) == ["file"]
 
 
-def test_the_policy_for_overrides_applies() -> None:
+def test_the_override_policy_is_enforced() -> None:
     result = validated(
         LAB | {"producer.override.acks": "0"}, {"connector.client.config.override.policy": "None"}
     )
     assert list(errors_of(result)) == ["producer.override.acks"]
 
 
-def test_a_source_that_can_not_resume_exactly_can_not_require_it() -> None:
+def test_a_source_that_cannot_resume_exactly_cannot_require_exactly_once() -> None:
     errors = errors_of(validated(LAB | {"exactly.once.support": "required"}))
     assert "The connector does not support exactly-once" in errors["exactly.once.support"][-1]
 
 
-def test_the_own_check_of_a_plugin_is_an_error_of_its_key_without_the_secret() -> None:
+def test_a_failed_plugin_check_is_reported_on_its_setting_without_the_secret() -> None:
     result = validated(LAB | {"pin": "old-tiger"})
     assert errors_of(result) == {"pin": ["The pin [hidden] has expired."]}
     assert "tiger" not in json.dumps(result)
 
 
-def test_the_error_of_a_mask_does_not_show_its_salt() -> None:
+def test_a_mask_error_does_not_reveal_the_salt() -> None:
     keys = dict.fromkeys(("topic.prefix", "database.hostname", "database.user", "database.dbname"), "a")
     result = validated(
         {
@@ -75,7 +75,7 @@ def test_the_error_of_a_mask_does_not_show_its_salt() -> None:
     assert "pepper" not in json.dumps(result)
 
 
-def test_the_value_of_a_variable_is_checked_but_not_shown(tmp_path: Path) -> None:
+def test_a_variable_value_is_validated_but_not_shown(tmp_path: Path) -> None:
     (tmp_path / "values").write_text("word=walrus\n")
     variable = f"${{file:{tmp_path}/values:word}}"
     for key in ("port", "producer.override.linger.ms"):
@@ -85,7 +85,7 @@ def test_the_value_of_a_variable_is_checked_but_not_shown(tmp_path: Path) -> Non
 
 
 @pytest.mark.parametrize("name", ["..", ".", " lab", "x" * 501], ids=lambda name: name[:5])
-def test_a_name_that_no_url_can_have_or_that_shares_offsets_is_refused(name: str) -> None:
+def test_a_name_that_is_invalid_in_urls_or_would_share_offsets_is_rejected(name: str) -> None:
     assert list(errors_of(validated(LAB | {"name": name}))) == ["name"]
 
 
@@ -99,7 +99,7 @@ def test_a_name_that_no_url_can_have_or_that_shares_offsets_is_refused(name: str
         {"connector.class": "FileStreamSink", "topics": "?", "errors.deadletterqueue.topic.name": "seal"},
     ],
 )
-def test_no_item_of_a_list_in_a_variable_is_shown(tmp_path: Path, keys: dict[str, str]) -> None:
+def test_list_items_from_a_variable_are_never_shown(tmp_path: Path, keys: dict[str, str]) -> None:
     (tmp_path / "values").write_text("words=walrus,seal\n")
     given = {key: text.replace("?", f"${{file:{tmp_path}/values:words}}") for key, text in keys.items()}
     result = validated(LAB | given, with_files(tmp_path))
@@ -107,20 +107,20 @@ def test_no_item_of_a_list_in_a_variable_is_shown(tmp_path: Path, keys: dict[str
     assert "walrus" not in json.dumps(result)
 
 
-def test_a_variable_can_choose_among_the_transformations(tmp_path: Path) -> None:
+def test_a_variable_can_select_the_transformations(tmp_path: Path) -> None:
     (tmp_path / "values").write_text("chain=a\n")
     keys = {"transforms": f"${{file:{tmp_path}/values:chain}}", "transforms.a.type": "Filter"}
     assert not errors_of(validated(LAB | keys, with_files(tmp_path)))
 
 
 @pytest.mark.parametrize("key", ["consumer.override.group.id", "consumer.override.group_id"])
-def test_a_sink_can_not_have_the_group_of_the_workers(key: str) -> None:
+def test_a_sink_cannot_use_the_worker_group(key: str) -> None:
     sink = {"name": "a", "connector.class": "FileStreamSink", "topics": "a", key: "workers"}
     result = asyncio.run(validate(worker_config(keys=exactly_once("offsets")), sink, []))
     assert isinstance(result, dict)
     assert list(errors_of(result)) == [key]
 
 
-def test_a_typo_is_refused_and_another_unknown_key_is_not() -> None:
+def test_a_misspelled_setting_is_rejected_but_other_unknown_settings_are_not() -> None:
     errors = errors_of(validated(LAB | {"task.max": "2", "comment": "for the lab"}))
     assert errors == {"task.max": ["Lab does not apply the key task.max. Did you mean tasks.max?"]}

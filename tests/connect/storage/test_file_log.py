@@ -23,29 +23,29 @@ async def store_and_load(path: Path, *offsets: SourceOffset) -> list[SourceOffse
 
 
 @given(st.dictionaries(st.binary(), st.binary()))
-def test_entries_read_back_equal(values: dict[bytes, bytes]) -> None:
+def test_entries_survive_a_round_trip(values: dict[bytes, bytes]) -> None:
     assert decode(encode(values)) == values
 
 
-def test_a_file_that_is_cut_anywhere_is_refused() -> None:
+def test_a_file_truncated_at_any_point_is_rejected() -> None:
     content = encode({b"a": b"1", b"b": b"2"})
     for size in range(1, len(content)):
         with pytest.raises(ValueError, match="not a"):
             decode(content[:size])
 
 
-def test_offsets_outlast_the_worker(tmp_path: Path) -> None:
+def test_offsets_survive_a_worker_restart(tmp_path: Path) -> None:
     asyncio.run(store_and_load(tmp_path / "offsets", OFFSET))
     assert asyncio.run(store_and_load(tmp_path / "offsets")) == [OFFSET]
 
 
-def test_an_offset_that_java_has_written_with_another_order_of_fields_can_be_deleted(tmp_path: Path) -> None:
+def test_an_offset_that_java_wrote_with_a_different_field_order_can_be_deleted(tmp_path: Path) -> None:
     (tmp_path / "offsets").write_bytes(encode({b'["lab",{"b":1,"a":2}]': b'{"row":1}'}))
     asyncio.run(store_and_load(tmp_path / "offsets", SourceOffset({"a": 2, "b": 1}, None)))
     assert decode((tmp_path / "offsets").read_bytes()) == {}
 
 
-def test_two_workers_can_not_share_a_file(tmp_path: Path) -> None:
+def test_two_workers_cannot_share_a_file(tmp_path: Path) -> None:
     async def story() -> None:
         async with OffsetStore(FileLog(tmp_path / "offsets")).reading():
             await store_and_load(tmp_path / "offsets")
@@ -54,19 +54,19 @@ def test_two_workers_can_not_share_a_file(tmp_path: Path) -> None:
         asyncio.run(story())
 
 
-def test_a_link_to_the_file_stays_a_link(tmp_path: Path) -> None:
+def test_a_symlink_to_the_file_stays_a_symlink(tmp_path: Path) -> None:
     (tmp_path / "link").symlink_to(tmp_path / "volume" / "offsets")
     asyncio.run(store_and_load(tmp_path / "link", OFFSET))
     assert asyncio.run(store_and_load(tmp_path / "volume" / "offsets")) == [OFFSET]
 
 
-def test_a_file_with_a_damaged_offset_is_refused(tmp_path: Path) -> None:
+def test_a_file_with_a_corrupt_offset_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "offsets").write_bytes(encode({b'["lab",{"a":2}]': b'{"row":\0}'}))
     with pytest.raises(ConnectError, match="is damaged"):
         asyncio.run(store_and_load(tmp_path / "offsets"))
 
 
-def test_a_connector_whose_offsets_are_reset_takes_no_memory(tmp_path: Path) -> None:
+def test_a_connector_uses_no_memory_after_its_offsets_are_reset(tmp_path: Path) -> None:
     async def count_connectors() -> int:
         store = OffsetStore(FileLog(tmp_path / "offsets"))
         async with store.reading():

@@ -1,4 +1,4 @@
-"""One broker for the tests of tasks."""
+"""A shared broker for the task tests."""
 
 from collections.abc import Iterator
 

@@ -42,7 +42,7 @@ def test_the_connector_overrides_the_worker_which_overrides_the_defaults() -> No
 @pytest.mark.parametrize(
     ("policy", "allowed"), [("None", []), ("Principal", ["sasl.mechanism"]), ("Allowlist", ["client.id"])]
 )
-def test_a_policy_allows_only_its_keys(policy: str, allowed: list[str]) -> None:
+def test_a_policy_allows_only_its_listed_settings(policy: str, allowed: list[str]) -> None:
     worker = {POLICY: policy, "connector.client.config.override.allowlist": "client.id"}
     for key in ("sasl.mechanism", "client.id", "retry.backoff.ms"):
         if key in allowed:
@@ -62,19 +62,19 @@ def test_a_policy_allows_only_its_keys(policy: str, allowed: list[str]) -> None:
         {"sasl.oauthbearer.token.endpoint.url": "https://thief"},
     ],
 )
-def test_a_connector_that_changes_a_connection_needs_its_own_login(overrides: dict[str, str]) -> None:
+def test_a_connector_that_changes_the_connection_needs_its_own_credentials(overrides: dict[str, str]) -> None:
     with pytest.raises(ConfigException, match="can't use the login of the worker"):
         admin(overrides, LOGIN)
     assert "secret" not in str(admin({**overrides, "sasl.jaas.config": OWN_LOGIN}, LOGIN))
 
 
-def test_a_connector_can_not_use_the_kerberos_ticket_of_the_worker_elsewhere() -> None:
+def test_a_connector_cannot_use_the_worker_kerberos_ticket_elsewhere() -> None:
     jaas = "Krb5LoginModule required useTicketCache=true;"
     with pytest.raises(ConfigException, match="can't use the login of the worker"):
         admin({"bootstrap.servers": "thief:1", "security.protocol": "SASL_SSL", "sasl.jaas.config": jaas})
 
 
-def test_other_overrides_keep_the_login_of_the_worker() -> None:
+def test_other_overrides_keep_the_worker_credentials() -> None:
     assert (
         admin({"request.timeout.ms": "1", "bootstrap.servers": "localhost:9092"}, LOGIN).items()
         >= LOGIN.items()
@@ -93,14 +93,14 @@ def test_other_overrides_keep_the_login_of_the_worker() -> None:
         ("sasl.jaas.config", 'OAuthBearerLoginModule required ssl.keystore.location="{}";'),
     ],
 )
-def test_an_override_names_only_allowed_files(key: str, pattern: str, tmp_path: Path) -> None:
+def test_an_override_can_reference_only_allowed_files(key: str, pattern: str, tmp_path: Path) -> None:
     worker = {"allowed.paths": str(tmp_path)}
     admin({key: pattern.format(tmp_path / "key")}, worker)
     with pytest.raises(ConfigException, match="does not allow this file"):
         admin({key: pattern.format(tmp_path / ".." / "key")}, worker)
 
 
-def test_an_override_can_not_use_or_define_providers_of_the_client() -> None:
+def test_an_override_cannot_use_or_define_client_config_providers() -> None:
     provider = "org.apache.kafka.common.config.provider.FileConfigProvider"
     worker = {"config.providers": "file", "config.providers.file.class": provider}
     assert not any("providers" in key for key in admin({}, worker))

@@ -1,4 +1,4 @@
-"""Each message of a damaged HL7 feed reaches unreliable receivers in order, or is a dead letter."""
+"""Tests that each message in a corrupt HL7 feed reaches unreliable receivers in order or is dead-lettered."""
 
 import asyncio
 import logging
@@ -129,7 +129,7 @@ async def check_delivery(kafka: Kafka, topic: str, ids: list[str], sink: Sink, p
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 6))])
 @in_loop
-async def test_each_message_is_delivered_once_and_in_order_or_is_a_dead_letter(
+async def test_each_message_is_delivered_once_in_order_or_dead_lettered(
     kafka: Kafka, seed: int, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.DEBUG, "ottla")
@@ -161,9 +161,7 @@ async def test_each_message_is_delivered_once_and_in_order_or_is_a_dead_letter(
 
 
 @in_loop
-async def test_a_source_that_stops_stores_the_messages_that_it_has_received(
-    kafka: Kafka, kafka_topic: str
-) -> None:
+async def test_a_stopping_source_stores_the_messages_it_has_received(kafka: Kafka, kafka_topic: str) -> None:
     feed = b"".join(frame(admission(number)) for number in range(30))
     await receive(kafka, kafka_topic, feed, 1, Storage())
     assert len(await read(kafka, kafka_topic)) == 30
@@ -171,7 +169,9 @@ async def test_a_source_that_stops_stores_the_messages_that_it_has_received(
 
 @pytest.mark.parametrize("is_exactly_once", [False, True])
 @in_loop
-async def test_the_repeat_of_a_dead_letter_is_no_duplicate(kafka: Kafka, is_exactly_once: bool) -> None:
+async def test_a_resent_message_that_was_dead_lettered_does_not_count_as_a_duplicate(
+    kafka: Kafka, is_exactly_once: bool
+) -> None:
     topic = kafka.topic(max_message_bytes=1_000)
     storage = Storage()
     worker = exactly_once(kafka.topic()) if is_exactly_once else None
@@ -182,7 +182,7 @@ async def test_the_repeat_of_a_dead_letter_is_no_duplicate(kafka: Kafka, is_exac
 
 @pytest.mark.parametrize("crashes", [False, True])
 @in_loop
-async def test_an_interrupted_backlog_repeats_at_most_the_message_under_way(
+async def test_an_interrupted_backlog_repeats_at_most_the_in_flight_message(
     kafka: Kafka, kafka_topic: str, crashes: bool
 ) -> None:
     offsets: list[int] = []

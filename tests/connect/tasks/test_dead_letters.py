@@ -1,4 +1,4 @@
-"""A record of a source comes back from its dead letter as it was."""
+"""Tests that a source record is restored unchanged from its dead letter."""
 
 import math
 from datetime import UTC, date, datetime, time
@@ -34,7 +34,7 @@ def test_a_value_without_a_schema_keeps_its_types(value: object) -> None:
         assert repr(formats.decode(*formats.encode(None, given))) == repr((None, given))
 
 
-def test_a_null_does_not_become_the_default_of_its_field() -> None:
+def test_a_null_is_not_replaced_by_the_field_default() -> None:
     formats = Formats(worker_config())
     schema = Schema(Type.STRUCT, fields={"unit": Schema(Type.STRING, optional=True, default="mg")})
     assert formats.decode(*formats.encode(schema, {"unit": None})) == (schema, {"unit": None})
@@ -49,12 +49,12 @@ def test_a_required_field_that_is_left_to_its_default_keeps_the_schema() -> None
 @pytest.mark.parametrize(
     "data", [b'{"$decimal":"x"}', b'{"$date":1}', b'{"$map":[[[],1]]}', b"[" * 9_999], ids=len
 )
-def test_a_damaged_dead_letter_is_a_wrong_value(data: bytes) -> None:
+def test_a_corrupt_dead_letter_is_an_invalid_value(data: bytes) -> None:
     with pytest.raises(ValueError, match="damaged"):
         Formats(worker_config()).decode("json", data)
 
 
 @pytest.mark.parametrize("text", ["007", "1.50", "1e5", "+4930", "null", '{"a": 1}'])
-def test_a_header_that_looks_like_another_type_keeps_its_text(text: str) -> None:
+def test_a_header_that_looks_like_another_type_stays_a_string(text: str) -> None:
     restored = restored_headers(SimpleHeaderConverter(), "t", [("a", text.encode())])
     assert restored == (Header("a", text, Schema(Type.STRING)),)

@@ -1,4 +1,4 @@
-"""A `flush` that fails or hangs because of one record ends no sink that has a dead-letter topic."""
+"""Tests that a sink with a dead-letter topic survives a `flush` that fails or hangs on one record."""
 
 from collections.abc import Sequence
 
@@ -57,7 +57,7 @@ async def test_the_record_that_makes_a_flush_fail_waits_and_can_be_skipped(
 
 
 @in_loop
-async def test_a_record_whose_flush_is_invalid_is_a_dead_letter_also_after_its_replay(
+async def test_a_record_that_is_invalid_at_flush_is_dead_lettered_again_after_its_replay(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     kafka.produce(kafka_topic, b"a", b"bad", b"b")

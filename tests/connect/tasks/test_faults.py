@@ -1,4 +1,4 @@
-"""Tasks beside a simulated broker: outages, and a stop or a cancellation at every step."""
+"""Tests for tasks on a simulated broker, with outages and a shutdown or cancellation at every step."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -93,7 +93,7 @@ async def end_after(task: Runner, has_begun: Callable[[], object], iterations: i
 
 @both_deliveries
 @pytest.mark.parametrize("how", ["stop", "cancel"])
-def test_a_source_that_ends_at_any_step_loses_nothing(worker: dict[str, str], how: str) -> None:
+def test_a_source_interrupted_at_any_step_loses_nothing(worker: dict[str, str], how: str) -> None:
     async def check(_: SimMachine) -> None:
         storage, last = TopicStorage(), 0
         for iterations in range(0, 45, 3):
@@ -111,7 +111,7 @@ def test_a_source_that_ends_at_any_step_loses_nothing(worker: dict[str, str], ho
 
 
 @pytest.mark.parametrize("how", ["stop", "cancel"])
-def test_a_sink_that_ends_at_any_step_loses_nothing(how: str) -> None:
+def test_a_sink_interrupted_at_any_step_loses_nothing(how: str) -> None:
     async def check(_: SimMachine) -> None:
         flushed, last = list[object](), 0
         worker = {"offset.flush.interval.ms": "2", "consumer.max.poll.records": "2"}
@@ -134,7 +134,7 @@ def test_a_sink_that_ends_at_any_step_loses_nothing(how: str) -> None:
 
 
 @pytest.mark.parametrize(("worker", "outage_s"), [({}, 200), (EXACTLY_ONCE, 20)])
-def test_a_source_outlasts_an_outage_and_shows_what_it_waits_for(
+def test_a_source_survives_an_outage_and_reports_what_it_is_waiting_for(
     worker: dict[str, str], outage_s: int
 ) -> None:
     async def check(machine: SimMachine) -> None:
@@ -158,7 +158,7 @@ def test_a_source_outlasts_an_outage_and_shows_what_it_waits_for(
     simulate(check)
 
 
-def test_a_sink_outlasts_an_outage() -> None:
+def test_a_sink_survives_an_outage() -> None:
     async def check(machine: SimMachine) -> None:
         sink = Collector()
         await produce(1)
@@ -177,7 +177,7 @@ def test_a_sink_outlasts_an_outage() -> None:
 
 
 @both_deliveries
-def test_a_stop_during_an_outage_is_in_time_and_stores_no_offset_of_an_unwritten_record(
+def test_shutdown_during_an_outage_is_timely_and_stores_no_offsets_for_unwritten_records(
     worker: dict[str, str],
 ) -> None:
     async def check(machine: SimMachine) -> None:
@@ -197,7 +197,7 @@ def test_a_stop_during_an_outage_is_in_time_and_stores_no_offset_of_an_unwritten
 
 @both_deliveries
 @pytest.mark.parametrize("gives_up", [False, True])
-def test_a_source_can_not_fill_the_memory_during_an_outage(worker: dict[str, str], *, gives_up: bool) -> None:
+def test_a_source_cannot_exhaust_memory_during_an_outage(worker: dict[str, str], *, gives_up: bool) -> None:
     class Flood(Source):
         async def run(self) -> None:
             await self.task.send(line("lines", "", 0))
@@ -218,7 +218,7 @@ def test_a_source_can_not_fill_the_memory_during_an_outage(worker: dict[str, str
     simulate(check)
 
 
-def test_a_missing_topic_shows_as_the_step_until_it_exists() -> None:
+def test_a_missing_topic_is_shown_as_the_current_step_until_it_exists() -> None:
     class Elsewhere(Source):
         async def run(self) -> None:
             await self.task.send(line("later", 1, 1))
@@ -266,7 +266,7 @@ class Routed(Source):
 
 
 @both_deliveries
-def test_a_missing_topic_that_a_sender_has_chosen_affects_only_its_records(worker: dict[str, str]) -> None:
+def test_a_missing_sender_chosen_topic_affects_only_its_records(worker: dict[str, str]) -> None:
     source = Routed()
     source.topics = ["lines", *["missing"] * 100, *(f"missing-{each}" for each in range(5)), "lines"]
 
@@ -292,7 +292,7 @@ def test_a_sender_that_invents_topics_delays_the_others_only_briefly() -> None:
     simulate(check)
 
 
-def test_an_outage_does_not_make_the_topic_of_a_sender_count_as_missing() -> None:
+def test_an_outage_does_not_make_a_sender_chosen_topic_count_as_missing() -> None:
     class Late(Source):
         async def run(self) -> None:
             await asyncio.sleep(10)
@@ -312,7 +312,7 @@ def test_an_outage_does_not_make_the_topic_of_a_sender_count_as_missing() -> Non
 
 @both_deliveries
 @pytest.mark.parametrize("denied", [ALL_OPERATIONS, Operation.WRITE, Operation.CREATE])
-def test_a_forbidden_topic_that_a_sender_has_chosen_affects_only_its_records(
+def test_a_forbidden_sender_chosen_topic_affects_only_its_records(
     worker: dict[str, str], denied: int
 ) -> None:
     source = Routed()
@@ -344,7 +344,7 @@ def test_a_forbidden_topic_that_a_sender_has_chosen_affects_only_its_records(
     simulate(check, {"authorizer.class.name": STANDARD_AUTHORIZER, "allow.everyone.if.no.acl.found": "true"})
 
 
-def test_a_deleted_topic_that_a_sender_has_chosen_ends_the_task_instead_of_blocking_it() -> None:
+def test_a_deleted_sender_chosen_topic_fails_the_task_instead_of_blocking_it() -> None:
     class Deleting(Source):
         async def run(self) -> None:
             record = SourceRecord(topic="lines", value=1, is_topic_from_sender=True)

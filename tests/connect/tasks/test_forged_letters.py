@@ -1,4 +1,4 @@
-"""Write on the dead letters of an MLLP source gives no access to other topics."""
+"""Tests that write access to an MLLP source's dead-letter topic doesn't grant access to other topics."""
 
 import pytest
 
@@ -45,7 +45,7 @@ async def replay(kafka: Kafka, source: Source, context: dict[str, str], **keys: 
 
 @pytest.mark.parametrize("form", [{}, {"value.format": "text"}], ids=["converted", "unconverted"])
 @in_loop
-async def test_a_letter_for_another_topic_is_refused_and_kept(
+async def test_a_dead_letter_for_another_topic_is_rejected_and_kept(
     kafka: Kafka, kafka_topic: str, form: dict[str, str]
 ) -> None:
     kept = await replay(kafka, mllp("lab"), {"topic": kafka_topic, **form})
@@ -54,13 +54,13 @@ async def test_a_letter_for_another_topic_is_refused_and_kept(
 
 
 @in_loop
-async def test_a_letter_for_the_own_topic_is_replayed(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_dead_letter_for_the_source_topic_is_replayed(kafka: Kafka, kafka_topic: str) -> None:
     await replay(kafka, mllp(kafka_topic), {"topic": kafka_topic})
     assert await values(kafka, kafka_topic) == ["morphine"]
 
 
 @in_loop
-async def test_a_letter_that_a_transformation_has_routed_is_replayed(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_dead_letter_routed_by_a_transformation_is_replayed(kafka: Kafka, kafka_topic: str) -> None:
     await replay(
         kafka, mllp("lab"), {"topic": kafka_topic}, **ROUTER | {"transforms.route.replacement": kafka_topic}
     )

@@ -67,7 +67,7 @@ async def test_a_message_is_accepted_or_becomes_a_dead_letter_with_the_code(
 
 @pytest.mark.parametrize("code", ["AR", "CE"])
 @in_loop
-async def test_by_default_a_rejected_message_holds_its_partition_until_it_is_skipped(
+async def test_by_default_a_rejected_message_blocks_its_partition_until_it_is_skipped(
     kafka: Kafka, kafka_topic: str, code: str
 ) -> None:
     kafka.produce(kafka_topic, admission(3), key=b"a")
@@ -88,15 +88,13 @@ async def test_by_default_a_rejected_message_holds_its_partition_until_it_is_ski
 
 
 @pytest.mark.parametrize("setting", [{"errors.tolerance": "none"}, {"errors.deadletterqueue.topic.name": ""}])
-def test_the_dead_letters_of_the_sink_cannot_be_switched_off(setting: dict[str, str]) -> None:
+def test_sink_dead_letters_cannot_be_disabled(setting: dict[str, str]) -> None:
     with pytest.raises(ConfigException, match="needs dead letters"):
         MllpSink.with_defaults({"name": "lab", **setting})
 
 
 @in_loop
-async def test_a_message_that_a_filter_has_dropped_is_stored_when_it_is_sent_again(
-    kafka: Kafka, kafka_topic: str
-) -> None:
+async def test_a_filtered_out_message_is_stored_when_it_is_resent(kafka: Kafka, kafka_topic: str) -> None:
     storage = Storage()
     feed = frame(admission(1)) * 2
     drop = {"transforms": "drop", "transforms.drop.type": "Filter"}
@@ -113,9 +111,7 @@ async def test_dropped_duplicates_are_counted(kafka: Kafka, kafka_topic: str) ->
 
 
 @in_loop
-async def test_an_operator_skips_a_message_and_sends_another_one_again(
-    kafka: Kafka, kafka_topic: str
-) -> None:
+async def test_an_operator_skips_one_message_and_resends_another(kafka: Kafka, kafka_topic: str) -> None:
     kafka.produce(kafka_topic, *map(admission, "34"))
     lab = Lab("AR")
     name = f"sink:{kafka_topic}"
@@ -149,7 +145,7 @@ async def test_an_operator_skips_a_message_and_sends_another_one_again(
 )
 @pytest.mark.parametrize("logs_content", [False, True])
 @in_loop
-async def test_the_reason_of_a_rejection_shows_before_a_skip_and_its_text_only_on_request(
+async def test_the_rejection_reason_is_shown_before_a_skip_and_its_text_only_on_request(
     kafka: Kafka, caplog: pytest.LogCaptureFixture, error: str, reason: str, logs_content: bool
 ) -> None:
     topic = kafka.topic()

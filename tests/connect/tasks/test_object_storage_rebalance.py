@@ -13,7 +13,9 @@ QUICK = {"consumer.heartbeat.interval.ms": "20", "consumer.fetch.max.wait.ms": "
 
 
 @in_loop
-async def test_a_task_survives_a_rebalance_while_its_store_is_away(kafka: Kafka, tmp_path: Path) -> None:
+async def test_a_task_survives_a_rebalance_while_its_store_is_unavailable(
+    kafka: Kafka, tmp_path: Path
+) -> None:
     is_back = asyncio.Event()
 
     class CutOff(S3SinkConnector):

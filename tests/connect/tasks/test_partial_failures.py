@@ -1,4 +1,4 @@
-"""Sinks whose target limits the rate, hangs, or fails for one record."""
+"""Tests for sinks whose target rate-limits, hangs, or fails on one record."""
 
 import asyncio
 import threading
@@ -71,7 +71,7 @@ async def skip(task: Runner) -> None:
 
 
 @in_loop
-async def test_a_limit_of_the_rate_repeats_each_record_at_most_once(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_rate_limit_repeats_each_record_at_most_once(kafka: Kafka, kafka_topic: str) -> None:
     calls = Counter[str]()
 
     class Limited(Sink):
@@ -93,7 +93,7 @@ async def test_a_limit_of_the_rate_repeats_each_record_at_most_once(kafka: Kafka
 
 @pytest.mark.parametrize(("kind", "stored"), [(Target, ["elsewhere", "other"]), (Ordered, ["elsewhere"])])
 @in_loop
-async def test_a_waiting_record_holds_only_what_its_order_demands(
+async def test_a_waiting_record_blocks_only_the_records_that_must_follow_it(
     kafka: Kafka, kind: type[Target], stored: list[str]
 ) -> None:
     topic = kafka.topic(2)
@@ -154,7 +154,7 @@ async def test_with_tolerance_a_record_becomes_a_dead_letter_after_its_attempts(
 
 
 @in_loop
-async def test_a_sink_gets_the_records_again_that_its_failed_write_may_have_dropped(
+async def test_records_that_a_failed_write_may_have_dropped_are_redelivered_to_the_sink(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     flushed: list[str] = []
@@ -177,7 +177,7 @@ async def test_a_sink_gets_the_records_again_that_its_failed_write_may_have_drop
 
 
 @in_loop
-async def test_a_dead_letter_is_not_repeated_with_the_records_of_a_buffer(
+async def test_a_dead_letter_is_not_redelivered_with_the_buffered_records(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     flushed: list[str] = []
@@ -206,9 +206,7 @@ async def test_a_dead_letter_is_not_repeated_with_the_records_of_a_buffer(
 
 
 @in_loop
-async def test_a_stop_iteration_of_a_plain_write_is_an_error_of_its_record(
-    kafka: Kafka, kafka_topic: str
-) -> None:
+async def test_stop_iteration_from_a_plain_write_fails_its_record(kafka: Kafka, kafka_topic: str) -> None:
     class Searching(Sink):
         def write(self, records: Sequence[SinkRecord]) -> None:
             next(record for record in records if record.value == "good")
@@ -245,7 +243,7 @@ async def test_a_write_that_cannot_be_cancelled_fails_the_task(
 
 
 @in_loop
-async def test_a_dead_letter_after_the_stored_offset_returns_only_by_replay(
+async def test_a_dead_letter_past_the_stored_offset_is_redelivered_only_by_replay(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     class Storing(Target):
@@ -264,7 +262,7 @@ async def test_a_dead_letter_after_the_stored_offset_returns_only_by_replay(
 
 
 @in_loop
-async def test_a_replay_that_waits_holds_no_other_record_and_can_be_skipped(
+async def test_a_waiting_replay_blocks_no_other_record_and_can_be_skipped(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     kafka.produce(kafka_topic, b"bad")
@@ -287,7 +285,7 @@ async def test_a_replay_that_waits_holds_no_other_record_and_can_be_skipped(
 
 @pytest.mark.parametrize("status", [302, 403, 415, 422, 429, 502])
 @in_loop
-async def test_no_http_status_of_one_record_ends_a_sink_with_dead_letters(
+async def test_no_http_status_for_a_single_record_fails_a_sink_with_dead_letters(
     kafka: Kafka, kafka_topic: str, status: int
 ) -> None:
     kafka.produce(kafka_topic, b"bad", key=b"a")
@@ -299,7 +297,7 @@ async def test_no_http_status_of_one_record_ends_a_sink_with_dead_letters(
 
 
 @in_loop
-async def test_a_restart_repeats_no_record_that_has_overtaken_a_waiting_one(
+async def test_a_restart_does_not_repeat_records_that_overtook_a_waiting_one(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     kafka.produce(kafka_topic, b"bad", b"same", key=b"a")

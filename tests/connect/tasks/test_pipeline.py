@@ -17,13 +17,13 @@ def value_of(chain: Pipeline, value: str) -> bytes | None:
     return None if encoded is None else encoded[1]
 
 
-def test_a_converter_has_the_settings_from_where_its_class_is_named() -> None:
+def test_a_converter_takes_its_settings_from_the_config_that_names_its_class() -> None:
     worker, own = {"value.converter.suffix": "w"}, {"value.converter.suffix": "c"}
     assert value_of(pipeline(own, worker), "a") == b"aw"
     assert value_of(pipeline({**own, "value.converter": "task_plugins.Text"}, worker), "a") == b"ac"
 
 
-def test_a_record_keeps_all_its_fields_through_kafka() -> None:
+def test_a_record_keeps_all_its_fields_on_a_round_trip_through_kafka() -> None:
     chain, headers = pipeline({}), (Header("h", "1"), Header("h", None))
     encoded = chain.encode(
         SourceRecord(topic="t", value="v", key="k", partition=2, timestamp_ms=5, headers=headers)
@@ -41,7 +41,7 @@ def test_a_record_keeps_all_its_fields_through_kafka() -> None:
 
 
 @pytest.mark.parametrize(("negate", "expected"), [("false", [b"A", None]), ("true", [None, b"B"])])
-def test_transformations_apply_in_order_and_where_their_predicate_says(
+def test_transformations_apply_in_order_and_only_where_their_predicate_matches(
     negate: str, expected: list[object]
 ) -> None:
     chain = pipeline(
@@ -63,7 +63,7 @@ def test_transformations_apply_in_order_and_where_their_predicate_says(
     ("function", "is_invalid_record"),
     [("upper", True), ("unwrap", False), ("offline", False), ("leave", False)],
 )
-def test_only_an_error_that_the_record_can_cause_makes_it_a_wrong_one(
+def test_only_errors_that_a_record_can_cause_mark_it_invalid(
     function: str, *, is_invalid_record: bool
 ) -> None:
     chain = pipeline({"transforms": "x", "transforms.x.type": f"task_plugins.{function}"})
@@ -90,7 +90,7 @@ def test_only_an_error_that_the_record_can_cause_makes_it_a_wrong_one(
         ({"key.converter": "task_plugins.drop"}, "key.converter"),
     ],
 )
-def test_a_wrong_key_is_named(keys: dict[str, str], text: str) -> None:
+def test_an_invalid_setting_is_reported(keys: dict[str, str], text: str) -> None:
     with pytest.raises(ConfigException, match=text):
         pipeline(keys)
 
@@ -99,7 +99,9 @@ def test_a_wrong_key_is_named(keys: dict[str, str], text: str) -> None:
 @pytest.mark.parametrize(
     "keys", [{}, {"transforms": "a", "transforms.a.type": "DropHeaders", "transforms.a.headers": "b"}]
 )
-def test_headers_of_another_type_are_the_mistake_of_the_author(headers: object, keys: dict[str, str]) -> None:
+def test_headers_of_the_wrong_type_are_a_plugin_bug_rather_than_an_invalid_record(
+    headers: object, keys: dict[str, str]
+) -> None:
     with pytest.raises(StageError, match="must be a tuple of Header") as raised:
         pipeline(keys).encode(SourceRecord(topic="t", value="v").replace(headers=headers))
     assert not raised.value.is_invalid_record

@@ -1,4 +1,4 @@
-"""A connector that connects in `open` gets a new connection after an outage, which a source shows."""
+"""Tests that a connector that connects in `open` reconnects after an outage, and that sources report it."""
 
 import asyncio
 from collections.abc import Iterator, Sequence
@@ -56,7 +56,7 @@ class WithOffsets(Connected):
 @pytest.mark.parametrize("kind", [Connected, Buffered, WithOffsets])
 @pytest.mark.parametrize("error", [Retry("It is lost."), ConnectionResetError(), RuntimeError()], ids=repr)
 @in_loop
-async def test_a_sink_is_closed_and_opened_after_an_outage_and_loses_no_record(
+async def test_a_sink_is_reopened_after_an_outage_without_losing_records(
     kafka: Kafka, kafka_topic: str, kind: type[Connected], error: Exception
 ) -> None:
     kafka.produce(kafka_topic, b"a", b"b", b"c")
@@ -85,7 +85,7 @@ def test_the_driver_reopens_a_sink_too() -> None:
 
 
 @in_loop
-async def test_the_attempts_of_a_source_are_one_wait_until_it_recovers(kafka: Kafka) -> None:
+async def test_source_retries_count_as_one_continuous_wait_until_recovery(kafka: Kafka) -> None:
     since: list[float] = []
 
     class Subscriber(Source):
@@ -147,7 +147,7 @@ class Pushing(Reading):
 
 @pytest.mark.parametrize("kind", [Polling, Yielding, Pushing])
 @in_loop
-async def test_a_source_is_closed_and_opened_after_an_outage_and_repeats_no_record(
+async def test_a_source_is_reopened_after_an_outage_without_duplicates(
     kafka: Kafka, kafka_topic: str, kind: type[Reading]
 ) -> None:
     source = kind.from_properties({"topic": kafka_topic})
@@ -164,7 +164,7 @@ def test_the_driver_reopens_a_source_too(kind: type[Reading]) -> None:
 
 
 @in_loop
-async def test_a_source_that_cannot_get_its_records_again_keeps_them_in_an_outage(
+async def test_a_source_that_cannot_refetch_its_records_keeps_them_during_an_outage(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     unsent = [line(kafka_topic, "a", 1)]
@@ -188,7 +188,7 @@ async def test_a_source_that_cannot_get_its_records_again_keeps_them_in_an_outag
 
 
 @in_loop
-async def test_no_acknowledgement_of_a_source_reaches_its_next_connection(
+async def test_pending_acknowledgements_run_before_a_source_reconnects(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     calls: list[str] = []

@@ -1,4 +1,4 @@
-"""The failure policy of tasks, and the replays of their dead letters."""
+"""Tests for the task failure policy and for dead-letter replays."""
 
 from collections.abc import Mapping, Sequence
 
@@ -82,7 +82,7 @@ async def test_a_record_that_is_too_large_for_its_dead_letter_is_replayed(
 
 
 @in_loop
-async def test_a_sink_that_would_store_an_old_offset_refuses_replays(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_sink_that_would_store_an_old_offset_rejects_replays(kafka: Kafka, kafka_topic: str) -> None:
     class Storing(Ward):
         def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, int]:
             return {}
@@ -126,7 +126,7 @@ async def test_a_source_replays_with_its_corrected_converter(
 
 
 @in_loop
-async def test_a_value_that_its_dead_letter_only_describes_is_not_replayed(
+async def test_a_value_that_is_only_described_in_its_dead_letter_is_not_replayed(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     letters = kafka.topic()
@@ -142,7 +142,7 @@ async def test_a_value_that_its_dead_letter_only_describes_is_not_replayed(
 
 @pytest.mark.parametrize(("timeout_ms", "attempts"), [("0", 1), ("1", 2), ("-1", 4)])
 @in_loop
-async def test_a_record_is_retried_for_the_timeout_and_outages_do_not_count(
+async def test_a_record_is_retried_until_the_timeout_excluding_outages(
     kafka: Kafka, kafka_topic: str, timeout_ms: str, attempts: int
 ) -> None:
     kafka.produce(kafka_topic, b"bed 1")
@@ -155,7 +155,7 @@ async def test_a_record_is_retried_for_the_timeout_and_outages_do_not_count(
 
 
 @in_loop
-async def test_a_transformation_waits_for_an_outage_and_says_so(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_transformation_waits_out_an_outage_and_reports_it(kafka: Kafka, kafka_topic: str) -> None:
     keys = {"transforms": "x", "transforms.x.type": "task_plugins.Away", "transforms.x.times": "10"}
     async with running(runner(kafka.bootstrap, Lines().of(kafka_topic, "a"), keys)) as task:
         await until(lambda: task.progress.outage)

@@ -45,7 +45,7 @@ async def test_a_replayed_row_does_not_move_the_stored_offset(kafka: Kafka, tmp_
 
 
 @in_loop
-async def test_a_replayed_record_gets_an_object_of_its_own(kafka: Kafka, tmp_path: Path) -> None:
+async def test_a_replayed_record_gets_a_separate_object(kafka: Kafka, tmp_path: Path) -> None:
     topic = kafka.topic()
     letters = kafka.topic()
     kafka.produce(topic, b"no JSON", b"2")

@@ -27,7 +27,7 @@ def reporting(kafka: Kafka, topic: str, server: WebServer, more: dict[str, str])
 
 
 @in_loop
-async def test_each_record_of_a_refused_batch_gets_one_report(kafka: Kafka, kafka_topic: str) -> None:
+async def test_each_record_in_a_rejected_batch_gets_one_report(kafka: Kafka, kafka_topic: str) -> None:
     kafka.produce(kafka_topic, b"a", b"bad", b"large", b"b", key=b"k")
     keys = {"behavior.on.error": "log", "batch.max.size": "9"}
     with WebServer(respond) as server:
@@ -41,7 +41,7 @@ async def test_each_record_of_a_refused_batch_gets_one_report(kafka: Kafka, kafk
 
 
 @in_loop
-async def test_a_refusal_that_fails_the_task_is_reported_too(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_rejection_that_fails_the_task_is_also_reported(kafka: Kafka, kafka_topic: str) -> None:
     kafka.produce(kafka_topic, b"bad")
     keys = {"behavior.on.error": "fail", "errors.tolerance": "all"}
     with WebServer(respond) as server, pytest.raises(ConnectError, match=r"behavior\.on\.error=log"):

@@ -52,7 +52,7 @@ class Choosy(Collector):
 
 
 @in_loop
-async def test_a_sink_commits_at_its_stop_what_it_has_flushed(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_sink_commits_flushed_records_at_shutdown(kafka: Kafka, kafka_topic: str) -> None:
     kafka.produce(kafka_topic, b"a", b"b")
     sink = Collector()
     async with running(
@@ -80,7 +80,7 @@ async def test_nothing_is_committed_while_the_flush_raises_retry(kafka: Kafka, k
 @pytest.mark.parametrize("error", [OSError(), SystemExit(), asyncio.CancelledError(), DataError("No.")])
 @pytest.mark.parametrize("method", ["write", "flush", "stored_offsets"])
 @in_loop
-async def test_nothing_is_committed_after_an_error_of_the_sink(
+async def test_nothing_is_committed_after_a_sink_error(
     kafka: Kafka, kafka_topic: str, method: str, error: BaseException
 ) -> None:
     calls = []
@@ -101,7 +101,7 @@ async def test_nothing_is_committed_after_an_error_of_the_sink(
     ("value", "stage"), [(b"wrong", "VALUE_CONVERTER"), (b"rejected", "TASK_PUT"), (b"refused", "TASK_PUT")]
 )
 @in_loop
-async def test_an_invalid_record_ends_the_task_and_the_commit_stops_before_it(
+async def test_an_invalid_record_fails_the_task_and_the_commit_stops_before_it(
     kafka: Kafka, kafka_topic: str, value: bytes, stage: str
 ) -> None:
     kafka.produce(kafka_topic, b"a", value, b"c")
@@ -115,7 +115,7 @@ async def test_an_invalid_record_ends_the_task_and_the_commit_stops_before_it(
 
 
 @in_loop
-async def test_a_refused_record_has_its_dead_letter_before_the_sink_gets_the_next(
+async def test_a_rejected_record_is_dead_lettered_before_the_sink_receives_the_next(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     """The sink may store its offsets with the next record."""
@@ -134,7 +134,9 @@ async def test_a_refused_record_has_its_dead_letter_before_the_sink_gets_the_nex
 
 
 @in_loop
-async def test_failed_records_become_dead_letters_with_kafkas_headers(kafka: Kafka, kafka_topic: str) -> None:
+async def test_failed_records_become_dead_letters_with_the_kafka_error_headers(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     kafka.produce(kafka_topic, b"a", b"wrong", b"rejected", b"refused", b"wrong" * 1_000, b"b", key=b"k")
     sink, letters = Choosy(), kafka.topic(max_message_bytes=3_000)
     keys = {**keys_of(kafka_topic), **TOLERANT, "errors.deadletterqueue.topic.name": letters}
@@ -168,7 +170,9 @@ async def test_failed_records_become_dead_letters_with_kafkas_headers(kafka: Kaf
 
 
 @in_loop
-async def test_a_record_whose_dead_letter_is_refused_is_not_committed(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_record_is_not_committed_if_its_dead_letter_is_rejected(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     kafka.produce(kafka_topic, b"wrong")
     keys = {
         **keys_of(kafka_topic),
@@ -181,7 +185,7 @@ async def test_a_record_whose_dead_letter_is_refused_is_not_committed(kafka: Kaf
 
 
 @in_loop
-async def test_a_sink_continues_at_the_offsets_in_its_target(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_sink_resumes_from_the_offsets_stored_in_its_target(kafka: Kafka, kafka_topic: str) -> None:
     class Storing(Collector):
         async def stored_offsets(self, partitions: Sequence[TopicPartition]) -> Mapping[TopicPartition, int]:
             return dict.fromkeys(partitions, 2)
@@ -231,7 +235,7 @@ async def test_a_rebalance_commits_first_so_that_no_record_is_repeated(kafka: Ka
 
 
 @in_loop
-async def test_a_sink_that_retries_does_not_hold_up_a_rebalance_and_loses_nothing(kafka: Kafka) -> None:
+async def test_a_retrying_sink_does_not_block_a_rebalance_or_lose_records(kafka: Kafka) -> None:
     class Away(Collector):
         async def write(self, records: Sequence[SinkRecord]) -> None:
             if not second.written:
@@ -250,7 +254,7 @@ async def test_a_sink_that_retries_does_not_hold_up_a_rebalance_and_loses_nothin
 
 
 @in_loop
-async def test_a_write_that_hangs_is_cancelled_at_the_stop_and_commits_nothing(
+async def test_a_hung_write_is_cancelled_at_shutdown_and_commits_nothing(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     class Hanging(Collector):
@@ -278,15 +282,13 @@ async def test_a_write_that_hangs_is_cancelled_at_the_stop_and_commits_nothing(
         ({"topics": "a", "consumer.override.max.poll.records": "0"}, "consumer.override"),
     ],
 )
-def test_a_sink_refuses_keys_that_can_not_work(keys: dict[str, str], text: str) -> None:
+def test_a_sink_rejects_unusable_settings(keys: dict[str, str], text: str) -> None:
     with pytest.raises(ConfigException, match=text):
         runner("localhost:1", Collector(), keys)
 
 
 @in_loop
-async def test_a_sink_flushes_before_the_interval_when_it_has_got_many_bytes(
-    kafka: Kafka, kafka_topic: str
-) -> None:
+async def test_a_sink_flushes_early_after_receiving_many_bytes(kafka: Kafka, kafka_topic: str) -> None:
     kafka.produce(kafka_topic, *[b"x" * 1_000_000] * 68)
     sink = Collector()
     async with running(runner(kafka.bootstrap, sink, keys_of(kafka_topic))):
@@ -310,7 +312,7 @@ async def test_a_dead_letter_does_not_quote_a_secret(kafka: Kafka, kafka_topic: 
 
 @pytest.mark.parametrize(("status", "batch_size"), [(403, "500"), (403, "1"), (503, "500")])
 @in_loop
-async def test_a_task_that_ends_within_a_write_commits_what_the_target_has_accepted(
+async def test_a_task_that_exits_during_a_write_commits_what_the_target_accepted(
     kafka: Kafka, kafka_topic: str, status: int, batch_size: str
 ) -> None:
     kafka.produce(kafka_topic, b"a", b"b", b"c", b"d")
@@ -329,7 +331,7 @@ async def test_a_task_that_ends_within_a_write_commits_what_the_target_has_accep
 
 
 @in_loop
-async def test_a_sink_says_that_no_topic_matches_its_pattern(kafka: Kafka, kafka_topic: str) -> None:
+async def test_a_sink_reports_that_no_topic_matches_its_pattern(kafka: Kafka, kafka_topic: str) -> None:
     keys = {"name": kafka_topic, "topics.regex": "misspelt"}
     async with running(runner(kafka.bootstrap, Collector(), keys)) as task:
         await until(lambda: task.progress.is_started)

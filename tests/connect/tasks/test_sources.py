@@ -1,4 +1,4 @@
-"""Sources against a broker. Most of this holds both at least once and exactly once."""
+"""Tests for sources against a broker, mostly in both at-least-once and exactly-once mode."""
 
 import asyncio
 import json
@@ -69,7 +69,7 @@ def exact(kafka: Kafka) -> Delivery:
 
 
 @in_loop
-async def test_a_source_continues_after_its_offset_and_stores_the_next_at_its_stop(
+async def test_a_source_resumes_after_its_offset_and_stores_the_new_offset_at_shutdown(
     kafka: Kafka, kafka_topic: str, delivery: Delivery
 ) -> None:
     delivery.storage.offsets.append(SourceOffset(FILE, {"line": 1}))
@@ -80,7 +80,7 @@ async def test_a_source_continues_after_its_offset_and_stores_the_next_at_its_st
 
 
 @in_loop
-async def test_offsets_are_stored_on_the_interval_and_again_after_a_failure(
+async def test_offsets_are_stored_periodically_and_retried_after_a_failure(
     kafka: Kafka, kafka_topic: str
 ) -> None:
     storage = Storage()
@@ -103,7 +103,7 @@ async def test_dropped_records_advance_the_offset(kafka_topic: str, delivery: De
 
 
 @in_loop
-async def test_send_and_on_durable_mean_that_readers_see_the_record(
+async def test_a_record_is_visible_to_readers_once_send_returns_or_on_durable_fires(
     kafka: Kafka, kafka_topic: str, delivery: Delivery
 ) -> None:
     durable, seen = list[int](), list[str]()
@@ -122,7 +122,7 @@ async def test_send_and_on_durable_mean_that_readers_see_the_record(
 
 
 @in_loop
-async def test_a_plain_run_gets_records_from_other_threads_and_learns_of_the_stop(
+async def test_a_synchronous_run_can_send_from_other_threads_and_is_notified_of_shutdown(
     kafka: Kafka, kafka_topic: str, delivery: Delivery
 ) -> None:
     events = []
@@ -169,7 +169,7 @@ async def test_a_poll_that_raises_retry_is_repeated_and_may_be_a_generator(
 
 
 @in_loop
-async def test_an_invalid_record_ends_the_task_with_its_place_stage_and_fix(
+async def test_an_invalid_record_fails_the_task_with_its_offset_stage_and_fix(
     kafka: Kafka, kafka_topic: str, delivery: Delivery
 ) -> None:
     with pytest.raises(ConnectError) as caught:
@@ -183,7 +183,7 @@ async def test_an_invalid_record_ends_the_task_with_its_place_stage_and_fix(
 
 
 @in_loop
-async def test_wrong_and_refused_records_become_dead_letters_and_the_others_arrive_once(
+async def test_invalid_and_rejected_records_are_dead_lettered_and_the_rest_arrive_once(
     kafka: Kafka, delivery: Delivery
 ) -> None:
     topic, letters = kafka.topic(max_message_bytes=2_000, cleanup_policy="compact"), f"{kafka.topic()}-new"
@@ -217,7 +217,7 @@ async def test_wrong_and_refused_records_become_dead_letters_and_the_others_arri
 
 
 @in_loop
-async def test_a_record_that_the_topic_refuses_stops_the_offset_before_it(
+async def test_the_offset_does_not_advance_past_a_record_that_the_topic_rejects(
     kafka: Kafka, delivery: Delivery
 ) -> None:
     source = Lines().of(kafka.topic(max_message_bytes=200), ["a", "x" * 300, "c"])
@@ -227,7 +227,9 @@ async def test_a_record_that_the_topic_refuses_stops_the_offset_before_it(
 
 
 @in_loop
-async def test_topics_are_created_by_the_first_group_that_matches(kafka: Kafka, kafka_topic: str) -> None:
+async def test_topics_are_created_by_the_first_matching_creation_group(
+    kafka: Kafka, kafka_topic: str
+) -> None:
     keys = {
         "groups": "wide",
         "default.partitions": "2",
@@ -251,7 +253,7 @@ async def test_topics_are_created_by_the_first_group_that_matches(kafka: Kafka, 
 @pytest.mark.parametrize("method", ["open", "poll", "close"])
 @pytest.mark.parametrize("is_plain", [True, False])
 @in_loop
-async def test_whatever_a_source_raises_ends_its_task_without_the_text(
+async def test_any_source_exception_fails_the_task_without_exposing_its_message(
     kafka: Kafka, error: BaseException, method: str, *, is_plain: bool
 ) -> None:
     def fail(_: object) -> None:
@@ -272,7 +274,7 @@ async def test_whatever_a_source_raises_ends_its_task_without_the_text(
 
 
 @in_loop
-async def test_an_offset_with_a_list_is_refused_before_its_record_is_written(
+async def test_an_offset_containing_a_list_is_rejected_before_its_record_is_written(
     kafka: Kafka, kafka_topic: str, delivery: Delivery
 ) -> None:
     class Nested(Source):
@@ -295,7 +297,7 @@ def test_a_source_needs_poll_or_run() -> None:
     ("keys", "worker"),
     [({"producer.override.enable_tracing": "True"}, {}), ({}, {"producer.enable.tracing": "true"})],
 )
-def test_a_source_refuses_tracing(keys: dict[str, str], worker: dict[str, str]) -> None:
+def test_a_source_rejects_tracing(keys: dict[str, str], worker: dict[str, str]) -> None:
     class Silent(Source):
         async def run(self) -> None: ...
 
@@ -304,7 +306,7 @@ def test_a_source_refuses_tracing(keys: dict[str, str], worker: dict[str, str]) 
 
 
 @in_loop
-async def test_an_exception_aborts_the_block_of_a_transaction_and_its_offset(
+async def test_an_exception_in_a_transaction_block_aborts_its_records_and_offset(
     kafka: Kafka, kafka_topic: str, exact: Delivery
 ) -> None:
     offsets = []
@@ -342,9 +344,7 @@ async def test_a_transaction_ends_after_its_interval_and_its_own_offsets_are_cop
 
 
 @in_loop
-async def test_a_task_that_was_replaced_commits_nothing(
-    kafka: Kafka, kafka_topic: str, exact: Delivery
-) -> None:
+async def test_a_replaced_task_commits_nothing(kafka: Kafka, kafka_topic: str, exact: Delivery) -> None:
     keys = {"transaction.boundary": "interval", "name": kafka_topic}
     zombie = exact.runner(Lines().of(kafka_topic, ["zombie"]), keys)
     haunting = asyncio.create_task(zombie.run())
@@ -359,7 +359,7 @@ async def test_a_task_that_was_replaced_commits_nothing(
 
 @pytest.mark.parametrize("is_block", [False, True])
 @in_loop
-async def test_many_bytes_end_a_transaction_before_its_interval_but_do_not_divide_a_block(
+async def test_many_bytes_end_a_transaction_early_but_do_not_split_a_block(
     kafka: Kafka, kafka_topic: str, exact: Delivery, *, is_block: bool
 ) -> None:
     class Large(Source):
@@ -376,7 +376,7 @@ async def test_many_bytes_end_a_transaction_before_its_interval_but_do_not_divid
 
 
 @in_loop
-async def test_a_send_that_is_under_way_at_the_stop_returns_and_the_next_one_is_refused(
+async def test_an_in_flight_send_completes_at_shutdown_and_the_next_is_rejected(
     kafka_topic: str, delivery: Delivery
 ) -> None:
     acknowledged: list[int] = []
@@ -398,7 +398,7 @@ async def test_a_send_that_is_under_way_at_the_stop_returns_and_the_next_one_is_
 
 
 @in_loop
-async def test_a_refused_record_does_not_change_the_order_of_a_transaction(kafka: Kafka) -> None:
+async def test_a_rejected_record_does_not_reorder_a_transaction(kafka: Kafka) -> None:
     topic = kafka.topic(cleanup_policy="compact")
     source = Lines().of(topic, [])
     given = [("a", "k"), ("no key", None), ("b", "k"), ("x" * 20_000, "k"), ("c", "k")]
@@ -426,7 +426,7 @@ async def test_a_task_fails_instead_of_waiting_for_a_partition_that_is_gone(
 
 
 @in_loop
-async def test_a_deleted_topic_is_created_again_by_its_rule(
+async def test_a_deleted_topic_is_recreated_with_its_creation_rule(
     kafka: Kafka, kafka_topic: str, delivery: Delivery
 ) -> None:
     source = Lines().of(kafka_topic, ["a"])
@@ -441,7 +441,7 @@ async def test_a_deleted_topic_is_created_again_by_its_rule(
 
 
 @in_loop
-async def test_a_task_does_not_let_the_brokers_create_the_topic_of_its_offsets(
+async def test_a_task_does_not_let_the_brokers_auto_create_its_offsets_topic(
     kafka: Kafka, kafka_topic: str, exact: Delivery
 ) -> None:
     async with Admin(bootstrap_servers=kafka.bootstrap) as admin:
@@ -456,7 +456,7 @@ async def test_a_task_does_not_let_the_brokers_create_the_topic_of_its_offsets(
     "wrong", ["x" * 2_000_000, "x" * 20_000, "wrong"], ids=["producer", "broker", "converter"]
 )
 @in_loop
-async def test_an_offered_record_that_is_wrong_returns_to_its_source(
+async def test_offering_an_invalid_record_raises_in_the_source(
     kafka: Kafka, wrong: object, *, is_exact: bool
 ) -> None:
     topic = await asyncio.to_thread(lambda: kafka.topic(max_message_bytes=10_000))

@@ -1,4 +1,4 @@
-"""The offsets of a source."""
+"""Tests for tracking a source's offsets."""
 
 from itertools import permutations
 
@@ -17,7 +17,9 @@ def submit(records: SubmittedRecords, partition: Position, line: int | None) -> 
 
 
 @pytest.mark.parametrize("order", list(permutations(range(4))))
-def test_offsets_and_callbacks_follow_the_unbroken_prefix_of_acknowledgements(order: tuple[int, ...]) -> None:
+def test_offsets_and_callbacks_follow_the_contiguous_prefix_of_acknowledgements(
+    order: tuple[int, ...],
+) -> None:
     records = SubmittedRecords([])
     submitted = [submit(records, A, line) for line in range(4)]
     called, stored = list[object](), -1
@@ -30,7 +32,7 @@ def test_offsets_and_callbacks_follow_the_unbroken_prefix_of_acknowledgements(or
         assert (stored, called, records.count) == (prefix - 1, list(range(prefix)), 4 - prefix)
 
 
-def test_a_partition_does_not_wait_for_another_and_the_order_of_its_fields_does_not_matter() -> None:
+def test_source_partitions_advance_independently_and_ignore_field_order() -> None:
     records = SubmittedRecords([SourceOffset(dict(reversed(A.items())), {"line": 1})])
     assert records.offset(A) == {"line": 1}
     submit(records, A, 2)
@@ -47,7 +49,7 @@ def test_a_deleted_offset_is_stored_as_none_and_forgotten() -> None:
     assert (list(records.take_offsets().values()), records.offsets()) == ([SourceOffset(A, None)], [])
 
 
-def test_a_roll_back_returns_to_the_offsets_that_were_taken() -> None:
+def test_a_rollback_restores_the_last_taken_offsets() -> None:
     records = SubmittedRecords([SourceOffset(A, {"line": 1})])
     submit(records, A, 2).is_acknowledged = True
     records.advance()
@@ -56,7 +58,7 @@ def test_a_roll_back_returns_to_the_offsets_that_were_taken() -> None:
     assert (records.offsets(), records.take_offsets(), records.count) == ([(A, {"line": 1})], {}, 0)
 
 
-def test_an_offset_counts_as_stored_only_when_the_worker_says_so() -> None:
+def test_an_offset_counts_as_stored_only_after_the_worker_confirms_it() -> None:
     records = SubmittedRecords([SourceOffset(A, {"line": 1})])
     submit(records, A, 2).is_acknowledged = True
     records.advance()

@@ -1,4 +1,4 @@
-"""Any record works or raises a DataError, and the error has none of its content."""
+"""Tests that any record either works or raises a DataError that contains none of its content."""
 
 import json
 from collections.abc import Callable
@@ -125,7 +125,7 @@ def test_converters_write_any_value_and_read_any_bytes(converter: Any) -> None:
 
 
 @pytest.mark.integration
-def test_any_payload_can_stand_beside_any_schema() -> None:
+def test_any_payload_can_be_paired_with_any_schema() -> None:
     converter = JsonConverter()
     parts = {"items": {"type": "float"}, "keys": {"type": "float"}, "values": {"type": "int8"}, "fields": []}
     names = [None, *(each.name for each in LEAF_SCHEMAS if each.name)]
@@ -140,7 +140,7 @@ def test_any_payload_can_stand_beside_any_schema() -> None:
 
 
 @pytest.mark.parametrize("step", STEPS)
-def test_transformations_take_any_record(step: str) -> None:
+def test_transformations_accept_any_record(step: str) -> None:
     name, *settings = step.split()
     plugin = Plugins().find(Transformation, name).from_properties(dict(each.split("=") for each in settings))
     for schema, value in TYPED:

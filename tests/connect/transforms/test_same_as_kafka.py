@@ -1,4 +1,4 @@
-"""Converters and transformations give the same bytes as those of Apache Kafka 4.3.1, or both fail."""
+"""Tests that converters and transformations produce the same bytes as Apache Kafka 4.3.1, or both fail."""
 
 import json
 import re
@@ -145,11 +145,11 @@ def java() -> tuple[dict[str, Any], list[tuple[Json, Any]]]:
     return judged(seed=1, count=3000)
 
 
-def test_generated_records_give_the_same_bytes_as_in_kafka(java: Any) -> None:
+def test_generated_records_produce_the_same_bytes_as_in_kafka(java: Any) -> None:
     assert differences(java[1])[:3] == []
 
 
-def test_each_transformation_and_predicate_succeeds_in_some_case(java: Any) -> None:
+def test_each_transformation_and_predicate_succeeds_in_at_least_one_case(java: Any) -> None:
     used = {step["type"] for case, their in java[1] if not isinstance(their, dict) for step in case["steps"]}
     assert used == {each.class_name for each in transforms.PLUGINS}
 
@@ -159,7 +159,7 @@ def test_the_comparison_notices_a_map_in_the_wrong_order(java: Any, monkeypatch:
     assert differences(java[1])
 
 
-def test_plugins_have_the_keys_types_defaults_and_importances_of_kafka(java: Any) -> None:
+def test_plugin_settings_match_kafka_in_name_type_default_and_importance(java: Any) -> None:
     def default(key: Any) -> str | None:
         if key.is_required or key.default is None:
             return "required" if key.is_required else None
@@ -173,5 +173,5 @@ def test_plugins_have_the_keys_types_defaults_and_importances_of_kafka(java: Any
 
 
 @pytest.mark.slow
-def test_very_many_generated_records_give_the_same_bytes_as_in_kafka() -> None:
+def test_a_large_sample_of_generated_records_produces_the_same_bytes_as_in_kafka() -> None:
     assert differences(judged(seed=2, count=20_000 * EFFORT)[1])[:3] == []

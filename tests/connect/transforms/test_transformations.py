@@ -47,7 +47,7 @@ def changed(name: str, settings: str, value: Any) -> Any:
         ("TimestampConverter$Value", "target.type=Date format=ddMMMyyyy", "01mar1931", date(1931, 3, 1)),
     ],
 )
-def test_transformations_accept_the_values_of_python_sources(
+def test_transformations_accept_values_from_python_sources(
     name: str, settings: str, value: Any, expected: Any
 ) -> None:
     assert changed(name, settings, value) == expected
@@ -68,7 +68,7 @@ def test_transformations_accept_the_values_of_python_sources(
         ("TimestampConverter$Value", "target.type=Date", 10**15, "Check the unit"),
     ],
 )
-def test_an_error_says_what_to_do(name: str, settings: str, value: Any, text: str) -> None:
+def test_an_error_explains_what_to_do(name: str, settings: str, value: Any, text: str) -> None:
     with pytest.raises(DataError, match=text):
         changed(name, settings, value)
 
@@ -77,7 +77,7 @@ def test_an_error_says_what_to_do(name: str, settings: str, value: Any, text: st
     ("name", "settings"),
     [("RegexRouter", "regex=(a) replacement=$2"), ("TimestampRouter", "timestamp.format=yyyy-bb")],
 )
-def test_settings_that_would_fail_for_every_record_are_refused_at_once(name: str, settings: str) -> None:
+def test_settings_that_would_fail_for_every_record_are_rejected_up_front(name: str, settings: str) -> None:
     with pytest.raises(ConfigException):
         create(name, settings)
 
@@ -87,6 +87,6 @@ def test_a_named_group_can_be_part_of_the_new_topic() -> None:
     assert router.apply(SourceRecord(topic="icu.pulse", value=1)) == SourceRecord(topic="pulse_icu", value=1)
 
 
-def test_flattened_names_cannot_fill_the_memory() -> None:
+def test_flattened_names_cannot_exhaust_memory() -> None:
     with pytest.raises(DataError, match="flattened names"):
         changed("Flatten$Value", "", {"x" * 500_000: dict.fromkeys(map(str, range(1000)))})

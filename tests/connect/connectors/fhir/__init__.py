@@ -1,1 +1,1 @@
-"""Tests of FHIR."""
+"""Tests for the FHIR connectors."""

@@ -1,4 +1,4 @@
-"""A FHIR server for patients. Its pages are offsets into a new search, so a change shifts them."""
+"""A FHIR patient server. It pages by offset into a fresh search, so a change shifts the pages."""
 
 import json
 from datetime import UTC, datetime

@@ -1,4 +1,4 @@
-"""FhirSource and FhirWebhookSource."""
+"""Tests for FhirSource and FhirWebhookSource."""
 
 import json
 from collections.abc import Iterator
@@ -52,7 +52,7 @@ def test_a_change_that_commits_after_a_later_one_is_not_lost(server: SmallServer
         assert [each.key for each in driver.read(2)] == ["Patient/earlier", "Patient/later"]
 
 
-def test_no_last_version_is_missed_or_repeated_while_the_pages_shift() -> None:
+def test_no_latest_version_is_missed_or_repeated_while_pages_shift() -> None:
     for random in map(Random, range(100)):
         server, cursor, read = SmallServer(), Cursor("Patient", f"_count={random.randint(1, 4)}", {}), []
         for id_ in range(15):
@@ -68,7 +68,7 @@ def test_no_last_version_is_missed_or_repeated_while_the_pages_shift() -> None:
         assert len({(each["id"], each["meta"]["versionId"]) for each in read}) == len(read)
 
 
-def test_a_server_that_does_not_sort_is_refused() -> None:
+def test_a_server_that_does_not_sort_is_rejected() -> None:
     server = SmallServer()
     server.put(1, 1)
     server.put(2, 2)
@@ -77,7 +77,7 @@ def test_a_server_that_does_not_sort_is_refused() -> None:
         Cursor("Patient", "", {}).read({**page, "entry": page["entry"][::-1]}, START_S + 9)
 
 
-def test_a_resource_with_half_of_a_surrogate_pair_does_not_hold_up_the_others(server: SmallServer) -> None:
+def test_a_resource_with_a_lone_surrogate_does_not_block_the_others(server: SmallServer) -> None:
     server.put(1, 1, text="\ud83d")
     server.put(2, 2)
     config = keys(fhir_url=server.url, topic="fhir", resource_types="Patient", errors_tolerance="all")
@@ -100,7 +100,7 @@ def test_a_last_page_with_resources_and_a_link_to_itself_ends_the_search() -> No
     assert (len(changes), cursor.has_more) == (1, False)
 
 
-def test_a_deletion_at_the_webhook_becomes_a_tombstone() -> None:
+def test_a_webhook_deletion_becomes_a_tombstone() -> None:
     (port,) = free_ports(1)
     with (
         SourceDriver(FhirWebhookSource, keys(topic="fhir", port=port)) as driver,
@@ -115,7 +115,7 @@ def test_a_deletion_at_the_webhook_becomes_a_tombstone() -> None:
     ]
 
 
-def test_a_deletion_during_a_shutdown_is_read_unless_the_resource_exists_again(server: SmallServer) -> None:
+def test_a_deletion_during_downtime_is_read_unless_the_resource_was_recreated(server: SmallServer) -> None:
     entries = [{"request": {"method": "DELETE", "url": f"Patient/{id_}/_history/2"}} for id_ in (2, 1)]
     history = Reply(200, json.dumps({"type": "history", "entry": entries}).encode())
     server.answer = lambda call: history if "_history" in call.path else server.respond(call)
@@ -140,7 +140,7 @@ def test_a_server_without_a_history_is_still_read(server: SmallServer, status: i
         assert "deletions are not read" in (driver.warning or "")
 
 
-def test_a_webhook_refuses_to_put_transactions_and_their_resources_in_different_topics() -> None:
+def test_a_webhook_rejects_splitting_transactions_and_their_resources_across_topics() -> None:
     (port,) = free_ports(1)
     with (
         pytest.raises(ConfigException, match="lose their order"),
@@ -162,7 +162,7 @@ def test_a_large_bundle_is_one_record() -> None:
 @pytest.mark.parametrize(
     "request_", [{}, {"method": "DELETE", "url": "Patient?name="}, {"method": "GET", "url": "Patient/7"}]
 )
-def test_a_bundle_is_refused_unless_each_entry_is_a_definite_write(request_: object) -> None:
+def test_a_bundle_is_rejected_unless_every_entry_is_a_definite_write(request_: object) -> None:
     (port,) = free_ports(1)
     bundle = {"resourceType": "Bundle", "type": "batch", "entry": [{"request": request_}]}
     with (

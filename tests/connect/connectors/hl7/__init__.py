@@ -1,1 +1,1 @@
-"""Tests of HL7 v2."""
+"""Tests for the HL7 v2 connectors."""

@@ -1,4 +1,4 @@
-"""Both ends of MLLP in their simplest form."""
+"""Minimal MLLP sender and receiver helpers."""
 
 import socket
 import socketserver

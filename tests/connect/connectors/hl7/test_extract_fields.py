@@ -27,7 +27,7 @@ def row(seen: str = "", born: str = "") -> Record:
     return TRANSFORM.apply(Record(topic="adt", value=message))
 
 
-def test_each_precision_and_each_form_of_offset_gives_the_same_instant() -> None:
+def test_every_precision_and_offset_format_yields_the_same_instant() -> None:
     random = Random(0)
     for length, precision in list(PRECISIONS.items()) * 20:
         local = datetime.min + random.randrange(1930 * 365, 2090 * 365) * timedelta(days=1)  # noqa: DTZ901
@@ -63,7 +63,9 @@ def test_empty_times_become_null() -> None:
 @pytest.mark.parametrize(
     ("local", "utc"), [("202610250230", "2026-10-25 00:30"), ("202603290230", "2026-03-29 01:30")]
 )
-def test_a_repeated_or_skipped_hour_has_the_offset_from_before_the_change(local: str, utc: str) -> None:
+def test_a_repeated_or_skipped_dst_hour_uses_the_offset_from_before_the_transition(
+    local: str, utc: str
+) -> None:
     assert row(local).value["seen"] == datetime.fromisoformat(f"{utc}Z")
 
 
@@ -77,7 +79,7 @@ def test_a_repeated_or_skipped_hour_has_the_offset_from_before_the_change(local:
         *("\u0661\u0669\u0668\u06600203", "unknown"),
     ],
 )
-def test_an_invalid_time_is_rejected_with_its_field_but_without_its_value(name: str, text: str) -> None:
+def test_the_error_for_an_invalid_time_names_the_field_but_not_the_value(name: str, text: str) -> None:
     with pytest.raises(DataError, match=rf"field {name} \(") as error:
         row(**{name: text})
     assert text not in str(error.value)

@@ -1,4 +1,4 @@
-"""Acknowledgements, keys and frames of messages, and the converter."""
+"""Tests for HL7 acknowledgements, message keys, framing and the converter."""
 
 import pytest
 from hypothesis import given, settings
@@ -20,7 +20,7 @@ from tests.schemas.hl7_samples import ANY_BYTES, ODD, admission
 
 @given(ANY_BYTES)
 @settings(max_examples=50)
-def test_any_bytes_can_be_answered(data: bytes) -> None:
+def test_any_bytes_can_be_acknowledged(data: bytes) -> None:
     answer = acknowledge(header_of(data), "AR", Hl7Error("No."), time="2026", control_id="1")
     assert (read := read_acknowledgement(answer)) is not None
     assert read.code == "AR"
@@ -29,11 +29,13 @@ def test_any_bytes_can_be_answered(data: bytes) -> None:
 @pytest.mark.parametrize(
     ("authority", "key"), [("NORTH", "p1"), ("1.2.3", "p1"), ("WEST", "77"), (None, "77")]
 )
-def test_the_key_is_the_id_of_the_authority_or_the_first_id(authority: str | None, key: str) -> None:
+def test_the_key_is_the_id_from_the_configured_authority_or_else_the_first_id(
+    authority: str | None, key: str
+) -> None:
     assert PatientKey(hl7_key_authority=authority).key_of(Message.parse(admission())) == key
 
 
-def test_the_key_of_a_message_without_a_patient_is_its_facility() -> None:
+def test_a_message_without_a_patient_is_keyed_by_its_facility() -> None:
     assert PatientKey(hl7_key_authority="NORTH").key_of(header_of(admission())) == "NORTH"
 
 
@@ -66,17 +68,17 @@ def test_the_converter_writes_a_message_back_byte_for_byte(data: bytes) -> None:
     assert converter.serialize("t", *converter.deserialize("t", data)) == data
 
 
-def test_an_invalid_message_is_a_data_error_of_the_converter() -> None:
+def test_the_converter_raises_a_data_error_for_an_invalid_message() -> None:
     with pytest.raises(DataError, match="MSH"):
         Hl7Converter().deserialize("t", b"private")
 
 
-def test_a_star_takes_all_repetitions_and_components_of_a_field() -> None:
+def test_a_wildcard_selects_all_repetitions_and_components_of_a_field() -> None:
     message = Message.parse(b"MSH|^~\\&\rOBX|1|SN|||>^100~a\\F\\b|ng/L\r")
     assert [message.get(path) for path in ("OBX-5", "OBX-5.*", "OBX[2]-5.*")] == [">", ">^100~a|b", ""]
 
 
-def test_the_string_converter_stores_the_text_with_a_true_character_set() -> None:
+def test_the_string_converter_stores_the_text_with_an_accurate_character_set() -> None:
     data = admission(name="Zoë^\\XFC\\", charset="8859/1").decode().encode("latin-1")
     stored = StringConverter().serialize("t", *Hl7Converter().deserialize("t", data))
     assert stored == admission(name="Zoë^ü", charset="UNICODE UTF-8")
@@ -129,10 +131,10 @@ def test_a_copy_keeps_all_parts_that_its_target_can_hold(source: str, target: st
         ("GT1[*]-3", "NK1|1|Doe^Al~Roe^Al\rNK1|2|Poe"),
     ],
 )
-def test_a_star_sets_every_segment_or_repetition(field: str, expected: str) -> None:
+def test_a_wildcard_sets_every_segment_or_repetition(field: str, expected: str) -> None:
     assert edited("NK1|1|Doe^Al~Roe^Al\rNK1|2|Poe", {"field": field, "value": "x"}) == expected
 
 
-def test_a_path_for_one_value_refuses_a_star() -> None:
+def test_a_single_value_path_rejects_a_wildcard() -> None:
     with pytest.raises(ConfigException, match="only in a path that is set"):
         SetHl7Field.from_properties({"field": "OBX-5", "value.from": "OBX[*]-3"})

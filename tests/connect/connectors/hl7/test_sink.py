@@ -1,4 +1,4 @@
-"""MllpSink against receivers that misbehave."""
+"""Tests for MllpSink against misbehaving receivers."""
 
 from collections.abc import Callable
 from typing import Any
@@ -49,7 +49,7 @@ def accept(message: bytes) -> bytes:
         (b"HTTP/1.1 400", "1223", []),
     ],
 )
-def test_only_its_own_acknowledgement_confirms_a_message(
+def test_a_message_is_confirmed_only_by_its_own_acknowledgement(
     second: bytes | None, ids: str, wrong: list[int]
 ) -> None:
     answers = [second]
@@ -64,18 +64,18 @@ def test_only_its_own_acknowledgement_confirms_a_message(
     assert ("".join(map(control_id, received)), offsets) == (ids, wrong)
 
 
-def test_a_second_answer_does_not_confirm_the_next_message_with_that_id() -> None:
+def test_a_duplicate_ack_does_not_confirm_the_next_message_with_the_same_id() -> None:
     def answer(message: bytes) -> bytes:
         return ack("1", "CR") if b"Other" in message else ack("1", "CA") + ack("1")
 
     assert deliver([admission(), admission(name="Other")], answer)[1] == [1]
 
 
-def test_a_refusal_without_an_id_belongs_to_the_message_of_a_new_connection() -> None:
+def test_a_rejection_without_an_id_applies_to_the_first_message_on_a_connection() -> None:
     assert deliver([admission()], lambda _: ack("", "AE"))[1] == [0]
 
 
-def test_a_timeout_can_make_a_message_wrong() -> None:
+def test_a_timeout_can_mark_a_message_as_failed() -> None:
     assert deliver([admission()], lambda _: b"", ack_timeout_ms=100, ack_timeout_action="reject")[1] == [0]
 
 
@@ -85,13 +85,13 @@ def test_a_receiver_may_close_after_each_message() -> None:
 
 
 @pytest.mark.parametrize(("acks", "end"), [("NE|NE", b"\n"), ("SU|NE", b"\r")])
-def test_segments_end_with_cr_and_each_message_asks_for_both_answers(acks: str, end: bytes) -> None:
+def test_segments_end_with_cr_and_each_message_sets_both_acknowledgement_types(acks: str, end: bytes) -> None:
     received, _ = deliver([admission(acks=acks).strip().replace(b"\r", end)], accept)
     assert received == [admission(acks="AL|NE")]
 
 
 @pytest.mark.parametrize("converter", ["StringConverter", "ByteArrayConverter"])
-def test_texts_and_bytes_are_sent_unless_they_would_break_the_frame(converter: str) -> None:
+def test_strings_and_bytes_are_sent_unless_they_would_break_the_frame(converter: str) -> None:
     messages = [b"junk", admission(name="a\x0bb"), admission(name="Zoë")]
     assert deliver(messages, accept, value_converter=converter) == (messages[2:], [0, 1])
 
@@ -113,7 +113,7 @@ def test_a_setting_limits_the_attempts_after_a_plain_rejection() -> None:
     assert ("".join(map(control_id, received)), wrong) == ("1111122222", [0, 1])
 
 
-def test_by_default_no_number_of_rejections_gives_a_message_up() -> None:
+def test_by_default_a_rejected_message_is_retried_indefinitely() -> None:
     codes = iter(["AR"] * 30)
     messages = list(map(admission, "1234"))
     assert deliver(messages, lambda message: ack(control_id(message), next(codes, "AA")))[1] == []

@@ -1,4 +1,4 @@
-"""MllpSource, and files of HL7 in the folder source."""
+"""Tests for MllpSource, and for HL7 files in the folder source."""
 
 import select
 import socket
@@ -67,7 +67,7 @@ def test_a_message_is_acknowledged_only_when_it_is_durable() -> None:
         ("original", "NE|NE", ["AA"]),
     ],
 )
-def test_a_sender_gets_the_acknowledgements_that_it_asks_for(mode: str, acks: str, codes: list[str]) -> None:
+def test_a_sender_receives_the_acknowledgements_it_requests(mode: str, acks: str, codes: list[str]) -> None:
     with feed(ack_mode=mode) as adt:
         sender = adt.send(frame(admission(1, acks=acks)) + frame(admission(2)))
         adt.source.read(2)
@@ -96,18 +96,18 @@ def test_an_invalid_message_affects_only_itself(
 
 
 @pytest.mark.parametrize("data", [b"POST / HTTP/1.1\r\n\r\n" + frame(admission()), b"\x0bMSH|"])
-def test_another_protocol_and_a_stalled_frame_end_their_connection(data: bytes) -> None:
+def test_a_foreign_protocol_or_a_stalled_frame_closes_the_connection(data: bytes) -> None:
     with feed(receive_timeout_ms=10) as adt:
         sender = adt.send(data)
         assert (answer(sender)[:2], read_frame(sender), adt.source.read()) == ("AR", b"", [])
 
 
-def test_a_message_that_its_converter_refuses_is_refused_to_its_sender() -> None:
+def test_a_converter_failure_is_reported_to_the_sender_as_a_rejection() -> None:
     with feed(value_converter="ByteArrayConverter", errors_tolerance="all") as adt:
         assert answer(adt.send(frame(admission()))) == "AR 1"
 
 
-def test_only_a_message_with_the_same_content_is_a_repeat_also_after_a_restart() -> None:
+def test_only_identical_content_counts_as_a_duplicate_even_after_a_restart() -> None:
     with feed() as adt:
         senders = [adt.send(frame(admission())) for _ in range(2)]
         adt.source.read(1)
@@ -124,7 +124,7 @@ def test_a_new_connection_replaces_the_oldest_idle_one() -> None:
         assert (answer(adt.send(frame(b"x"))), read_frame(idle)) == ("AR", b"")
 
 
-def test_connections_without_a_message_do_not_replace_a_feed() -> None:
+def test_connections_that_send_no_message_do_not_evict_a_feed() -> None:
     with feed(max_connections=3) as adt:
         sender = adt.send(frame(admission(1)))
         adt.source.read(1)
@@ -135,14 +135,14 @@ def test_connections_without_a_message_do_not_replace_a_feed() -> None:
 
 
 @pytest.mark.parametrize("keys", [{"ssl_client_auth": "required"}, {"ssl_truststore_location": "ca.pem"}])
-def test_settings_of_tls_without_a_key_store_open_no_port(keys: dict[str, str]) -> None:
+def test_tls_settings_without_a_keystore_are_rejected(keys: dict[str, str]) -> None:
     with pytest.raises(ConfigException, match=r"ssl\.keystore\.location"), feed(**keys):
         pass
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("end", [b"\r", b"\r\n"])
-def test_the_messages_of_a_batch_file_are_read_exactly_once(tmp_path: Path, end: bytes) -> None:
+def test_messages_in_a_batch_file_are_read_exactly_once(tmp_path: Path, end: bytes) -> None:
     messages = [admission(number).replace(b"\r", end) for number in range(5)]
     envelope = b"\xef\xbb\xbfFHS|^~\\&\rBHS|^~\\&\r%bBTS|5\rFTS".replace(b"\r", end)
     (tmp_path / "batch").write_bytes(envelope % b"".join(messages))
@@ -154,7 +154,7 @@ def test_the_messages_of_a_batch_file_are_read_exactly_once(tmp_path: Path, end:
     check_source(FolderSource, lambda: config, [each.value for each in records])
 
 
-def test_an_invalid_message_of_a_file_affects_only_itself(tmp_path: Path) -> None:
+def test_an_invalid_message_in_a_file_affects_only_itself(tmp_path: Path) -> None:
     wrong = [b"junk\r", admission(name="x" * 3000), admission(charset="?x", name="Zoë")]
     (tmp_path / "a").write_bytes(b"".join(each + admission(2) for each in wrong) + frame(admission(3)))
     config = {"folder": tmp_path, "topic": "adt", "format": "hl7", "record.max.bytes": 1024}
@@ -176,19 +176,19 @@ def read_file(folder: Path, data: bytes, count: int) -> tuple[list[bytes], list[
 
 
 @pytest.mark.parametrize("line", [b"FHS: 140 bpm", b"BHS-negative", b"FTS: high risk", b"MSH, raised"])
-def test_a_line_of_a_report_that_begins_like_a_header_does_not_cut_its_message(
+def test_a_report_line_that_looks_like_a_header_does_not_split_the_message(
     tmp_path: Path, line: bytes
 ) -> None:
     report = admission() + b"OBX|1|TX|||Findings\n%b|||F\r" % line
     assert read_file(tmp_path, report + b"BTS|1\rFTS", 1) == ([report], [])
 
 
-def test_a_batch_can_have_other_delimiters(tmp_path: Path) -> None:
+def test_a_batch_can_use_custom_delimiters(tmp_path: Path) -> None:
     messages = [admission(number).replace(b"|", b"#") for number in (1, 2)]
     assert read_file(tmp_path, b"BHS#^~\\&\r%bBTS#2" % b"".join(messages), 2) == (messages, [])
 
 
-def test_two_messages_without_a_line_end_between_them_do_not_become_one(tmp_path: Path) -> None:
+def test_two_messages_without_a_line_break_between_them_are_not_merged(tmp_path: Path) -> None:
     joined = admission(1).rstrip() + admission(2)
     assert read_file(tmp_path, joined + admission(3), 1) == ([admission(3)], [joined])
 
@@ -204,13 +204,13 @@ def test_a_large_message_is_stored_like_a_small_one() -> None:
     ("name", "codec"),
     [("~ISO IR87~ISO IR159", "iso2022_jp_1"), ("ISO IR159", "iso2022_jp_1"), ("ISO IR192", "utf-8")],
 )
-def test_a_name_is_read_in_all_character_sets_of_its_message(name: str, codec: str) -> None:
+def test_a_name_is_decoded_using_all_character_sets_that_the_message_declares(name: str, codec: str) -> None:
     data = f"MSH|^~\\&{'|' * 16}{name}\rPID|||||鷗外\r".encode(codec)
     assert Message.parse(data).get("PID-5") == "鷗外"
 
 
 @pytest.mark.parametrize("part", [b"~", b"^", b"&", b"|", b"\rNTE", b"\nNTE|"])
-def test_a_message_with_too_many_parts_is_refused_before_it_is_converted(part: bytes) -> None:
+def test_a_message_with_too_many_parts_is_rejected_before_conversion(part: bytes) -> None:
     with feed(message_max_parts=500) as adt:
         reply = read_frame(adt.send(frame(admission() + b"NTE|" + part * 500)))
     assert b"MSA|AR|1" in reply
@@ -225,13 +225,13 @@ def test_a_newer_file_waits_for_the_last_message_of_an_older_one(tmp_path: Path)
         assert [from_json(record.value).get("MSH-10") for record in source.read(4)] == list("1234")
 
 
-def test_all_messages_of_a_sender_that_closes_without_reading_are_stored() -> None:
+def test_all_messages_are_stored_if_the_sender_closes_without_reading() -> None:
     with feed() as adt:
         adt.send(b"".join(frame(admission(number)) for number in range(50))).close()
         assert len(adt.source.read(50)) == 50
 
 
-def test_the_messages_of_a_batch_are_stored_and_acknowledged_in_one_frame() -> None:
+def test_batched_messages_are_stored_and_acknowledged_in_one_frame() -> None:
     with feed() as adt:
         sender = adt.send(frame(b"BHS|^~\\&\r%bBTS|2" % (admission(1) + admission(2))))
         assert [from_json(record.value).to_bytes() for record in adt.source.read(2)] == [
@@ -242,13 +242,13 @@ def test_the_messages_of_a_batch_are_stored_and_acknowledged_in_one_frame() -> N
 
 
 @pytest.mark.parametrize(("charset", "overrides"), [("ANSI", False), ("UNICODE UTF-8", True), ("odd", True)])
-def test_a_message_in_a_windows_encoding_is_stored_with_a_true_msh_18(charset: str, overrides: bool) -> None:
+def test_a_windows_encoded_message_is_stored_with_an_accurate_msh_18(charset: str, overrides: bool) -> None:
     with feed(encoding="cp1252", encoding_override=overrides) as adt:
         adt.send(frame(admission(name="Zoë€", charset=charset).decode().encode("cp1252")))
         assert Message.parse(from_json(adt.source.read(1)[0].value).to_bytes()).get("PID-5") == "Zoë€"
 
 
-def test_dead_letters_can_not_be_switched_off() -> None:
+def test_dead_letters_cannot_be_disabled() -> None:
     with pytest.raises(ConfigException, match="needs dead letters"), feed(errors_tolerance="none"):
         pass
 
@@ -261,7 +261,7 @@ def test_senders_beyond_the_limit_wait_until_kafka_has_the_earlier_messages() ->
         assert {from_json(record.value).to_bytes() for record in adt.source.read(30)} == set(messages)
 
 
-def test_a_stop_reports_each_sender_whose_messages_are_not_stored(caplog: pytest.LogCaptureFixture) -> None:
+def test_shutdown_reports_each_sender_with_unstored_messages(caplog: pytest.LogCaptureFixture) -> None:
     with feed() as adt:
         adt.send(frame(admission(acks="NE|NE")))
         assert answer(adt.send(frame(b"x"))) == "AR"

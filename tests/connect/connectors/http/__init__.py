@@ -1,1 +1,1 @@
-"""Tests of HTTP."""
+"""Tests for the HTTP connectors."""

@@ -1,4 +1,4 @@
-"""An HTTP server whose answers a test decides, and a sender for webhooks."""
+"""An HTTP server with scripted responses, and a webhook sender."""
 
 import socket
 import threading

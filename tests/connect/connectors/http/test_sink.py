@@ -1,4 +1,4 @@
-"""HttpSinkConnector."""
+"""Tests for HttpSinkConnector."""
 
 import time
 from collections.abc import Iterator
@@ -36,7 +36,7 @@ def sink(server: WebServer, path: str = "/", **named: object) -> SinkDriver:
         ({"batch_max_size": 9, "batch_prefix": "<", "batch_separator": "\\n"}, [b'<{"a":1}\nb']),
     ],
 )
-def test_the_body_has_the_configured_form(
+def test_the_body_uses_the_configured_format(
     server: WebServer, named: dict[str, object], bodies: list[bytes]
 ) -> None:
     with sink(server, "/", **named) as driver:
@@ -45,13 +45,13 @@ def test_the_body_has_the_configured_form(
 
 
 @pytest.mark.parametrize("number", [b"1.50", b"0.12345678901234567890", b"1E+999"])
-def test_a_fraction_keeps_its_digits(server: WebServer, number: bytes) -> None:
+def test_a_decimal_number_keeps_its_digits(server: WebServer, number: bytes) -> None:
     with sink(server) as driver:
         driver.write(b'{"a":[%b]}' % number)
     assert server.calls[0].body == b'{"a":[%b]}' % number
 
 
-def test_a_value_in_the_address_can_not_lead_to_another_path(server: WebServer) -> None:
+def test_a_value_in_the_url_cannot_change_the_path(server: WebServer) -> None:
     with sink(server, "/${topic}/${key}?bed=${bed.id}", behavior_on_null_values="delete") as driver:
         driver.write({"bed": {"id": "1&x"}}, {}, key="../a b")
         driver.write({"bed": {"id": 1}}, key="..")
@@ -61,7 +61,7 @@ def test_a_value_in_the_address_can_not_lead_to_another_path(server: WebServer) 
     )
 
 
-def test_a_null_value_can_delete(server: WebServer) -> None:
+def test_a_null_value_can_send_a_delete_request(server: WebServer) -> None:
     server.answer = lambda _: Reply(404)
     with sink(server, "/${key}", behavior_on_null_values="delete") as driver:
         driver.write(None, key="7")
@@ -71,7 +71,7 @@ def test_a_null_value_can_delete(server: WebServer) -> None:
 @pytest.mark.parametrize(
     ("status", "sent", "wrong"), [(503, b"1223", []), (429, b"1223", []), (400, b"123", [1])]
 )
-def test_only_the_failed_request_is_repeated(
+def test_only_the_failed_request_is_retried(
     server: WebServer, status: int, sent: bytes, wrong: list[int]
 ) -> None:
     server.answer = lambda _: Reply(status if len(server.calls) == 2 else 200)
@@ -80,7 +80,7 @@ def test_only_the_failed_request_is_repeated(
     assert (b"".join(each.body for each in server.calls), driver.failed_offsets) == (sent, wrong)
 
 
-def test_an_invalid_record_does_not_take_its_batch_along(server: WebServer) -> None:
+def test_an_invalid_record_does_not_fail_its_whole_batch(server: WebServer) -> None:
     server.answer = lambda call: Reply(422 if b"4" in call.body else 200)
     with sink(server, batch_max_size=2) as driver:
         driver.write(1, 2, 3, 4, 5)
@@ -91,7 +91,7 @@ def test_an_invalid_record_does_not_take_its_batch_along(server: WebServer) -> N
 
 
 @pytest.mark.parametrize("status", [301, 401, 403, 404, 405, 500])
-def test_a_fault_of_the_settings_makes_no_dead_letter_and_quotes_nothing(
+def test_a_configuration_error_creates_no_dead_letter_and_leaks_no_data(
     server: WebServer, status: int
 ) -> None:
     server.answer = lambda _: Reply(status, b"private")
@@ -103,14 +103,14 @@ def test_a_fault_of_the_settings_makes_no_dead_letter_and_quotes_nothing(
     assert "private" not in str(caught.value)
 
 
-def test_requests_keep_their_rate(server: WebServer) -> None:
+def test_requests_respect_the_rate_limit(server: WebServer) -> None:
     with sink(server, max_requests_per_second=50) as driver:
         began_s = time.monotonic()
         driver.write(1, 2, 3, 4)
         assert time.monotonic() - began_s >= 0.059
 
 
-def test_no_request_is_sent_before_retry_after(server: WebServer) -> None:
+def test_no_request_is_sent_before_retry_after_elapses(server: WebServer) -> None:
     server.answer = lambda _: Reply(429, headers={"Retry-After": "60"})
     config = keys(http_api_url=server.url, retry_backoff_ms=0)
     with SinkDriver(HttpSink, config, timeout_ms=60_000) as driver:
@@ -121,7 +121,7 @@ def test_no_request_is_sent_before_retry_after(server: WebServer) -> None:
     assert len(server.calls) <= 1
 
 
-def test_a_token_is_reused_until_the_server_refuses_it(server: WebServer) -> None:
+def test_a_token_is_reused_until_the_server_rejects_it(server: WebServer) -> None:
     tokens = iter(b"12")
 
     def answer(call: Call) -> Reply:
@@ -144,7 +144,9 @@ def test_a_token_is_reused_until_the_server_refuses_it(server: WebServer) -> Non
 @pytest.mark.integration
 @pytest.mark.parametrize("algorithm", ["RS384", "ES384"])
 @pytest.mark.parametrize("audience", [None, "https://login.example"])
-def test_a_signed_assertion_gets_a_token(server: WebServer, algorithm: str, audience: str | None) -> None:
+def test_a_signed_assertion_is_exchanged_for_a_token(
+    server: WebServer, algorithm: str, audience: str | None
+) -> None:
     key = (
         rsa.generate_private_key(65_537, 2_048)
         if algorithm == "RS384"
@@ -199,7 +201,7 @@ def test_a_signed_assertion_gets_a_token(server: WebServer, algorithm: str, audi
         {"headers": "Content-Encoding:gzip"},
     ],
 )
-def test_wrong_settings_are_refused_without_their_secrets(named: dict[str, object]) -> None:
+def test_invalid_settings_are_rejected_without_leaking_secrets(named: dict[str, object]) -> None:
     with pytest.raises(ConfigException) as caught:
         SinkDriver(HttpSink, keys(http_api_url="http://a/") | keys(**named))
     assert "private" not in str(caught.value)
@@ -210,13 +212,13 @@ def test_wrong_settings_are_refused_without_their_secrets(named: dict[str, objec
     [Reply(200, b"ok", {"Content-Encoding": "gzip"}), Reply(200, b"", {"Set-Cookie": "a" * 20_000})],
     ids=["broken body", "long header"],
 )
-def test_a_request_that_has_succeeded_is_not_repeated(server: WebServer, reply: Reply) -> None:
+def test_a_successful_request_is_not_repeated(server: WebServer, reply: Reply) -> None:
     server.answer = lambda _: reply if len(server.calls) == 1 else Reply()
     with sink(server) as driver:
         driver.write("a", "b")
     assert [each.body for each in server.calls] == [b"a", b"b"]
 
 
-def test_a_token_that_no_header_can_hold_is_refused(server: WebServer) -> None:
+def test_a_token_that_is_not_a_valid_header_value_is_rejected(server: WebServer) -> None:
     with pytest.raises(ConfigException, match="ASCII"), sink(server, auth_type="BEARER", bearer_token="a\nb"):
         pass

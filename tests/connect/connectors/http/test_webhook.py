@@ -1,4 +1,4 @@
-"""WebhookSource."""
+"""Tests for WebhookSource."""
 
 import hmac
 from decimal import Decimal
@@ -38,12 +38,12 @@ def test_a_request_becomes_a_record_with_its_key_and_the_chosen_headers(port: in
     assert record.value["mg"].as_tuple() == Decimal("1.50").as_tuple()
 
 
-def test_a_record_that_is_not_durable_gets_no_success(port: int) -> None:
+def test_the_sender_gets_no_success_response_unless_the_record_is_durable(port: int) -> None:
     with webhook(port, response_timeout_ms=10), posting(port, b"{}") as status:
         assert status() == 503
 
 
-def test_a_text_is_read_in_its_charset(port: int) -> None:
+def test_a_text_body_is_decoded_with_its_charset(port: int) -> None:
     headers = {"Content-Type": "text/plain; charset=ISO-8859-1"}
     with webhook(port, format="text") as source, posting(port, b"Zo\xeb", headers):
         assert source.read(1)[0].value == "Zoë"
@@ -67,7 +67,7 @@ def test_a_text_is_read_in_its_charset(port: int) -> None:
     ],
     ids=lambda value: str(value)[:20],
 )
-def test_a_wrong_request_is_refused_to_its_sender(
+def test_an_invalid_request_gets_an_error_response(
     port: int,
     named: dict[str, object],
     body: bytes,
@@ -91,7 +91,7 @@ def test_a_wrong_request_is_refused_to_its_sender(
         ({"hmac_secret": "s"}, {"X-Hub-Signature-256": SIGNATURE}),
     ],
 )
-def test_the_right_login_is_accepted(port: int, named: dict[str, object], headers: dict[str, str]) -> None:
+def test_valid_credentials_are_accepted(port: int, named: dict[str, object], headers: dict[str, str]) -> None:
     with webhook(port, **named) as source, posting(port, b"{}", headers) as status:
         assert (len(source.read(1)), status()) == (1, 200)
 
@@ -105,14 +105,14 @@ def test_the_right_login_is_accepted(port: int, named: dict[str, object], header
         ({"connection_user": "a", "connection_password": SECRET[1:]}, "16 characters"),
     ],
 )
-def test_a_login_that_is_weak_or_can_not_work_opens_no_port(
+def test_weak_or_unusable_authentication_settings_prevent_startup(
     port: int, named: dict[str, object], text: str
 ) -> None:
     with pytest.raises(ConfigException, match=text), webhook(port, **named):
         pass
 
 
-def test_wrong_logins_do_not_keep_the_sender_out(port: int) -> None:
+def test_failed_logins_do_not_lock_out_the_sender(port: int) -> None:
     def status_of(given: str) -> int:
         headers = {"Authorization": str(Credentials("a", given).authorization)}
         with posting(port, b"no JSON", headers) as status:

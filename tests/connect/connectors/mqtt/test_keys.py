@@ -15,7 +15,7 @@ def test_a_scheme_has_its_default_port() -> None:
 @pytest.mark.parametrize(
     "uri", ["tcp://ana:secret@host", "secret:1883", "ws://secret", "tcp://host:secret", "tcp://secret..a"]
 )
-def test_a_wrong_uri_is_refused_and_not_quoted(uri: str) -> None:
+def test_an_invalid_uri_is_rejected_without_being_quoted(uri: str) -> None:
     with pytest.raises(ConfigException, match="must have the form") as caught:
         MqttSourceConnector.from_properties(LEAST | {"mqtt.server.uri": uri})
     assert "secret" not in str(caught.value)
@@ -36,7 +36,7 @@ def test_a_wrong_uri_is_refused_and_not_quoted(uri: str) -> None:
         pytest.param("mqtt.password", "p" * 65_536, "at most 65535 bytes", id="long password"),
     ],
 )
-def test_a_value_that_would_not_apply_is_refused(key: str, value: str, reason: str) -> None:
+def test_an_unsupported_setting_value_is_rejected(key: str, value: str, reason: str) -> None:
     with pytest.raises(ConfigException, match=reason):
         MqttSourceConnector.from_properties(LEAST | {key: value})
 
@@ -46,7 +46,7 @@ def test_only_shared_subscriptions_have_several_tasks(filters: str, count: int) 
     assert len(MqttSourceConnector.from_properties(LEAST | {"mqtt.topics": filters}).split(3)) == count
 
 
-def test_tasks_of_connectors_with_similar_names_have_different_client_ids() -> None:
+def test_similarly_named_connectors_use_different_client_ids_for_their_tasks() -> None:
     source = MqttSourceConnector.from_properties(LEAST)
     ids = [source.client_id(name, task) for name in ("ward", "ward-1", "1-ward") for task in range(3)]
     assert len(set(ids)) == len(ids)

@@ -37,13 +37,13 @@ def test_a_route_maps_a_name_to_a_topic_and_a_key(route: str, name: str, target:
         "$share/g/a -> t",
     ],
 )
-def test_a_wrong_route_is_refused(text: str) -> None:
+def test_an_invalid_route_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match=r"\w"):
         Route(text)
 
 
 @pytest.mark.parametrize("text", ["", "a/#/b", "a+", "a/b#", "$share/g", "$share/+/a", "a\0"])
-def test_a_wrong_filter_is_refused(text: str) -> None:
+def test_an_invalid_filter_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match=r"\w"):
         check_filter(text)
 
@@ -51,7 +51,7 @@ def test_a_wrong_filter_is_refused(text: str) -> None:
 @pytest.mark.parametrize(
     "name", ["", "a/+", "#", "$SYS/a", "a\n", "\udc80", "\uffff", "/" * 200, "é" * 32_768], ids=range(9)
 )
-def test_a_name_for_which_a_server_would_disconnect_is_refused(name: str) -> None:
+def test_a_name_that_would_make_the_server_disconnect_is_rejected(name: str) -> None:
     with pytest.raises(ValueError, match="It must"):
         check_name(name)
 

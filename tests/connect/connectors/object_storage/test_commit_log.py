@@ -94,7 +94,7 @@ def test_a_former_owner_is_fenced() -> None:
     asyncio.run(run())
 
 
-def test_a_former_owner_that_finds_the_object_of_the_next_one_is_fenced() -> None:
+def test_a_former_owner_is_fenced_by_an_object_from_the_next_owner() -> None:
     async def run() -> None:
         store = EventfulStore(MemoryStore())
         former = CommitLog(store, "commits")

@@ -56,7 +56,7 @@ def objects(folder: Path) -> dict[str, list[Any]]:
     }
 
 
-def test_objects_end_at_the_flush_size_and_at_a_flush(tmp_path: Path) -> None:
+def test_objects_are_closed_at_the_flush_size_and_on_flush(tmp_path: Path) -> None:
     with new_sink(tmp_path, {"flush.size": 2}) as sink:
         sink.write(0, 1, 2, "a\nb", {"bpm": 72})
         assert list(objects(tmp_path).values()) == [[0, 1], [2, "a\nb"]]
@@ -68,14 +68,14 @@ def test_objects_end_at_the_flush_size_and_at_a_flush(tmp_path: Path) -> None:
     "value",
     [36.6, 1e-9, 1e21, float("nan"), 2**70, "\x1f\r\U0001f600", b"\xff", {1: 2}, Decimal("1.0"), None],
 )
-def test_lines_have_the_bytes_of_the_json_converter(value: Any) -> None:
+def test_lines_match_the_json_converter_output(value: Any) -> None:
     values = [{"a": 1}, {"a": [{"b": value}]}]
     serialize = JsonConverter(schemas_enable=False).serialize
     _, rows = JsonLines(is_compressed=False).rows(None, values)
     assert rows == [serialize("pulse", None, each) for each in values]
 
 
-def test_a_restart_at_any_step_repeats_nothing(tmp_path: Path) -> None:
+def test_a_restart_at_any_step_creates_no_duplicates(tmp_path: Path) -> None:
     folders = []
 
     def prepare() -> dict[str, Any]:
@@ -85,7 +85,7 @@ def test_a_restart_at_any_step_repeats_nothing(tmp_path: Path) -> None:
     check_sink(S3SinkConnector, prepare, [1, 2], lambda: [each for (each,) in objects(folders[-1]).values()])
 
 
-def test_a_connector_without_the_old_commits_replaces_no_object_and_skips_no_record(tmp_path: Path) -> None:
+def test_a_connector_that_lost_its_commits_overwrites_no_object_and_skips_no_record(tmp_path: Path) -> None:
     with new_sink(tmp_path, {"flush.size": 1}) as sink:
         sink.write(71)
     shutil.rmtree(tmp_path / "topics/_commits+")
@@ -96,7 +96,9 @@ def test_a_connector_without_the_old_commits_replaces_no_object_and_skips_no_rec
     assert json.loads(commit.read_bytes())["next_offset"] is None
 
 
-def test_a_replay_can_be_repeated_but_replaces_no_other_record_with_its_offset(tmp_path: Path) -> None:
+def test_a_replay_is_repeatable_but_does_not_overwrite_another_record_at_the_same_offset(
+    tmp_path: Path,
+) -> None:
     async def replay(sink: SinkDriver, value: int) -> None:
         record = SinkRecord(
             topic="pulse",
@@ -117,7 +119,7 @@ def test_a_replay_can_be_repeated_but_replaces_no_other_record_with_its_offset(t
     assert list(objects(tmp_path).values()) == [[71]]
 
 
-def test_a_late_record_goes_to_the_folder_of_its_time(tmp_path: Path) -> None:
+def test_a_late_record_goes_to_the_directory_for_its_timestamp(tmp_path: Path) -> None:
     times = [{"t": f"2026-01-02T{each}"} for each in ("03:10", "04:00", "03:59")]
     with new_sink(tmp_path, BY_FIELD | {"partitioner.class": f"{PARTITIONERS}.HourlyPartitioner"}) as sink:
         sink.write(*times)
@@ -153,28 +155,28 @@ def test_no_offset_is_stored_beyond_a_record_that_fails_the_task(tmp_path: Path)
 
 
 @pytest.mark.parametrize("keys", [{"behavior.on.null.values": "ignore"}, {"errors.tolerance": "all"}])
-def test_a_null_value_can_be_left_out(tmp_path: Path, keys: dict[str, str]) -> None:
+def test_null_values_can_be_skipped(tmp_path: Path, keys: dict[str, str]) -> None:
     with new_sink(tmp_path, keys) as sink:
         sink.write(1, None, 2)
         sink.commit()
     assert list(objects(tmp_path).values()) == [[1, 2]]
 
 
-def test_a_transformed_topic_can_not_leave_the_folder(tmp_path: Path) -> None:
+def test_a_transformed_topic_name_cannot_escape_the_directory(tmp_path: Path) -> None:
     router = {"type": "org.apache.kafka.connect.transforms.RegexRouter", "regex": ".*", "replacement": ".."}
     keys = {"transforms": "t"} | {f"transforms.t.{key}": value for key, value in router.items()}
     with new_sink(tmp_path, keys) as sink, pytest.raises(DataError, match="name of a folder"):
         sink.write(72)
 
 
-def test_a_file_in_the_place_of_a_folder_fails_the_task(tmp_path: Path) -> None:
+def test_a_file_in_place_of_a_directory_fails_the_task(tmp_path: Path) -> None:
     with new_sink(tmp_path, {"flush.size": 1}) as sink:
         (tmp_path / "topics/pulse").touch()
         with pytest.raises(ConnectError, match="Not a directory"):
             sink.write(72)
 
 
-def test_parquet_keeps_the_types_of_a_schema(tmp_path: Path) -> None:
+def test_parquet_preserves_the_schema_types(tmp_path: Path) -> None:
     text = Schema(Type.STRING)
     columns: dict[str, tuple[Schema, Any]] = {
         "small": (Schema(Type.INT8), -7),
@@ -220,7 +222,7 @@ def test_each_schema_has_its_own_parquet_object_and_failed_records_have_none(tmp
         reduce(lambda inner, _: Schema(Type.ARRAY, value_schema=inner), range(60), PULSE),
     ],
 )
-def test_a_type_that_parquet_does_not_have_affects_only_its_record(tmp_path: Path, column: Schema) -> None:
+def test_a_type_that_parquet_does_not_support_affects_only_its_record(tmp_path: Path, column: Schema) -> None:
     with new_sink(tmp_path, PARQUET) as sink:
         sink.write({"dose": None}, schema=Schema(Type.STRUCT, fields={"dose": column.as_optional()}))
         sink.write({"bpm": 72}, schema=PULSE)
@@ -241,13 +243,13 @@ def test_a_type_that_parquet_does_not_have_affects_only_its_record(tmp_path: Pat
         ({"s3.sse.kms.key.id": "a"}, "aws:kms"),
     ],
 )
-def test_a_value_that_would_not_apply_is_refused(keys: dict[str, str], reason: str) -> None:
+def test_an_unsupported_setting_value_is_rejected(keys: dict[str, str], reason: str) -> None:
     with pytest.raises(ConfigException, match=reason) as caught:
         S3SinkConnector.from_properties({"s3.bucket.name": "archive"} | keys)
     assert "private" not in str(caught.value)
 
 
-def test_the_longest_topics_have_objects_of_their_own(tmp_path: Path) -> None:
+def test_topics_with_the_longest_allowed_names_get_separate_objects(tmp_path: Path) -> None:
     topics = ["t" * 248 + each for each in "ab"]
     for topic in topics:
         with new_sink(tmp_path, {"topics": topic, "name": "архив" * 9, "flush.size": 1}) as sink:
@@ -257,12 +259,12 @@ def test_the_longest_topics_have_objects_of_their_own(tmp_path: Path) -> None:
     assert len(list(tmp_path.rglob("*.commit"))) == len(topics)
 
 
-def test_a_folder_with_a_name_that_no_disk_takes_is_refused(tmp_path: Path) -> None:
+def test_a_directory_name_that_no_file_system_accepts_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(ConfigException, match="1 to 255"):
         S3SinkConnector.from_properties({"store.folder": str(tmp_path), "topics.dir": "d" * 256})
 
 
-def test_milliseconds_in_a_text_are_not_taken_for_a_date_of_the_year_1712(tmp_path: Path) -> None:
+def test_a_string_of_milliseconds_is_not_parsed_as_a_date_in_1712(tmp_path: Path) -> None:
     with new_sink(tmp_path, BY_FIELD) as sink, pytest.raises(ConnectError, match="ISO 8601"):
         sink.write({"t": "1712011200000"})
 
@@ -335,14 +337,14 @@ def test_bytes_are_written_unchanged_with_their_separator(tmp_path: Path) -> Non
     assert next(tmp_path.rglob("*.bin")).read_bytes() == b"\xff\r\nb\r\n"
 
 
-def test_a_field_can_not_lead_out_of_its_folder(tmp_path: Path) -> None:
+def test_a_field_value_cannot_escape_its_directory(tmp_path: Path) -> None:
     keys = {"partitioner.class": f"{PARTITIONERS}.FieldPartitioner", "partition.field.name": "ward,bed"}
     with new_sink(tmp_path, keys | {"flush.size": 1}) as sink:
         sink.write({"ward": "é/../#1", "bed": None})
     assert list(objects(tmp_path)) == ["ward=é%2F..%2F%231/bed=null/pulse+0+0000000000.json"]
 
 
-def test_uploads_and_copies_ask_for_encryption() -> None:
+def test_uploads_and_copies_request_encryption() -> None:
     async def publish(url: str) -> None:
         keys = {
             "s3.bucket.name": "b",
@@ -364,7 +366,7 @@ def test_uploads_and_copies_ask_for_encryption() -> None:
     ]
 
 
-def test_parquet_has_types_for_a_captured_timestamptz_and_a_plain_numeric(tmp_path: Path) -> None:
+def test_parquet_supports_a_captured_timestamptz_and_a_plain_numeric(tmp_path: Path) -> None:
     zoned = Schema(Type.STRING, name="io.debezium.time.ZonedTimestamp", optional=True)
     parts = {"scale": Schema(Type.INT32), "value": Schema(Type.BYTES)}
     numeric = Schema(Type.STRUCT, name="io.debezium.data.VariableScaleDecimal", fields=parts, optional=True)
@@ -409,7 +411,7 @@ def test_parquet_rounds_a_plain_numeric_to_20_decimals(tmp_path: Path, text: str
         ("-0001-12-31T00:00:00Z", -62_167_305_600),
     ],
 )
-def test_parquet_takes_a_timestamptz_of_any_year(tmp_path: Path, text: str, epoch_s: int) -> None:
+def test_parquet_accepts_a_timestamptz_in_any_year(tmp_path: Path, text: str, epoch_s: int) -> None:
     zoned = Schema(Type.STRING, name="io.debezium.time.ZonedTimestamp")
     with new_sink(tmp_path, PARQUET) as sink:
         sink.write({"at": text}, schema=Schema(Type.STRUCT, fields={"at": zoned}))

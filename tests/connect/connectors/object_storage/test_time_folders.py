@@ -26,13 +26,13 @@ def test_periods_follow_the_local_clock(time: str, duration_ms: int, zone: str, 
 
 
 @pytest.mark.parametrize("time_ms", [2**63, -(2**50), 10**400])
-def test_a_time_beyond_the_calendar_is_wrong(time_ms: int) -> None:
+def test_an_out_of_range_time_is_invalid(time_ms: int) -> None:
     with pytest.raises(DataError):
         TimeFolders("YYYY", HOUR_MS, UTC).folder(time_ms)
 
 
 @pytest.mark.parametrize("pattern", ["", "year=YYYY", "MMMM", "../YYYY", "YYYY//MM", "'open"])
-def test_a_pattern_that_gives_no_safe_folder_is_refused(pattern: str) -> None:
+def test_a_pattern_that_yields_an_unsafe_directory_is_rejected(pattern: str) -> None:
     with pytest.raises(ValueError, match="letters"):
         check_pattern(pattern)
 
@@ -41,11 +41,11 @@ def test_a_pattern_that_gives_no_safe_folder_is_refused(pattern: str) -> None:
     "time",
     [86_400_000, "1970-01-02", "1970-01-02T01:00+01:00", date(1970, 1, 2), datetime(1970, 1, 2, tzinfo=UTC)],
 )
-def test_a_field_may_have_any_form_of_a_time(time: object) -> None:
+def test_a_field_may_use_any_supported_time_format(time: object) -> None:
     assert time_in_field({"visit": {"start": time}}, "visit.start") == 86_400_000
 
 
 @pytest.mark.parametrize("value", [{}, [], "text", {"t": None}, {"t": True}, {"t": "private"}])
-def test_a_value_without_a_time_is_wrong(value: object) -> None:
+def test_a_value_without_a_time_is_invalid(value: object) -> None:
     with pytest.raises(DataError, match="The field t must have"):
         time_in_field(value, "t")

@@ -8,7 +8,7 @@ from ottla.connect.connectors.postgres.tables import Column, Table, field_of
 from ottla.connect.connectors.postgres.types import Codecs, PgType
 
 
-def test_an_invalid_record_has_no_excluded_or_masked_value() -> None:
+def test_an_invalid_record_does_not_expose_excluded_or_masked_values() -> None:
     dose = Column("dose", PgType("numeric"))
     codec = Codecs().of(dose.type)
     assert codec is not None
@@ -21,6 +21,6 @@ def test_an_invalid_record_has_no_excluded_or_masked_value() -> None:
     assert record.value == b'{"op":"c","before":null,"after":{"dose":"NaN","kg":"*"}}'
 
 
-def test_a_variable_is_refused_as_a_salt() -> None:
+def test_a_variable_is_rejected_as_a_salt() -> None:
     with pytest.raises(ConfigException, match="variable"):
         parse_column_masks({"column.mask.hash.v2.SHA-256.with.salt.${env:SALT}": ".*"})

@@ -87,6 +87,6 @@ def test_an_offset_keeps_its_last_commit_unless_it_is_moved(position: int, last:
 
 
 @pytest.mark.parametrize("field", ["[", "[1]", 7])
-def test_a_damaged_last_commit_is_rejected(field: object) -> None:
+def test_a_corrupt_last_commit_is_rejected(field: object) -> None:
     with pytest.raises(ConnectError, match="Remove"):
         CaptureProgress.of({"position": 1, "_last_commit": field})

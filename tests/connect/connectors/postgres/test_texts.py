@@ -11,7 +11,7 @@ from ottla.connect.connectors.typed_fields.debezium import EPOCH
 
 
 @given(strategies.datetimes())
-def test_a_timestamp_becomes_its_microseconds(moment: datetime) -> None:
+def test_a_timestamp_is_converted_to_microseconds(moment: datetime) -> None:
     expected = (moment - EPOCH) // timedelta.resolution
     assert text_format.timestamp_us(str(moment)) == expected
     assert (
@@ -20,7 +20,7 @@ def test_a_timestamp_becomes_its_microseconds(moment: datetime) -> None:
     )
 
 
-def test_years_beyond_those_of_python_are_counted() -> None:
+def test_years_outside_the_python_range_are_supported() -> None:
     assert text_format.days("0001-12-31 BC") == text_format.days("0001-01-01") - 1
     assert (
         text_format.timestamp_us("10000-01-01 00:00:00")
@@ -29,19 +29,19 @@ def test_years_beyond_those_of_python_are_counted() -> None:
     assert text_format.zoned_timestamp("0002-01-01 00:00:00+00 BC", 0) == "-0001-01-01T00:00:00Z"
 
 
-def test_a_zoned_time_is_in_utc() -> None:
+def test_a_zoned_time_is_converted_to_utc() -> None:
     assert text_format.zoned_time("00:10:00+05:30") == "18:40:00Z"
 
 
-def test_an_array_tells_null_from_its_name() -> None:
+def test_an_array_distinguishes_null_from_the_string_null() -> None:
     assert text_format.array(r'[0:3]={NULL,"NULL","","a\\\",}"}', str) == [None, "NULL", "", 'a\\",}']
 
 
-def test_a_row_of_copy_tells_null_from_its_sign() -> None:
+def test_a_copy_row_distinguishes_null_from_an_escaped_null_marker() -> None:
     assert parse_copy_row(b"\\N\t\\\\N\t\ta\\tb\n") == [None, "\\N", "", "a\tb"]
 
 
-def test_an_offset_reads_back() -> None:
+def test_an_offset_survives_a_round_trip() -> None:
     progress = CaptureProgress(7, 2, 16_400, (KeyPart("1 N 0", "id", "5"),))
     assert CaptureProgress.of(progress.offset()) == progress
 
@@ -49,11 +49,11 @@ def test_an_offset_reads_back() -> None:
 @pytest.mark.parametrize(
     "offset", [{}, {"position": "0/7"}, {"position": -1}, {"position": 1, "_last_key": "["}]
 )
-def test_a_wrong_offset_is_refused(offset: dict[str, object]) -> None:
+def test_an_invalid_offset_is_rejected(offset: dict[str, object]) -> None:
     with pytest.raises(ConnectError):
         CaptureProgress.of(offset)
 
 
-def test_an_offset_of_debezium_continues_at_the_slot() -> None:
+def test_a_debezium_offset_resumes_at_the_slot_position() -> None:
     assert from_debezium({"lsn": 9}, 7) == CaptureProgress(7)
     assert from_debezium({"lsn": 9, "snapshot": "INITIAL"}, 7) == CaptureProgress(7, table_oid=0)

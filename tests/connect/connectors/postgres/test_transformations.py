@@ -30,7 +30,7 @@ def event(op: str, before: Any = None, after: Any = None) -> Record:
         ({"delete.handling.mode": "rewrite"}, [{"id": 1, "__deleted": "true"}]),
     ],
 )
-def test_the_mode_decides_what_becomes_of_a_delete(keys: dict[str, str], values: list[object]) -> None:
+def test_the_mode_decides_how_deletes_are_handled(keys: dict[str, str], values: list[object]) -> None:
     records = map(
         ExtractNewRecordState.from_properties(keys).apply,
         [event("d", {"id": 1}), Record(topic="t", value=None)],
@@ -38,14 +38,14 @@ def test_the_mode_decides_what_becomes_of_a_delete(keys: dict[str, str], values:
     assert [each.value for each in records if each is not None] == values
 
 
-def test_a_row_gets_fields_of_its_event_and_chooses_its_topic() -> None:
+def test_a_row_can_include_event_fields_and_choose_its_topic() -> None:
     extract = ExtractNewRecordState.from_properties({"add.fields": "op,table:of", "route.by.field": "ward"})
     assert extract.apply(event("c", after={"ward": "a"})) == Record(
         topic="a", value={"ward": "a", "__op": "c", "__of": "beds"}
     )
 
 
-def test_other_records_pass() -> None:
+def test_other_records_pass_through_unchanged() -> None:
     heartbeat = Record(topic="t", value={"ts_ms": 1})
     assert ExtractNewRecordState().apply(heartbeat) is EventRouter().apply(heartbeat) is heartbeat
 
@@ -65,31 +65,31 @@ def test_an_expanded_payload_loses_nothing(payload: str, value: object) -> None:
     )
 
 
-def test_a_polled_row_of_an_outbox_is_routed_like_a_captured_one() -> None:
+def test_a_polled_outbox_row_is_routed_like_a_captured_one() -> None:
     assert EventRouter().apply(Record(topic="t", value=OUTBOX)) == EventRouter().apply(
         event("c", after=OUTBOX)
     )
 
 
-def test_a_row_of_another_table_is_an_invalid_record() -> None:
+def test_a_row_from_another_table_is_an_invalid_record() -> None:
     with pytest.raises(DataError, match="aggregatetype"):
         EventRouter().apply(event("c", after={"id": 1}))
 
 
-def test_an_update_of_the_outbox_can_fail_the_task() -> None:
+def test_an_outbox_update_can_fail_the_task() -> None:
     assert EventRouter().apply(event("u", after=OUTBOX)) is None
     with pytest.raises(ConnectError, match="updated"):
         EventRouter(table_op_invalid_behavior="fatal").apply(event("u", after=OUTBOX))
 
 
-def test_a_tombstone_has_the_header_of_a_delete() -> None:
+def test_a_tombstone_carries_the_delete_operation_header() -> None:
     extract = ExtractNewRecordState.from_properties({"add.headers": "op,table", "drop.tombstones": "false"})
     tombstone = extract.apply(Record(topic="t", value=None))
     assert tombstone is not None
     assert [each[:2] for each in tombstone.headers] == [("__op", "d")]
 
 
-def test_a_timestamp_that_is_no_time_is_an_invalid_record() -> None:
+def test_an_invalid_timestamp_makes_the_record_invalid() -> None:
     with pytest.raises(DataError, match="column at"):
         EventRouter(table_field_event_timestamp="at").apply(event("c", after=OUTBOX | {"at": "soon"}))
 
@@ -97,7 +97,7 @@ def test_a_timestamp_that_is_no_time_is_an_invalid_record() -> None:
 @pytest.mark.parametrize(
     "number", ["0.1", "12345678901234567.89", "1e999", "1e-999", "[9007199254740993, 0.5]", "[0.5, 1e999]"]
 )
-def test_an_expanded_payload_keeps_the_value_of_each_number(number: str) -> None:
+def test_an_expanded_payload_preserves_numbers_exactly(number: str) -> None:
     payload = f'{{"n": {number}}}'
     routed = EventRouter(table_expand_json_payload=True).apply(
         event("c", after=OUTBOX | {"payload": payload})
@@ -116,7 +116,7 @@ class Outbox(Source):
 
 
 @pytest.mark.parametrize("kind", [EventRouter, ExtractNewRecordState])
-def test_a_value_that_is_no_name_of_a_topic_stays_out_of_the_error(kind: type[EventRouter]) -> None:
+def test_an_invalid_topic_name_is_not_quoted_in_the_error(kind: type[EventRouter]) -> None:
     keys = {
         "transforms": "t",
         "transforms.t.type": kind.class_name,
@@ -130,7 +130,7 @@ def test_a_value_that_is_no_name_of_a_topic_stays_out_of_the_error(kind: type[Ev
 
 
 @pytest.mark.parametrize("payload", ["null", "NaN", "1e3", "true", '"a"', '{"n": Infinity}'])
-def test_a_payload_that_is_no_object_or_array_stays_a_text(payload: str) -> None:
+def test_a_payload_that_is_not_an_object_or_array_stays_a_string(payload: str) -> None:
     routed = EventRouter(table_expand_json_payload=True).apply(
         event("c", after=OUTBOX | {"payload": payload})
     )
@@ -151,7 +151,7 @@ def test_an_added_field_never_replaces_a_column(keys: dict[str, str], column: st
 
 
 @pytest.mark.parametrize("partition", ["Jane", 1.5, True, -1])
-def test_a_partition_that_is_no_number_is_an_invalid_record(partition: object) -> None:
+def test_a_non_numeric_partition_makes_the_record_invalid(partition: object) -> None:
     router = EventRouter(table_fields_additional_placement=["part:partition"])
     with pytest.raises(DataError, match="column part "):
         router.apply(event("c", after=OUTBOX | {"part": partition}))

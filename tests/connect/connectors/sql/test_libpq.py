@@ -1,4 +1,4 @@
-"""A failed connection to PostgreSQL is classified without reading the server's language."""
+"""Tests that PostgreSQL connection failures are classified regardless of the server's language."""
 
 import subprocess
 import sys
@@ -31,7 +31,9 @@ while True:
         ("53300", "lo siento, ya tenemos demasiados clientes", Retry),
     ],
 )
-def test_the_sqlstate_of_a_refusal_decides_whether_a_task_waits(state: str, text: str, kind: type) -> None:
+def test_the_sqlstate_of_a_rejected_connection_decides_whether_a_task_waits(
+    state: str, text: str, kind: type
+) -> None:
     with subprocess.Popen([sys.executable, "-c", REFUSING, state, text], stdout=subprocess.PIPE) as server:
         assert server.stdout is not None
         try:

@@ -18,18 +18,18 @@ def parameter(sql_type: object, logical: str | None, value: object) -> object:
     return binding.parameter(value)
 
 
-def test_the_table_has_each_kind_of_column() -> None:
+def test_the_accepted_types_table_covers_every_column_kind() -> None:
     assert ACCEPTED.keys() == set(get_args(Kind))
 
 
 @pytest.mark.parametrize("column", [sa.Integer(), sa.Float(), sa.Numeric()])
 @pytest.mark.parametrize("text", ["1_0", "\u0661\u0660", "1e999999999"])
-def test_a_text_that_only_python_reads_as_a_number_is_refused(column: object, text: str) -> None:
+def test_a_string_that_only_python_parses_as_a_number_is_rejected(column: object, text: str) -> None:
     with pytest.raises(DataError):
         parameter(column, None, text)
 
 
-def test_a_time_with_an_offset_is_moved_to_the_zone_of_the_database() -> None:
+def test_a_time_with_an_offset_is_converted_to_the_database_time_zone() -> None:
     assert parameter(sa.Time(), None, "10:00:00+02:00") == "08:00:00"
 
 
@@ -50,7 +50,7 @@ def test_a_time_with_an_offset_is_moved_to_the_zone_of_the_database() -> None:
         (postgresql.BIT(varying=True), "bits", b"\1", "fixed number"),
     ],
 )
-def test_a_value_that_would_change_is_refused_with_its_column_and_a_remedy(
+def test_a_lossy_value_is_rejected_with_its_column_name_and_a_fix(
     column: object, logical: str | None, value: object, remedy: str
 ) -> None:
     with pytest.raises(DataError, match=f"column seen .*{remedy}"):

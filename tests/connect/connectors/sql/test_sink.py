@@ -28,7 +28,7 @@ def test_upserts_and_deletes_of_one_batch_keep_their_order(db: Sqlite) -> None:
     assert db.execute("select bed, bpm from test") == [(7, 3)]
 
 
-def test_events_of_change_capture_are_applied_without_their_placeholders(db: Sqlite) -> None:
+def test_cdc_events_are_applied_without_writing_placeholder_values(db: Sqlite) -> None:
     db.execute("create table test (id integer primary key, bpm, report text not null)")
     with SinkDriver(SqlSink, db.config(**BY_KEY)) as sink:
         sink.write(event("r", {"id": 1, "bpm": 1, "report": "long"}), key={"id": 1})
@@ -37,14 +37,14 @@ def test_events_of_change_capture_are_applied_without_their_placeholders(db: Sql
     assert db.execute("select * from test") == [(1, 2, "long")]
 
 
-def test_update_never_inserts(db: Sqlite) -> None:
+def test_update_mode_never_inserts(db: Sqlite) -> None:
     db.execute("create table test (ID integer primary key, BPM)", "insert into test values (1, 0)")
     with SinkDriver(SqlSink, db.config(insert_mode="update", pk_mode="record_value", pk_fields="id")) as sink:
         sink.write({"id": 1, "bpm": 5}, {"id": 2, "bpm": 6})
     assert db.execute("select * from test") == [(1, 5)]
 
 
-def test_the_place_in_kafka_as_key_makes_repeats_harmless(db: Sqlite) -> None:
+def test_using_kafka_coordinates_as_the_key_makes_duplicates_harmless(db: Sqlite) -> None:
     config = db.config(insert_mode="upsert", pk_mode="kafka", auto_create=True, fields_whitelist="bpm")
     with SinkDriver(SqlSink, config) as sink:
         sink.write({"bpm": 5, "name": "x"})
@@ -59,7 +59,7 @@ class RestoredDriver(SinkDriver):
         return "restored-test"
 
 
-def test_no_row_that_is_named_by_an_offset_is_replaced_after_a_restore(db: Sqlite) -> None:
+def test_rows_keyed_by_offset_are_not_overwritten_after_a_restore(db: Sqlite) -> None:
     config = db.config(insert_mode="upsert", pk_mode="kafka", auto_create=True)
     with SinkDriver(SqlSink, config) as sink:
         sink.write({"bpm": 5})
@@ -126,7 +126,7 @@ def test_two_tasks_that_both_own_a_partition_insert_each_record_once(db: Sqlite)
     assert db.execute("select * from test") == [(0,), (1,), (2,), (3,)]
 
 
-def test_a_table_that_was_dropped_is_created_again(db: Sqlite) -> None:
+def test_a_dropped_table_is_recreated(db: Sqlite) -> None:
     with SinkDriver(
         SqlSink, db.config(auto_create=True, table_name_format="of_${topic}", topics="a.b")
     ) as sink:
@@ -136,7 +136,7 @@ def test_a_table_that_was_dropped_is_created_again(db: Sqlite) -> None:
     assert db.execute('select * from "of_a.b"') == [(2,)]
 
 
-def test_a_missing_table_is_not_the_fault_of_a_record(db: Sqlite) -> None:
+def test_a_missing_table_is_not_blamed_on_a_record(db: Sqlite) -> None:
     with (
         SinkDriver(SqlSink, db.config(errors_tolerance="all")) as sink,
         pytest.raises(ConnectError, match=r"auto\.create"),
@@ -145,18 +145,18 @@ def test_a_missing_table_is_not_the_fault_of_a_record(db: Sqlite) -> None:
 
 
 @pytest.mark.parametrize("keys", [{"insert_mode": "upsert"}, {"delete_enabled": True}])
-def test_settings_that_need_a_key_are_refused_without_one(db: Sqlite, keys: dict[str, object]) -> None:
+def test_settings_that_need_a_key_are_rejected_without_one(db: Sqlite, keys: dict[str, object]) -> None:
     with pytest.raises(ConfigException, match=r"pk\.mode"):
         SinkDriver(SqlSink, db.config(**keys))
 
 
-def test_a_row_with_the_field_names_of_an_event_is_a_row(db: Sqlite) -> None:
+def test_a_row_with_cdc_field_names_is_treated_as_a_plain_row(db: Sqlite) -> None:
     with SinkDriver(SqlSink, db.config(auto_create=True)) as sink:
         sink.write({"op": "u", "source": "ward", "before": {"a": 1}, "after": {"a": 2}})
     assert db.execute("select op, source, after from test") == [("u", "ward", '{"a":2}')]
 
 
-def test_rows_that_the_database_has_lost_with_their_offset_are_written_again(db: Sqlite) -> None:
+def test_rows_that_the_database_lost_along_with_their_offset_are_rewritten(db: Sqlite) -> None:
     with SinkDriver(SqlSink, db.config(topics="t", auto_create=True, offsets_table="offsets")) as sink:
         sink.write({"n": 1}, {"n": 2})
         db.execute("delete from t where n = 2", "update offsets set next_offset = 1")
@@ -167,7 +167,7 @@ def test_rows_that_the_database_has_lost_with_their_offset_are_written_again(db:
     assert db.execute("select n from t") == [(1,), (2,), (3,), (4,)]
 
 
-def test_no_row_goes_to_a_file_that_is_deleted(db: Sqlite) -> None:
+def test_rows_are_not_written_to_a_deleted_database_file(db: Sqlite) -> None:
     db.execute("pragma journal_mode = wal")
     with SinkDriver(SqlSink, db.config(auto_create=True)) as sink:
         sink.write({"bed": 1})
@@ -221,7 +221,7 @@ def test_a_truncate_event_is_invalid_if_the_source_may_have_merged_tables_into_i
 
 @pytest.mark.parametrize("topic", ["north.public.a_o", "mirrored.north.public.a_o"])
 @pytest.mark.parametrize("place", [{"db": "lab", "schema": "public"}, {"db": "public"}])
-def test_a_truncate_event_in_the_topic_of_its_table_deletes_the_rows(
+def test_a_truncate_event_on_the_topic_for_its_table_deletes_the_rows(
     db: Sqlite, topic: str, place: dict[str, str]
 ) -> None:
     db.execute("create table years (id integer primary key)", "insert into years values (1)")
@@ -230,7 +230,7 @@ def test_a_truncate_event_in_the_topic_of_its_table_deletes_the_rows(
     assert db.execute("select * from years") == []
 
 
-def test_delete_events_and_their_tombstones_need_one_statement(
+def test_delete_events_and_their_tombstones_share_one_statement(
     db: Sqlite, caplog: pytest.LogCaptureFixture
 ) -> None:
     db.execute("create table test (id integer primary key)")

@@ -26,7 +26,7 @@ def ids(source: SourceDriver, count: int | None = None) -> list[int]:
 
 @pytest.mark.integration
 @pytest.mark.parametrize("mode", ["incrementing", "timestamp+incrementing"])
-def test_it_resumes_exactly(db: Sqlite, mode: str) -> None:
+def test_the_source_resumes_without_gaps_or_duplicates(db: Sqlite, mode: str) -> None:
     db.execute(
         TABLE, f"insert into results values (-5, '{NOON}'), (2, '2020-01-01T12:00:00Z'), (3, '{NOON}')"
     )
@@ -73,13 +73,13 @@ def test_a_query_may_have_its_own_condition(db: Sqlite) -> None:
         assert ids(source) == [2]
 
 
-def test_bulk_reads_all_rows_each_time(db: Sqlite) -> None:
+def test_bulk_mode_reads_all_rows_each_time(db: Sqlite) -> None:
     db.execute(TABLE, f"insert into results values (1, '{NOON}')")
     with source_of(db, "bulk") as source:
         assert ids(source, 2) == [1, 1]
 
 
-def test_rows_before_the_initial_timestamp_are_left_out(db: Sqlite) -> None:
+def test_rows_before_the_initial_timestamp_are_skipped(db: Sqlite) -> None:
     db.execute(TABLE, f"insert into results values (1, '1999-01-01'), (2, '{NOON}')")
     with source_of(db, "timestamp", timestamp_initial=10**12) as source:
         assert ids(source) == [2]
@@ -129,13 +129,13 @@ def test_a_table_whose_rows_could_be_missed_fails_the_task(db: Sqlite, column: s
         source.read()
 
 
-def test_a_barrier_follows_a_transaction_that_is_prepared() -> None:
+def test_a_barrier_tracks_a_transaction_after_it_is_prepared() -> None:
     barrier = Barrier(7, 0, OpenTransactions(frozenset("a")))
     assert not barrier.is_passed(OpenTransactions(frozenset("b"), frozenset("A")), 0)
     assert barrier.is_passed(OpenTransactions(frozenset("b"), frozenset("C")), 0)
 
 
-def test_a_table_that_was_found_and_is_dropped_does_not_stop_the_others(db: Sqlite) -> None:
+def test_dropping_a_discovered_table_does_not_stop_the_others(db: Sqlite) -> None:
     db.execute("create table a (id integer primary key)", "create table b (id integer primary key)")
     with SourceDriver(SqlSource, db.config(mode="incrementing", poll_interval_ms=0)) as source:
         assert source.read() == []
@@ -143,7 +143,7 @@ def test_a_table_that_was_found_and_is_dropped_does_not_stop_the_others(db: Sqli
         assert [each.value for each in source.read(1)] == [{"id": 1}]
 
 
-def test_a_file_that_is_replaced_is_opened_again(db: Sqlite) -> None:
+def test_a_replaced_database_file_is_reopened(db: Sqlite) -> None:
     new = Sqlite(db.path.with_name("new.db"))
     db.execute(TABLE)
     new.execute(TABLE, f"insert into results values (1, '{NOON}')")
@@ -153,7 +153,7 @@ def test_a_file_that_is_replaced_is_opened_again(db: Sqlite) -> None:
         assert ids(source) == [1]
 
 
-def test_a_text_that_is_not_utf_8_affects_only_its_row(db: Sqlite) -> None:
+def test_invalid_utf_8_affects_only_its_row(db: Sqlite) -> None:
     db.execute("create table a (id integer primary key, note text)")
     db.execute("insert into a values (1, cast(x'ff' as text)), (2, '')")
     with source_of(db, "incrementing", errors_tolerance="all") as source:
@@ -161,13 +161,13 @@ def test_a_text_that_is_not_utf_8_affects_only_its_row(db: Sqlite) -> None:
 
 
 @pytest.mark.parametrize("value", ["'secret'", "1.5"])
-def test_an_id_that_is_no_integer_fails_the_task_without_its_value(db: Sqlite, value: str) -> None:
+def test_a_non_integer_id_fails_the_task_without_exposing_the_value(db: Sqlite, value: str) -> None:
     db.execute("create table a (id int primary key)", f"insert into a values ({value})")
     with source_of(db, "incrementing") as source, pytest.raises(ConnectError, match="must be an integer"):
         source.read()
 
 
-def test_the_log_says_once_that_ids_have_begun_again(db: Sqlite, caplog: pytest.LogCaptureFixture) -> None:
+def test_an_id_sequence_restart_is_logged_once(db: Sqlite, caplog: pytest.LogCaptureFixture) -> None:
     db.execute(TABLE, f"insert into results values (5, '{NOON}')")
     with source_of(db, "incrementing") as source:
         assert (ids(source), ids(source), caplog.text) == ([5], [], "")
@@ -188,7 +188,7 @@ def test_a_new_row_below_the_offset_fails_the_task(db: Sqlite) -> None:
             source.read()
 
 
-def test_a_row_may_return_to_a_view(db: Sqlite) -> None:
+def test_a_row_may_reappear_in_a_view(db: Sqlite) -> None:
     db.execute(TABLE, "create view shown as select * from results where changed > '2000'")
     db.execute(f"insert into results values (4, '{NOON}'), (5, '{NOON}')")
     with source_of(
@@ -200,7 +200,7 @@ def test_a_row_may_return_to_a_view(db: Sqlite) -> None:
             assert ids(source) == []
 
 
-def test_bulk_repeats_no_row_while_it_fails_at_the_same_row(db: Sqlite) -> None:
+def test_bulk_mode_repeats_no_rows_while_it_keeps_failing_at_the_same_row(db: Sqlite) -> None:
     db.execute(TABLE, f"insert into results values (1, '{NOON}'), (2, '{NOON}'), (3, 'never')")
     db.execute("create table earlier as select cast(0 as int) id")
     with source_of(db, "bulk") as source:
@@ -214,7 +214,7 @@ def test_bulk_repeats_no_row_while_it_fails_at_the_same_row(db: Sqlite) -> None:
 
 
 @pytest.mark.parametrize(("deleted", "rest"), [(1, [2, 3]), (3, [1, 2])])
-def test_an_interrupted_bulk_starts_anew_if_its_rows_have_moved(
+def test_an_interrupted_bulk_read_restarts_if_its_rows_have_moved(
     db: Sqlite, deleted: int, rest: list[int]
 ) -> None:
     db.execute("create table t (id int)", "insert into t values (1), (2), (3)")
@@ -225,7 +225,7 @@ def test_an_interrupted_bulk_starts_anew_if_its_rows_have_moved(
         assert ids(source, 2) == rest
 
 
-def test_the_warning_of_future_timestamps_ends_with_their_rows(db: Sqlite) -> None:
+def test_the_future_timestamp_warning_clears_when_those_rows_are_gone(db: Sqlite) -> None:
     db.execute(TABLE, "insert into results values (1, datetime('now', '+1 hour'))")
     with source_of(db, "timestamp+incrementing") as source:
         assert (ids(source), "db.timezone=UTC" in str(source.warning)) == ([], True)

@@ -5,7 +5,7 @@ import pytest
 from ottla.connect.connectors.sql.urls import parse_url
 
 
-def test_options_of_jdbc_become_those_of_libpq() -> None:
+def test_jdbc_options_are_translated_to_libpq_options() -> None:
     address = parse_url(
         "jdbc:postgresql://a,[::1]:6/lab?user=u&password=p%26&ssl=true&targetServerType=master"
     )
@@ -20,7 +20,7 @@ def test_options_of_jdbc_become_those_of_libpq() -> None:
     }
 
 
-def test_the_files_of_a_url_are_known() -> None:
+def test_a_parsed_url_lists_the_files_it_uses() -> None:
     assert parse_url("postgresql://h/lab?sslkey=/k&sslrootcert=system").files == [Path("/k")]
     assert parse_url("sqlite:////data/lab.db").files == [Path("/data/lab.db")]
 
@@ -39,7 +39,7 @@ def test_the_files_of_a_url_are_known() -> None:
         "jdbc:oracle:thin:u/hush@h",
     ],
 )
-def test_a_url_that_could_reach_files_or_code_is_refused_without_its_values(url: str) -> None:
+def test_a_url_that_could_access_files_or_code_is_rejected_without_exposing_its_values(url: str) -> None:
     with pytest.raises(ValueError, match=r"^(?!.*hush)"):
         parse_url(url)
 
@@ -62,6 +62,6 @@ def test_tls_is_at_least_as_strict_as_with_the_jdbc_driver(url: str, mode: str) 
     assert parse_url(f"jdbc:{url}").options["sslmode"] == mode
 
 
-def test_harmless_options_are_named() -> None:
+def test_harmless_options_are_reported_as_unused() -> None:
     address = parse_url("jdbc:mysql://h/lab?autoReconnect=true&serverTimezone=UTC")
     assert address.unused_options == ["autoReconnect in connection.url", "serverTimezone in connection.url"]

@@ -1,4 +1,4 @@
-"""A sink that has stored the offset 9 of a lost cluster for each partition."""
+"""A sink that has stored offset 9 from a lost cluster for every partition."""
 
 from collections.abc import Sequence
 
