@@ -1,1 +1,1 @@
-"""Benchmarks of running nodes through their network interface: `make bench`."""
+"""Benchmarks that measure running nodes over the network: `make bench`."""

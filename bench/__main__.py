@@ -27,12 +27,14 @@ def main() -> int:
         parser.error("the pages show one complete run, so --docs takes no words")
     if options.docs and not options.again and (problem := _why_unpublishable()):
         parser.error(problem)
+
     add_this_machine_to_no_proxy()
     with redirect_stdout(sys.stderr if options.json else sys.stdout):
         results = Results.read(RESULTS) if options.again else _measure(options)
         results.write(RESULTS)
         if options.docs:
             documents.update(results)
+
         for title, reason in results.absent.items():
             print(f"skipped: {title}: {reason}")
         for title, reason in results.failed.items():
@@ -44,13 +46,18 @@ def main() -> int:
         print(f"All figures: {RESULTS}")
     if options.json:
         print(results.json())
+
     return 1 if results.failed else 0
 
 
 def _why_unpublishable() -> str | None:
-    """Return why a peer is missing or this Python is not like that of the image, or None."""
+    """Return why this machine's results can't be published, or None if they can.
+
+    Publishing requires every peer, and the same kind of Python build as the Docker image.
+    """
     for title, reason in absent_peers().items():
         return f"--docs needs {title}, but {reason}"
+
     [wanted] = re.findall(r"^ARG BASE=python:(\d+\.\d+)", (ROOT / "Dockerfile").read_text(), re.MULTILINE)
     if is_optimized() and platform.python_version().startswith(f"{wanted}."):
         return None
@@ -77,6 +84,7 @@ def _parser() -> argparse.ArgumentParser:
         "--before", metavar="COMMIT", help="also measure Ottla as it was, and list what has become slower"
     )
     parser.add_argument("--json", action="store_true", help="print the results as JSON")
+
     parser.add_argument(
         "--docs",
         action="store_true",

@@ -1,7 +1,7 @@
-"""One Python client writes or reads objects as Avro, in a process of its own.
+"""A Python client process that writes or reads objects as Avro.
 
-Run as `python -m bench.avro_client LIBRARY VERB BOOTSTRAP TOPIC COUNT REGISTRY`. The output is that of
-`bench.python_client`. Both producers are idempotent.
+Run as `python -m bench.avro_client LIBRARY VERB BOOTSTRAP TOPIC COUNT
+REGISTRY`. The output format is the same as for `bench.python_client`. Both producers are idempotent.
 """
 
 import sys
@@ -42,6 +42,7 @@ def _confluent_write(bootstrap: str, topic: str, count: int, registry: str) -> N
     serialize = AvroSerializer(client, AVRO_SCHEMA, lambda value, _: vars(value), _BY_TOPIC)
     context = SerializationContext(topic, MessageField.VALUE)
     producer = confluent_producer(bootstrap, topic, is_idempotent=True)
+
     for value in map(reading, range(count)):
         produce(producer, topic, serialize(value, context), value.patient.encode())
     producer.flush()
@@ -52,6 +53,7 @@ def _confluent_read(bootstrap: str, topic: str, count: int, registry: str) -> No
     deserialize = AvroDeserializer(client, from_dict=lambda fields, _: Reading(**fields), conf=_BY_TOPIC)
     context = SerializationContext(topic, MessageField.VALUE)
     consumer = confluent_consumer(bootstrap, topic)
+
     while count > 0:
         for message in consumer.consume(min(count, RECORDS_PER_POLL), 1):
             assert deserialize(message.value(), context).pulse == PULSE

@@ -1,4 +1,4 @@
-"""Ottla at an earlier commit, as one more contender. It shows in one run what a change has gained or lost."""
+"""Runs an earlier commit of Ottla as an extra contender, to show a change's effect in one run."""
 
 import subprocess
 import sys
@@ -16,7 +16,7 @@ BEFORE = "Ottla, before"
 
 
 class Before(Contender):
-    """The nodes, clients, workers and tools of another checkout. The benchmarks are those of this one."""
+    """A contender that runs the current benchmarks on another checkout's nodes, clients and tools."""
 
     title = BEFORE
 
@@ -26,31 +26,34 @@ class Before(Contender):
 
 
 def check_out(commit: str) -> Path:
-    """Return a folder with the sources of a commit, compiled if it has such modules.
+    """Export a commit's sources, compile them if the commit supports it, and return the directory.
 
-    Exits if Git doesn't know the commit.
+    Exits if Git can't find the commit.
     """
     try:
         name = _run(ROOT, "git", "rev-parse", "--verify", f"{commit}^{{commit}}").strip()
     except subprocess.CalledProcessError:
         sys.exit(f"error: Git doesn't know the commit {commit}. `git log --oneline` lists the commits.")
+
     checkout = BUILT / "before" / name
     checkout.mkdir(parents=True, exist_ok=True)
     _run(ROOT, "git", "archive", f"--output={checkout}/sources.tar", name, "bin", "src", "tools")
     _run(checkout, "tar", "-xf", "sources.tar")
     _run(checkout, "ln", "-sfn", sys.prefix, ".venv")
-    _run(checkout, sys.executable, "-m", "compileall", "-q", "src")  # or its first start would be slow
+
+    # Otherwise the first startup would be slow.
+    _run(checkout, sys.executable, "-m", "compileall", "-q", "src")
     if (checkout / "tools/compile.py").exists():
         _run(checkout, "env", "PYTHONPATH=src", sys.executable, "-m", "tools.compile", "build/compiled")
     return checkout
 
 
-def _run(folder: Path, *command: str) -> str:
-    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=True).stdout
+def _run(directory: Path, *command: str) -> str:
+    return subprocess.run(command, cwd=directory, capture_output=True, text=True, check=True).stdout
 
 
 def slower(rows: Iterable[Row]) -> Iterator[str]:
-    """Describe each main figure that has become worse by more than the noise."""
+    """Yield a description of each main figure that has regressed by more than the noise."""
     for row in main_figures(rows):
         cost = row.cost_beside(BEFORE)
         if cost is not None and cost > NOISE:

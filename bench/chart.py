@@ -1,4 +1,4 @@
-"""Draws costs as bars in SVG, for pages with a light or a dark background."""
+"""Draws relative costs as an SVG bar chart that works on light and dark backgrounds."""
 
 from collections.abc import Sequence
 from html import escape
@@ -9,19 +9,20 @@ _BARS = 255
 _LINE = 20
 _MARGIN = 8
 _COST_MAX = 6
-"""Longer bars are cut, or the others would be too short to compare."""
+"""Longer bars are clipped, so that the others stay long enough to compare."""
 _GREY = "#7c858e"
 _BETTER = "#14998f"
 _WORSE = "#d9822b"
 
 
 def chart(costs: Sequence[tuple[str, float]]) -> str:
-    """Return a bar for each label and cost. A cost is a multiple of the peer's, which is a line."""
+    """Return an SVG with a bar for each cost. Costs are relative to the peer, which is drawn as a line."""
     unit = _BARS / min(_COST_MAX, max([1.0, *(cost for _, cost in costs)]))
     height = _LINE * (len(costs) + 1) + 4
     peer = _LABELS + unit
     bars = [_bar(label, cost, unit, _LINE * number) for number, (label, cost) in enumerate(costs, 1)]
     box = f"0 {-_MARGIN} {_WIDTH + _MARGIN} {height + 2 * _MARGIN}"
+
     lines = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="{box}" width="{_WIDTH}" '
         f'font-family="system-ui, sans-serif" font-size="12.5" fill="{_GREY}">',

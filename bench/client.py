@@ -1,4 +1,4 @@
-"""A minimal blocking client, with little overhead of its own in measurements."""
+"""A minimal blocking client that adds little overhead to measurements."""
 
 import socket
 from collections.abc import Sequence
@@ -23,14 +23,14 @@ class BlockingClient:
         """Send a request without waiting. Call `answer` to read the response."""
         if self._connection.versions is None:
             self._socket.sendall(self._connection.encode_api_versions_request())
-            self._until(OPENED)
+            self._receive_until(OPENED)
         self._socket.sendall(self._connection.request(request, "asked"))
 
     def answer(self) -> Any:
-        return self._until("asked")
+        return self._receive_until("asked")
 
     def exchange(self, frame: bytes) -> bytes:
-        """Send a frame, including its size, and return the response frame without its size."""
+        """Send a size-prefixed frame, and return the response frame without its size prefix."""
         return self.exchange_all([frame])[0]
 
     def exchange_all(self, frames: Sequence[bytes]) -> list[bytes]:
@@ -41,13 +41,13 @@ class BlockingClient:
     def close(self) -> None:
         self._socket.close()
 
-    def _until(self, token: object) -> Any:
+    def _receive_until(self, token: object) -> Any:
         while True:
-            for received in self._connection.receive(self._some()):
+            for received in self._connection.receive(self._receive_some()):
                 if received.token == token:
                     return received.response
 
-    def _some(self) -> bytes:
+    def _receive_some(self) -> bytes:
         data = self._socket.recv(1 << 20)
         if not data:
             raise ConnectionError("the node closed the connection")

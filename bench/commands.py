@@ -13,10 +13,11 @@ def command_environment() -> dict[str, str]:
 
 
 def run_command(*arguments: str) -> tuple[float, float]:
-    """Run a command of Ottla. Return its duration in seconds, and its peak memory in MB."""
-    # A child inherits the peak memory of its parent, so a small parent measures it.
+    """Run an Ottla command, and return its duration in seconds and its peak memory in MB."""
+    # A child inherits its parent's peak memory, so measure from a small intermediate process.
     measure = "import resource, subprocess, sys; subprocess.check_call(sys.argv[1:])"
     measure += "; print(resource.getrusage(-1)[2])"
+
     began = time.perf_counter()
     output = subprocess.check_output(
         [sys.executable, "-c", measure, sys.executable, "-m", "ottla", *arguments], env=command_environment()

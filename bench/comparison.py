@@ -1,4 +1,4 @@
-"""Measure cases on all contenders alternately, so that disturbances of the machine affect all of them."""
+"""Runs cases on each contender in turn, so that background noise affects all of them equally."""
 
 import os
 import time
@@ -30,7 +30,7 @@ class Measurement(NamedTuple):
 
     @property
     def subject(self) -> str:
-        """The title of what is measured."""
+        """The title of the contender or library being measured."""
         is_old = isinstance(self.contender, Before)
         return self.contender.title if is_old else self.case.library or self.contender.title
 
@@ -42,7 +42,7 @@ class Measurement(NamedTuple):
 
 
 class _Result(NamedTuple):
-    """The figures of one measurement, and why they are unrepresentative, or ""."""
+    """One measurement's figures. `flaw` explains why they are unrepresentative, and is otherwise empty."""
 
     figures: Figures
     flaw: str
@@ -67,9 +67,9 @@ class Comparison:
         self.failed: dict[str, str] = {}
 
     def run(self, show_progress: Callable[[str], None]) -> None:
-        """Run all measurements, and leave the contenders to the caller, which must close them.
+        """Run all measurements. The caller is responsible for closing the contenders afterwards.
 
-        A case that fails on a contender is not repeated there.
+        A case that fails on a contender isn't repeated on that contender.
         """
         try:
             for number, measurement in enumerate(self.measurements, 1):
@@ -92,6 +92,7 @@ class Comparison:
         for other in self._contenders:
             if case.alone and other is not contender:
                 other.tidy()
+
         sources = str(contender.checkout / "src")
         try:
             with (
@@ -109,13 +110,15 @@ class Comparison:
             )
 
     def _figures(self, measurement: Measurement) -> Figures:
-        """Measure, and do it again if this is the first measurement and a short one.
+        """Run a measurement, and repeat it if it was the first one and finished quickly.
 
-        In a virtual machine, the first write to a page of memory is slow. That can triple a short result.
+        In a virtual machine, the first write to each memory page is slow, which can triple a short
+        measurement.
         """
         case, contender = measurement
         contender.used = self._used.setdefault(measurement, set())
         warm = partial(when_warm, partial(case.measure, contender), contender.used_pids, contender.scale)
+
         is_first = measurement.subject not in self._measured.get(case.title, {})
         began_s = time.monotonic()
         figures = warm(is_first=is_first)
@@ -127,9 +130,10 @@ class Comparison:
 
 
 def _summaries(figure: Figure, by: Mapping[str, Sequence[_Result]]) -> dict[str, Summary]:
-    """Summarize a peer's representative results. Without any, summarize all, and name the flaw.
+    """Summarize each contender's results for one figure.
 
-    Ottla's own results all count.
+    A peer's flawed results are dropped, unless all of them are flawed, in which case the summary notes the
+    flaw. Ottla's own results always count.
     """
     summaries = {}
     for title, measured in by.items():

@@ -1,4 +1,4 @@
-"""Servers to compare: Ottla and Apache Kafka. Each contender starts new nodes or shares warm ones."""
+"""The servers to compare: Ottla and Apache Kafka. Each can start new nodes or share warm ones."""
 
 import shutil
 import subprocess
@@ -23,34 +23,35 @@ SETTINGS = {
     "group.initial.rebalance.delay.ms": "1000",
     "log.segment.delete.delay.ms": "100",
 }
-"""Shorter delays than Kafka's defaults, for rebalances and for the deletion of files."""
+"""Shorter delays than Kafka's defaults, for rebalances and file deletion."""
 SERVER_FLAGS = (
     "-Xms1G -Xmx1G -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 "
     "-XX:+ExplicitGCInvokesConcurrent -Djava.awt.headless=true"
 )
-"""JVM flags of kafka-server-start.sh, without the redundant `-server`."""
+"""The JVM flags from kafka-server-start.sh, without the redundant `-server`."""
 _OVERRIDE_TEST_FLAGS = (
     "-XX:TieredStopAtLevel=4 -XX:-UseSerialGC -XX:+BytecodeVerificationRemote -Dauthorizer.log.level=INFO"
 )
-"""Revert the JVM flags with which tests shorten the start of Apache Kafka, and log each permitted request."""
+"""Undoes the JVM flags that the tests use to speed up Apache Kafka's startup, and logs each authorized
+request."""
 _SOCKET_BUFFERS = (
     "socket.send.buffer.bytes",
     "socket.receive.buffer.bytes",
     "replica.socket.receive.buffer.bytes",
 )
-"""With -1, the kernel chooses their sizes, as it does for Ottla."""
+"""Setting these to -1 lets the kernel choose the buffer sizes, as it does for Ottla."""
 _DEFAULTS: Mapping[str, str] = MappingProxyType({})
 _ALL_NODE_IDS = range(1_000)
 _Value = TypeVar("_Value")
 
 
 class Contender:
-    """Ottla, and base class of the other contenders."""
+    """The Ottla contender, which is also the base class for the others."""
 
     title = "Ottla"
     apache = False
     checkout = ROOT
-    """The source of every part of Ottla that a measurement starts."""
+    """The source tree from which measurements run Ottla's nodes, clients and tools."""
     warm_up_cpu_s = 0.3
     environment: Mapping[str, str] = MappingProxyType({})
     best_settings: Mapping[str, str] = MappingProxyType({})
@@ -68,11 +69,11 @@ class Contender:
 
     @classmethod
     def prepare(cls) -> str | None:
-        """Build what the contender needs. Returns the reason if it can't run on this machine."""
+        """Build what the contender needs. Return the reason if it can't run on this machine."""
         return None
 
     def new(self, count: int = 1, settings: Mapping[str, str] = _DEFAULTS, *, controllers: int = 0) -> Nodes:
-        """Return `count` formatted brokers that are not started yet. Without `controllers`, they are both."""
+        """Return `count` formatted, unstarted brokers. Without `controllers`, they are combined nodes."""
         replicas = {
             "offsets.topic.replication.factor": str(min(count, 3)),
             "transaction.state.log.replication.factor": str(min(count, 3)),
@@ -86,13 +87,14 @@ class Contender:
             apache=_ALL_NODE_IDS if self.apache else (),
             properties={**SETTINGS, **self.best_settings, **replicas, **settings},
         )
+
         for node in cluster.nodes.values():
             cluster.format(node)
             node.environment |= self.environment
         return Nodes(cluster.nodes_with("broker"), cluster.nodes_with("controller") if controllers else ())
 
     def unformatted(self) -> Nodes:
-        """Return a node that formats its empty data directory at its first start."""
+        """Return a node that formats its empty data directory on first startup."""
         return Nodes([OttlaNode(self._next_directory())])
 
     def shared(self, count: int = 1, settings: Mapping[str, str] = _DEFAULTS) -> Nodes:
@@ -106,7 +108,7 @@ class Contender:
         return self._shared[key]
 
     def enter_once(self, name: str, setup: AbstractContextManager[_Value]) -> _Value:
-        """Enter a slow set-up in the first call with this name. Repetitions share it until `tidy`."""
+        """Enter a slow context manager on the first call with `name`, and reuse its value until `tidy`."""
         if name not in self._entered:
             self._entered[name] = self._exits.enter_context(setup)
             self._exits.callback(self._entered.pop, name)
@@ -114,16 +116,17 @@ class Contender:
         return value
 
     def used_pids(self) -> list[int]:
-        """Return the processes that must be warm. An idle JVM of another case may compile at any time."""
+        """Return the processes that must be warm, ignoring other cases' JVMs, which may compile anytime."""
         return [pid for nodes in self.used for pid in nodes.pids()]
 
     def tidy(self) -> None:
-        """Remove all nodes except a warm JVM with default settings, whose warm-up would take long again."""
+        """Remove all nodes, except for a warm JVM with default settings, which is slow to warm up again."""
         self._exits.close()
         kept = self._shared.pop((1, str(_DEFAULTS)), None) if self.apache else None
         for nodes in self._shared.values():
             nodes.kill()
         self._shared = {(1, str(_DEFAULTS)): kept} if kept else {}
+
         for path in self._directory.glob("*"):
             if not (kept and kept.each[0].directory.is_relative_to(path)):
                 shutil.rmtree(path, ignore_errors=True)
@@ -144,7 +147,7 @@ class Contender:
     def _warm_up(self, nodes: Nodes) -> None:
         """Send small requests until the nodes have used `warm_up_cpu_s`.
 
-        This is only a head start: `when_warm` completes it for each measurement.
+        This is only a head start: `when_warm` finishes the warm-up for each measurement.
         """
         with nodes.topic() as topic:
             nodes.append(topic, 100)
@@ -162,7 +165,7 @@ class ApacheKafka(Contender):
     best_settings = MappingProxyType(dict.fromkeys(_SOCKET_BUFFERS, "-1"))
 
     def unformatted(self) -> Nodes:
-        """Return a formatted node, as Apache Kafka is formatted by a separate command."""
+        """Return a formatted node, because Apache Kafka can only be formatted by a separate command."""
         return self.new()
 
     @classmethod

@@ -3,7 +3,7 @@
     python -m bench.event_time           how many records each library counts
     python -m bench.event_time --cost    the CPU time of merging by timestamp, also with one hot key
 
-The records of each input partition are in the order of their timestamps.
+Within each input partition, the records are in timestamp order.
 """
 
 import argparse
@@ -32,16 +32,17 @@ class _Backlog(NamedTuple):
     """An hour of records."""
 
     records: Sequence[int]
-    """For each partition."""
+    """The number of records in each partition."""
     wards: int
 
     def write(self, bootstrap: str) -> str:
-        """Return the name of a new topic with the records."""
+        """Write the records to a new topic, and return the topic's name."""
         name = f"doses-{uuid4().hex}"
         start_ms = int(time.time() * 1000) - _HOUR_MS
         with Admin(bootstrap_servers=bootstrap) as admin, Producer(bootstrap_servers=bootstrap) as producer:
             admin.create_topic(name, len(self.records))
             admin.create_topic(f"{name}-out", 1)
+
             for partition, count in enumerate(self.records):
                 for number in range(count):
                     time_ms = start_ms + number * _HOUR_MS // count
@@ -51,12 +52,14 @@ class _Backlog(NamedTuple):
 
 
 def _is_processed(offsets: OffsetReader, topics: Sequence[str]) -> bool:
-    """Return whether the application has committed the end of each partition, or its last marker."""
-    known = offsets.list_topics(timeout=60).topics
-    return all(topic in known for topic in topics) and all(
+    """Return whether the application has committed up to each partition's end, or its last marker."""
+    metadata = offsets.list_topics(timeout=60).topics
+    return all(topic in metadata for topic in topics) and all(
         max(0, partition.offset) >= offsets.get_watermark_offsets(partition, 60)[1] - (topic != topics[0])
         for topic in topics
-        for partition in offsets.committed([TopicPartition(topic, at) for at in known[topic].partitions], 60)
+        for partition in offsets.committed(
+            [TopicPartition(topic, index) for index in metadata[topic].partitions], 60
+        )
     )
 
 
@@ -69,6 +72,7 @@ def _run(bootstrap: str, library: str, step: str, backlog: _Backlog) -> tuple[in
         wait_until(lambda: _is_processed(offsets, topics), timeout_s=600, interval_s=0.5)
         cpu_s = time.clock_gettime(~pid << 3 | 2)
     offsets.close()
+
     counts = {}
     results = Topic(f"{name}-out", value=int)
     with Consumer(results, bootstrap_servers=bootstrap) as consumer:
@@ -80,17 +84,19 @@ def _run(bootstrap: str, library: str, step: str, backlog: _Backlog) -> tuple[in
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--cost", action="store_true", help="measure CPU time instead")
+
     with broker() as node:
         if not parser.parse_args().cost:
             for library in (_OTTLA, _NOT_WAITING, _JAVA):
                 counted, _ = _run(node.bootstrap, library, "wards", _Backlog([1_800] * 4, wards=10))
                 print(f"{library}: {counted:,} of 7,200 records are counted", flush=True)
             return
+
         for title, backlog in {
             "Even partitions": _Backlog([100_000] * 4, wards=100),
             "Skewed partitions and one hot key": _Backlog([300_000, 90_000, 9_000, 1_000], wards=1),
         }.items():
-            # With this grace period no record is dropped, so both runs do the same work.
+            # The grace period keeps records from being dropped, so both runs do the same work.
             _, merged_s = _run(node.bootstrap, _OTTLA, "wards-with-grace", backlog)
             _, plain_s = _run(node.bootstrap, _NOT_WAITING, "wards-with-grace", backlog)
             ratio = merged_s / plain_s

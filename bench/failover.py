@@ -1,10 +1,10 @@
 """Measure how long each failure interrupts applications: `python -m bench.failover`.
 
-Three controllers and three brokers have the settings for production. A result is the longest time in which no
-record of one partition gets from a producer to a consumer, while the failure lasts. Failures of power,
-networks and disks need root, iproute2, nftables and xfsprogs.
+The cluster has three controllers and three brokers with production settings. Each result is the longest time
+during the failure in which a partition delivers no records from a producer to a consumer. Power, network and
+disk failures require root, iproute2, nftables and xfsprogs.
 
-docs/operations/high-availability.md has the results.
+The results are published in docs/operations/high-availability.md.
 """
 
 import argparse
@@ -32,11 +32,11 @@ class Case(NamedTuple):
     failure: Callable[[Deployment], AbstractContextManager[None]]
     needs_machines: bool = False
     watch_s: float = 3
-    """The time within which the failure begins to interrupt clients, if it does."""
+    """How long to watch for the failure to start interrupting clients."""
 
 
 class Result(NamedTuple):
-    """One run of a case."""
+    """The outcome of one run of a case."""
 
     pauses_s: dict[str, float]
     """The longest pause, by client library."""
@@ -69,6 +69,7 @@ def main() -> None:
     parser.add_argument("--runs", type=int, default=1, help="how often each failure occurs")
     parser.add_argument("--only", choices=_APACHE_NODES, help="measure only Ottla, or only Apache Kafka")
     options = parser.parse_args()
+
     if unknown := set(options.cases) - set(CASES):
         parser.error(f"unknown cases: {', '.join(sorted(unknown))}")
     cases = [CASES[name] for name in options.cases or CASES]
@@ -77,6 +78,7 @@ def main() -> None:
         parser.error(f"{reason}. These cases can run: {possible}")
     if options.only != "ottla" and (reason := ApacheKafka.prepare()):
         parser.error(f"Apache Kafka can't run: {reason}. To leave it out, add `--only ottla`")
+
     for server in [options.only] if options.only else _APACHE_NODES:
         _report(server, cases, options.runs)
 

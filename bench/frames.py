@@ -38,7 +38,7 @@ def produce_frame(
     producer_id: int = -1,
     key: bytes | None = None,
 ) -> bytes:
-    """Return a Produce frame with one record. Its timestamp is current, as retention deletes old records."""
+    """Return a Produce frame with one record, timestamped now so that retention doesn't delete it."""
     value = bytes(value_bytes - _OVERHEAD if value_bytes >= MIB else value_bytes)
     records = [Record(0, int(time.time() * 1_000), key, value)]
     first = -1 if producer_id < 0 else 0
@@ -72,7 +72,7 @@ def fetch_frame(topic: str) -> bytes:
 
 
 def commit_frame(group: str) -> bytes:
-    """Return an OffsetCommit frame of a consumer without membership. Group and topic have the same name."""
+    """Return an OffsetCommit frame from a non-member, for the topic that has the group's name."""
     partition = OffsetCommitRequestPartition(partition_index=0, committed_offset=1)
     topics = [OffsetCommitRequestTopic(name=group, partitions=[partition])]
     return _frame(OffsetCommitRequest(group_id=group, generation_id_or_member_epoch=-1, topics=topics))

@@ -1,11 +1,11 @@
-"""One consumer passes JSON records as objects to a handler, in a process of its own.
+"""A consumer process that decodes JSON records into objects and passes them to a handler.
 
 Run as `python -m bench.handlers LIBRARY STYLE BOOTSTRAP TOPIC COUNT DATABASE`. STYLE is `async`, `blocking`,
 `loop` or `batches`. The last two receive a list of records. The handler runs one INSERT per record, or one
 per list with `batches`. DATABASE is a PostgreSQL connection string. If it is empty, the handler only counts.
-The output is that of `bench.python_client`.
+The output format is the same as for `bench.python_client`.
 
-Each consumer is the only member of a new group, and commits only offsets of records that are handled.
+Each consumer is the only member of a new group, and commits offsets only after handling their records.
 """
 
 import asyncio
@@ -45,7 +45,7 @@ class _Handlers:
         self._cpu_before_s = self._first_s = 0.0
 
     def start(self) -> None:
-        """Start to count CPU time. Call it after the imports of the library."""
+        """Start counting CPU time. Call this after importing the library."""
         self._cpu_before_s = time.process_time()
 
     async def start_async(self) -> None:
@@ -74,7 +74,7 @@ class _Handlers:
         self._count(len(values))
 
     def _count(self, handled: int) -> None:
-        """The elapsed time starts at the first record, because a group may take a second to form."""
+        """Count handled records. Timing starts at the first, because the group may take a second to form."""
         self._first_s = self._first_s or time.perf_counter()
         self._left -= handled
         if not self._left:
@@ -98,6 +98,7 @@ def _ottla(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> None:
 
     if style == "async":
         asyncio.run(run())
+
     handlers.start()
     with blocking.Consumer(readings, bootstrap_servers=bootstrap, group_id=_GROUP) as consumer:
         if style == "blocking":
@@ -125,6 +126,7 @@ def _confluent_batches(bootstrap: str, topic: str) -> Iterator[list[Reading]]:
     }
     consumer: Any = confluent_kafka.Consumer({"bootstrap.servers": bootstrap, **settings})
     consumer.subscribe([topic])
+
     while True:
         if messages := consumer.consume(BATCH_SIZE, 1):
             yield [_decode(message.value()) for message in messages]
@@ -140,6 +142,7 @@ def _confluent(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> N
 
     if style == "async":
         asyncio.run(run())
+
     handlers.start()
     for values in _confluent_batches(bootstrap, topic):
         if style == "batches":
@@ -149,7 +152,10 @@ def _confluent(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> N
 
 
 def _faststream(style: str, bootstrap: str, topic: str, handlers: _Handlers) -> None:
-    """Run without logs and dependency injection. Its own policies commit each record, or too early."""
+    """Run FastStream without logging or dependency injection.
+
+    We commit manually, because its built-in policies either commit after every record or commit too early.
+    """
     from faststream import AckPolicy
     from faststream.confluent import KafkaBroker
 

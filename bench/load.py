@@ -1,4 +1,4 @@
-"""Run the native load generator and relate its results to the CPU time of the nodes."""
+"""Runs the native load generator, and relates its results to the nodes' CPU time."""
 
 import subprocess
 import tempfile
@@ -24,9 +24,11 @@ def load(nodes: Nodes, frame: bytes, connections: int, in_flight: int, seconds: 
         before = nodes.cpu_s
         completed = subprocess.run([*map(str, command)], capture_output=True, text=True, check=True)
         cpu_s = nodes.cpu_s - before
+
     requests, took_s, p50_us, p99_us, p999_us, received = map(float, completed.stdout.split())
     if not requests:
         raise TimeoutError(f"no response within {took_s:g} s")
+
     megabytes = (requests * len(frame) + received) / 1e6
     return {
         CPU_PER_REQUEST: cpu_s / requests * 1e6,

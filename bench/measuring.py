@@ -36,11 +36,12 @@ def measure(
 ) -> Results:
     """Measure all sections. After each section, print its table and write the results to the file `keep`.
 
-    `before` is a checkout of Ottla to compare with.
+    `before` is an earlier checkout of Ottla to compare against.
     """
     began_s = time.monotonic()
     build()
     raise_open_files_limit()  # the load generator inherits it, and opens thousands of connections
+
     with tempfile.TemporaryDirectory(prefix="bench-") as name, ExitStack() as stack:
         directory = Path(name)
         results = Results(
@@ -50,21 +51,24 @@ def measure(
             repetitions=repetitions,
             absent=absent_peers(),
         )
+
         present = [kind(directory / kind.title, scale) for kind in BOTH if kind.title not in results.absent]
         if before is not None:
             present.insert(1, Before(directory / "before", scale, before))
         for contender in present:
             stack.callback(contender.close)
+
         for section, cases in sections.items():
             possible = [case for case in cases if not {case.library, case.needs} & results.absent.keys()]
             _section(section, possible, present, results)
             results.duration_s = time.monotonic() - began_s
             results.write(keep)
+
     return results
 
 
 def absent_peers() -> dict[str, str]:
-    """Return why peers can't run on this machine, by title."""
+    """Return the reason why each unavailable peer can't run on this machine, by title."""
     absent = {kind.title: reason for kind in BOTH if (reason := kind.prepare())}
     if not (FRAMEWORKS / "frameworks").exists():
         absent[QUIX] = absent[FASTSTREAM] = "it is not installed: run `make build/frameworks/frameworks`"
@@ -80,6 +84,7 @@ def _section(section: str, cases: Sequence[Case], contenders: Sequence[Contender
     comparison.run(_show_progress)
     for contender in contenders:
         contender.tidy()
+
     rows = comparison.rows(section)
     if rows:
         print(table(rows), end="\n\n", flush=True)
@@ -88,7 +93,7 @@ def _section(section: str, cases: Sequence[Case], contenders: Sequence[Contender
 
 
 def _show_progress(text: str) -> None:
-    """Replace the progress line of a terminal. A log gets a line with the time instead."""
+    """Update the progress line on a terminal, or print a timestamped line if stderr is redirected."""
     if sys.stderr.isatty():
         print(f"\r\x1b[K{text}", end="", file=sys.stderr, flush=True)
     elif text:

@@ -1,4 +1,4 @@
-"""Running nodes, with their CPU time and memory as reported by the kernel."""
+"""Controls running nodes, and reads their CPU time and memory usage from the kernel."""
 
 import signal
 import time
@@ -26,7 +26,7 @@ from ottla.protocol.wire.messages.find_coordinator_request import FindCoordinato
 
 TIMEOUT_S = 120
 POLL_S = 0.002
-"""Pause between two checks of a condition. Short, because it is part of measured times."""
+"""The polling interval. It is short because it adds to the measured times."""
 
 ROOT = Path(__file__).parent.parent
 _NO_CONFIGS: Mapping[str, str] = {}
@@ -35,10 +35,10 @@ _names = count()
 
 
 class Nodes:
-    """The nodes of a cluster. As a context manager, it kills them at the end of the block."""
+    """A cluster's nodes. When used as a context manager, it kills them on exit."""
 
     def __init__(self, each: Sequence[OttlaNode], controllers: Sequence[OttlaNode] = ()) -> None:
-        """`each` has the brokers, and `controllers` the nodes that are only controllers."""
+        """`each` lists the brokers, and `controllers` lists the dedicated controllers."""
         self.each = each
         self.controllers = controllers
         self.port = each[0].port
@@ -55,13 +55,13 @@ class Nodes:
         for node in (*self.controllers, *self.each):
             node.launch()
         for node in self.each:
-            wait_until(partial(_accepts, node), timeout_s=TIMEOUT_S, interval_s=POLL_S)
+            wait_until(partial(_accepts_connections, node), timeout_s=TIMEOUT_S, interval_s=POLL_S)
 
     def stop(self) -> None:
-        """Shut down all nodes cleanly. The timeout is long, as a node may have to close ten thousand logs."""
+        """Shut down all nodes cleanly. The timeout is long, since a node may have 10,000 logs to close."""
         for node in self.each:
             node.send(signal.SIGTERM)
-            wait_until(partial(_ended, node), timeout_s=_CLOSING_S, interval_s=POLL_S)
+            wait_until(partial(_has_exited, node), timeout_s=_CLOSING_S, interval_s=POLL_S)
         self.kill()
 
     def kill(self) -> None:
@@ -70,11 +70,11 @@ class Nodes:
 
     @property
     def cpu_s(self) -> float:
-        """User and system time of all nodes so far, in seconds."""
+        """The total user and system time that the nodes have used, in seconds."""
         return sum(map(cpu_s, (*self.each, *self.controllers)))
 
     def timed(self, work: Callable[[], object]) -> Figures:
-        """Return the time that `work` takes, and the CPU time of the nodes meanwhile."""
+        """Run `work`, and return the elapsed time and the CPU time that the nodes used meanwhile."""
         before = self.cpu_s
         began = time.perf_counter()
         work()
@@ -94,18 +94,19 @@ class Nodes:
         *,
         replicas: int | None = None,
     ) -> None:
-        """Create all topics in one request. By default each node has a replica of each partition."""
+        """Create all topics in one request. By default, every node replicates every partition."""
         pairs = [CreatableTopicConfig(name=name, value=value) for name, value in configs.items()]
         topics = [self._topic(name, partitions, pairs, replicas) for name in names]
         with closing(self.client()) as client:
             response = client.ask(CreateTopicsRequest(topics=topics, timeout_ms=120_000))
+
         errors = [topic.error_message for topic in response.topics if topic.error_code]
         if errors:
             raise RuntimeError(f"the topics could not be created: {errors[0]}")
 
     @contextmanager
     def topic(self, partitions: int = 1, configs: Mapping[str, str] = _NO_CONFIGS) -> Iterator[str]:
-        """Create a topic, and delete it afterwards, which frees its pages in the page cache."""
+        """Create a temporary topic. Deleting it afterwards frees its share of the page cache."""
         name = f"bench-{next(_names)}"
         self.create([name], partitions, configs)
         yield name
@@ -113,7 +114,7 @@ class Nodes:
             client.ask(DeleteTopicsRequest(topics=[DeleteTopicState(name=name)], timeout_ms=60_000))
 
     def append(self, topic: str, size: int, acks: int = 1) -> None:
-        """Append one record. Retry until the topic has a leader."""
+        """Append one record, retrying until the topic has a leader."""
         frame = produce_frame(topic, size, acks)
         with closing(self.client()) as client:
             wait_until(
@@ -121,7 +122,7 @@ class Nodes:
             )
 
     def commit(self, group: str) -> None:
-        """Commit one offset. Retry until the group has a coordinator."""
+        """Commit one offset, retrying until the group has a coordinator."""
 
         def committed() -> bool:
             client.ask(FindCoordinatorRequest(coordinator_keys=[group]))
@@ -136,9 +137,10 @@ class Nodes:
     def _topic(
         self, name: str, partitions: int, configs: list[CreatableTopicConfig], replicas: int | None
     ) -> CreatableTopic:
-        """Place the replicas. Leaders rotate; the node at `port` leads the first partition."""
+        """Build a topic whose leaders rotate across the nodes, starting with the node at `port`."""
         if len(self.each) == 1:
             return CreatableTopic(name=name, num_partitions=partitions, replication_factor=1, configs=configs)
+
         ids = range(1, len(self.each) + 1)
         assignments = [
             CreatableReplicaAssignment(
@@ -153,22 +155,22 @@ class Nodes:
 
 
 def cpu_s(node: OttlaNode) -> float:
-    """Return the user and system time of a node so far. The clock id is that of clock_getcpuclockid(3)."""
+    """Return a node's user and system time, using the clock id that clock_getcpuclockid(3) would."""
     return 0.0 if node.process is None else time.clock_gettime(~node.process.pid << 3 | 2)
 
 
 def memory_mb(pids: Sequence[int], kind: str) -> float:
-    """Return the resident memory. `Pss` divides shared pages among the processes that share them."""
+    """Return the processes' resident memory. `Pss` splits shared pages among their users."""
     lines = [line for pid in pids for line in Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines()]
     return sum(int(line.split()[1]) for line in lines if line.startswith(f"{kind}:")) * 1024 / 1e6
 
 
-def _ended(node: OttlaNode) -> bool:
+def _has_exited(node: OttlaNode) -> bool:
     return node.process is None or node.process.poll() is not None
 
 
-def _accepts(node: OttlaNode) -> bool:
-    if _ended(node):
+def _accepts_connections(node: OttlaNode) -> bool:
+    if _has_exited(node):
         raise RuntimeError(f"the node ended: {node.output.read_text()[-500:]}")
     try:
         BlockingClient(node.port).close()

@@ -1,4 +1,4 @@
-"""Clusters of Ottla and of Apache Kafka with the settings for production."""
+"""Ottla and Apache Kafka clusters with production settings."""
 
 import asyncio
 from collections.abc import Callable, Iterator, Mapping
@@ -21,36 +21,37 @@ _NEVER = 2**63 - 1
 
 @dataclass(frozen=True)
 class ProductionCluster:
-    """Three controllers and three brokers with TLS, SCRAM and ACLs, and the settings of their clients."""
+    """Three controllers and three brokers with TLS, SCRAM and ACLs, plus matching client settings."""
 
     nodes: Nodes
     certificates: Certificates
 
     @property
     def administrator(self) -> dict[str, Any]:
-        """The arguments of Ottla's client for a super user."""
+        """Ottla client arguments for a super user."""
         return production.administrator(f"127.0.0.1:{self.nodes.each[0].controller_port}", self.certificates)
 
     @property
     def application(self) -> dict[str, Any]:
-        """The arguments of Ottla's client for a user with ACLs."""
+        """Ottla client arguments for an application user, who is subject to ACLs."""
         return production.application(self.nodes.bootstrap, self.certificates)
 
     @property
     def librdkafka(self) -> dict[str, Any]:
-        """The settings of librdkafka for the same user."""
+        """librdkafka settings for the application user."""
         return production.for_librdkafka(self.application) | {"log_level": 0}
 
 
 @contextmanager
 def production_cluster(contender: Contender, topics: Mapping[str, int]) -> Iterator[ProductionCluster]:
-    """Start a cluster. `topics` has the number of partitions of each topic to create."""
+    """Start a cluster and create `topics`, which maps each name to its partition count."""
     with contender.new(3, controllers=3) as nodes:
         cluster = ProductionCluster(nodes, create_certificates(nodes.each[0].directory))
         for node in nodes.controllers:
             production.configure(node, cluster.certificates, {})
         for node in nodes.each:
             production.configure(node, cluster.certificates, {"listeners": production.broker_listeners(node)})
+
         nodes.start()
         for node in nodes.each:
             node.wait_until_started(TIMEOUT_S)
@@ -66,14 +67,14 @@ async def _create_user_and_topics(cluster: ProductionCluster, topics: Mapping[st
 
 
 async def set_syncs(administrator: Mapping[str, Any], *, syncs: bool) -> None:
-    """Let all brokers sync each write before they acknowledge it, or restore Kafka's default."""
+    """Make all brokers fsync each write before acknowledging it, or restore Kafka's default."""
     async with client.Admin(**administrator) as admin:
         brokers = ConfigResource(ConfigResourceType.BROKER, "")
         await admin.alter_configs(brokers, {"log.flush.interval.messages": str(1 if syncs else _NEVER)}, [])
 
 
 def with_syncs(case: Case, nodes_of: Callable[[Contender], Nodes] = Contender.shared) -> Case:
-    """Return the same case with an fsync before each acknowledgement. `nodes_of` returns the case's nodes."""
+    """Return a variant of `case` that fsyncs before each ack, on the nodes that `nodes_of` returns."""
 
     def measure(contender: Contender) -> Figures:
         administrator = {"bootstrap_servers": nodes_of(contender).bootstrap}

@@ -13,8 +13,8 @@ class Pulse(Repeated):
     """Repeats an operation in a thread while the `with` block runs."""
 
     def __init__(self, beat: Callable[[], object]) -> None:
-        """`beat` performs the operation and returns when it is acknowledged."""
-        super().__init__(self._note, _PACE_S)
+        """`beat` must perform the operation and block until it is acknowledged."""
+        super().__init__(self._record_beat, _PACE_S)
         self._beat = beat
         self._beats: list[float] = []
 
@@ -29,6 +29,6 @@ class Pulse(Repeated):
         """Return the longest time between two acknowledgements after `moment`, in seconds."""
         return max(after - before for before, after in pairwise(self._beats) if after > moment)
 
-    def _note(self) -> None:
+    def _record_beat(self) -> None:
         self._beat()
         self._beats.append(time.monotonic())

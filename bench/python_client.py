@@ -1,8 +1,8 @@
-"""One Python client writes or reads records, in a process of its own.
+"""A Python client process that writes or reads records.
 
-Run as `python -m bench.python_client LIBRARY VERB BOOTSTRAP TOPIC COUNT`. VERB is `writes` or `reads`.
-The last line of the output has the elapsed seconds and the CPU seconds as JSON. Each client has the settings
-that made it fastest, and its default guarantee: Ottla's producer is idempotent, confluent-kafka's is not.
+Run as `python -m bench.python_client LIBRARY VERB BOOTSTRAP TOPIC COUNT`. VERB is `writes` or `reads`. The
+last line of output is a JSON list of the elapsed seconds and the CPU seconds. Each client uses its fastest
+settings, but keeps its default guarantee: Ottla's producer is idempotent, and confluent-kafka's isn't.
 """
 
 import asyncio
@@ -89,12 +89,15 @@ def confluent_producer(bootstrap: str, topic: str, *, is_idempotent: bool = Fals
 
     settings = {"queue.buffering.max.messages": 1_000_000, "enable.idempotence": is_idempotent}
     producer = Producer({"bootstrap.servers": bootstrap, **settings})
-    producer.list_topics(topic)  # otherwise it waits up to a second for the topic
+    producer.list_topics(topic)  # otherwise the producer waits up to a second for topic metadata
     return producer
 
 
 def confluent_consumer(bootstrap: str, topic: str) -> Any:
-    """Return a consumer that joins no group, like the others. By default, a full queue pauses it for 1 s."""
+    """Return a consumer that doesn't join a group, like the other libraries' consumers.
+
+    We lower the fetch queue backoff, because by default a full queue pauses the consumer for 1 s.
+    """
     from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
     settings = {"group.id": topic, "enable.auto.commit": False, "fetch.queue.backoff.ms": 5}
@@ -142,7 +145,7 @@ _MODULES = {
     "kafka-python": "kafka",
     "confluent-kafka": "confluent_kafka",
 }
-"""What to import before the measurement, if this is not the name of the library."""
+"""The module to import before measuring, where it differs from the library's name."""
 
 
 def print_times(work: Callable[[], Awaitable[None] | None]) -> None:

@@ -1,4 +1,4 @@
-"""The records of the benchmarks of applications: ten fields, with Spanish text."""
+"""Sample records for the application benchmarks, with ten fields and some Spanish text."""
 
 import json
 from dataclasses import dataclass
@@ -10,7 +10,7 @@ PULSE = 72
 
 @dataclass
 class Reading:
-    """The vital signs of a patient."""
+    """A patient's vital signs."""
 
     id: int
     patient: str
@@ -36,7 +36,7 @@ CREATE_TABLE = f"create table readings ({', '.join(map(' '.join, SQL_TYPES.items
 
 
 def reading(number: int) -> Reading:
-    """Return a reading of one of 1,000 patients. Consecutive numbers are in different wards."""
+    """Return a reading for one of 1,000 patients. Consecutive readings are from different wards."""
     return Reading(
         id=number,
         patient=f"patient-{number % 1_000}",

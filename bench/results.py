@@ -1,4 +1,4 @@
-"""Results of a benchmark run, with the machine and the command. All reports are made from them."""
+"""The results of a benchmark run, including its machine and command. All reports are built from these."""
 
 import json
 from collections.abc import Iterable, Iterator, Sequence
@@ -13,7 +13,7 @@ from bench.figures import LOOP_PAUSE, P99, P99_RISE, RESIDENT, RESTART, Figure
 OURS = "Ottla"
 KAFKA = "Apache Kafka"
 CONFLUENT = "confluent-kafka"
-"""Titles of contenders that others are compared with."""
+"""Titles of the contenders that serve as baselines for comparisons."""
 QUIX = "Quix Streams"
 FASTSTREAM = "FastStream"
 POSTGRES = "PostgreSQL"
@@ -26,7 +26,7 @@ _FURTHER_MAIN_FIGURES = {
     "back up 2 GB": (RESIDENT,),
     "restore 2 GB": (RESIDENT,),
 }
-"""The figures that reports show in addition to the first two, by the title of the case."""
+"""The figures that reports show in addition to the first two, by case title."""
 
 
 @dataclass(frozen=True)
@@ -38,7 +38,7 @@ class Summary:
     """Maximum deviation from the median, as a fraction of the median."""
     values: Sequence[float]
     flaw: str = ""
-    """Why the median shows less than the contender can do."""
+    """Why the median understates what the contender can do, or an empty string."""
 
     @classmethod
     def of(cls, values: Sequence[float], flaw: str = "") -> Self:
@@ -49,7 +49,7 @@ class Summary:
 
 @dataclass(frozen=True)
 class Row:
-    """One figure of one case, by the title of the contender."""
+    """One figure from one case. `by` maps each contender's title to its results."""
 
     section: str
     case: str
@@ -58,7 +58,7 @@ class Row:
 
     @property
     def peer(self) -> str:
-        """The title of what Ottla is compared with: the fastest other Python client, or Apache Kafka."""
+        """The title of the peer to compare Ottla with: the fastest other Python client, or Apache Kafka."""
         return CONFLUENT if CONFLUENT in self.by else KAFKA
 
     @property
@@ -71,11 +71,11 @@ class Row:
         return self.cost_beside(self.peer)
 
     def cost_beside(self, other: str) -> float | None:
-        """Return Ottla's cost for the same work as a multiple of another's, also if the figure is a rate."""
+        """Return Ottla's cost for the same work as a multiple of `other`'s, inverting rates as needed."""
         return self.ratio(other, OURS) if self.figure.more_is_better else self.ratio(OURS, other)
 
     def ratio(self, one: str, other: str) -> float | None:
-        """Return the median of `one` divided by that of `other`, or None if one is missing or flawed."""
+        """Return the ratio of the two contenders' medians, or None if either is missing or flawed."""
         if one not in self.by or other not in self.by or not self.by[other].median:
             return None
         if self.figure.is_condition or self.by[one].flaw or self.by[other].flaw:
@@ -110,7 +110,7 @@ class Results:
 
 
 def flaws_of(rows: Iterable[Row]) -> list[str]:
-    """Return one sentence for each case and contender whose figures have no ratio."""
+    """Return a sentence for each case and contender whose figures are too flawed for a ratio."""
     flaws = (
         f"{row.case}, {title}: {summary.flaw}"
         for row in rows
@@ -121,14 +121,14 @@ def flaws_of(rows: Iterable[Row]) -> list[str]:
 
 
 def titles_of(rows: Iterable[Row]) -> list[str]:
-    """Return the titles of all that these rows have figures for."""
+    """Return the titles of all contenders that appear in these rows."""
     return [*{title: None for row in rows for title in row.by}]
 
 
 def main_figures(rows: Iterable[Row]) -> Iterator[Row]:
-    """Yield the first two figures of each case, which are most important, and those that are always shown."""
+    """Yield each case's first two figures, which matter most, and any that are always shown."""
     for _, figures in groupby(rows, lambda row: row.case):
-        yield from (row for at, row in enumerate(figures) if at < 2 or row.is_always_shown)
+        yield from (row for position, row in enumerate(figures) if position < 2 or row.is_always_shown)
 
 
 def _row(figure: dict[str, Any], by: dict[str, Any], **rest: str) -> Row:

@@ -1,4 +1,4 @@
-"""All benchmark cases by section, in the order of execution."""
+"""All benchmark cases by section, in the order in which they run."""
 
 import re
 
@@ -86,9 +86,10 @@ WORKS = (
     ),
     ("back up 2 GB",),
 )
-"""The kinds of work that users ask about. The cases of one kind differ only in their set-up or size.
+"""The workloads that users ask about. The cases within a workload differ only in setup or size.
 
-A case with fsync and small requests is too slow to warm a JVM, so the same case without fsync runs before it.
+Cases with fsync and small requests are too slow to warm up a JVM, so each is preceded by the same case
+without fsync.
 """
 DEFAULT = frozenset(title for titles in WORKS for title in titles)
 
@@ -96,13 +97,15 @@ DEFAULT = frozenset(title for titles in WORKS for title in titles)
 def chosen(words: list[str], *, is_all: bool) -> dict[str, list[Case]]:
     """Return the cases whose title or section contains one of these words.
 
-    Without words, return the `DEFAULT` cases. `is_all` adds all other cases, and more Python clients.
+    If `words` is empty, return the `DEFAULT` cases. `is_all` adds all other cases, and more Python clients.
     """
 
     def is_chosen(section: str, case: Case) -> bool:
         if not is_all and case.library not in (None, OURS, KAFKA, CONFLUENT, FASTSTREAM, QUIX):
             return False
-        return _has(f"{section} {case.title}", words) if words else is_all or case.title in DEFAULT
+        return (
+            _contains_any_word(f"{section} {case.title}", words) if words else is_all or case.title in DEFAULT
+        )
 
     selected = {
         section: [case for case in cases if is_chosen(section, case)] for section, cases in SECTIONS.items()
@@ -110,5 +113,5 @@ def chosen(words: list[str], *, is_all: bool) -> dict[str, list[Case]]:
     return {section: cases for section, cases in selected.items() if cases}
 
 
-def _has(title: str, words: list[str]) -> bool:
+def _contains_any_word(title: str, words: list[str]) -> bool:
     return any(re.search(rf"(?<!\w){re.escape(word)}(?!\w)", title, re.IGNORECASE) for word in words)

@@ -1,4 +1,4 @@
-"""What one core and a cluster of three brokers can serve, computed from the CPU time of some cases."""
+"""Estimates the capacity of one core and of a three-broker cluster from measured CPU times."""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -7,11 +7,11 @@ from bench.figures import CPU_PER_COMMIT, CPU_PER_MB, CPU_PER_REQUEST, Figure
 from bench.results import OURS, Row
 
 _PER_SECOND = {CPU_PER_REQUEST: (1e6, "/s"), CPU_PER_MB: (1e3, "MB/s"), CPU_PER_COMMIT: (1e3, "/s")}
-"""The units of a figure in one second, and the unit of the rate."""
+"""For each figure, the number of its time units in a second, and the unit of the resulting rate."""
 _BUSY_CORES = 1.5
-"""Each of three brokers keeps half of its core for the failure of another broker."""
+"""Each of the three brokers keeps half a core in reserve, in case another broker fails."""
 _REPLICATION_COST = 4
-"""The factor for a write with three replicas: the leader sends it twice, and each follower writes it."""
+"""The cost multiplier for three replicas: the leader sends each write twice, and both followers append it."""
 
 
 class _Work(NamedTuple):
@@ -38,7 +38,7 @@ _WORK = (
 
 
 def capacities(rows: Iterable[Row]) -> list[tuple[str, str, str]]:
-    """Return each kind of work, with the rates of one core and of three brokers."""
+    """Return each workload's description, with the rates that one core and three brokers can sustain."""
     costs = {(row.case, row.figure): row.by[OURS].median for row in rows if OURS in row.by}
     return [
         (

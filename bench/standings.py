@@ -1,4 +1,4 @@
-"""Where Ottla stands beside its peers, in each kind of work."""
+"""Ranks Ottla against its peers for each workload."""
 
 from collections.abc import Iterable
 
@@ -6,13 +6,13 @@ from bench.results import Row, main_figures
 from bench.sections import WORKS
 
 NOISE = 1.1
-"""Smaller differences change their direction from run to run."""
+"""Smaller ratios are noise: they can favour either side from one run to the next."""
 
 
 def standings(rows: Iterable[Row]) -> list[Row]:
-    """Return one row for each kind of work that has a ratio: the main figure in which Ottla does worst.
+    """Return one row for each workload that has a ratio: the main figure where Ottla does worst.
 
-    The best kind of work is first.
+    The rows are sorted from best to worst.
     """
     compared = [row for row in main_figures(rows) if row.cost is not None]
     by_work = ([row for row in compared if row.case in titles] for titles in WORKS)

@@ -1,19 +1,24 @@
-"""One stream-processing application, in a process of its own. It runs until it is killed.
+"""A stream-processing application that runs in its own process until it is killed.
 
-Run as `python -m bench.stream_apps LIBRARY STEP BOOTSTRAP NAME DIRECTORY`. The application reads the
-topic NAME, whose keys and values are text, and writes the topic `NAME-out`. STEP is `map`, `count` (per
-key), `windows` (a count per key and minute), `join` (with the table `NAME-table`), or for Ottla and Java
-`latest` (a table with the latest value of each key), `cached` (`count` with a record cache of 10 MB)
-and `wards` (a count per value and minute, which needs a repartition).
+Run as `python -m bench.stream_apps LIBRARY STEP BOOTSTRAP NAME DIRECTORY`. The application reads the topic
+NAME, whose keys and values are strings, and writes to the topic `NAME-out`. STEP is one of:
 
-`StreamsApp.java` does the same with Kafka Streams in Java. All applications process each record exactly
-once. Other settings are those that made the library fastest.
+- `map`.
+- `count`: a count per key.
+- `windows`: a count per key and minute.
+- `join`: a join with the table `NAME-table`.
+- `means`: reads JSON (`bench.readings`), and writes the final mean pulse per ward and minute.
+- `defaults`: a count with each library's default settings.
+- `latest` (Ottla and Java only): a table of each key's latest value.
+- `cached` (Ottla and Java only): `count` with a 10 MB record cache.
+- `wards` (Ottla and Java only): a count per value and minute, which needs a repartition.
 
-The STEP `means` reads JSON (`bench.readings`), and writes the final mean pulse of each ward and minute.
+`StreamsApp.java` is the Kafka Streams equivalent. All applications process each record exactly once, and
+otherwise use the settings that made the library fastest.
 
-The exception is the STEP `defaults`, a count with the default settings of each library. Java and Quix Streams
-then process each record at least once, and Java has a record cache. Only their commit interval is changed,
-from 30 s and 5 s to 1 s, because progress is measured at commits.
+The exception is `defaults`, where Java and Quix Streams process each record at least once, and Java uses a
+record cache. We only lower their commit intervals, from 30 s and 5 s to 1 s, because progress is measured at
+commits.
 """
 
 import sys
@@ -31,8 +36,10 @@ def _ottla(step: str, bootstrap: str, name: str, directory: str, **settings: Any
     minute = timedelta(minutes=1)
     if step == "cached":
         settings["statestore_cache_max_bytes"] = 10_485_760
+
     app = App(name, bootstrap_servers=bootstrap, state_dir=directory, **settings)
     stream: Any = app.stream(Topic(name, key=str, value=Reading if step == "means" else str))
+
     match step:
         case "map":
             stream.map_values(_exclaim).to(Topic(f"{name}-out", key=str, value=str))
@@ -55,6 +62,7 @@ def _ottla(step: str, bootstrap: str, name: str, directory: str, **settings: Any
             stream.join(table, _both).to(Topic(f"{name}-out", key=str, value=str))
         case "latest":
             stream.to_table("latest").to(Topic(f"{name}-out", key=str, value=str))
+
     app.run()
 
 
@@ -80,6 +88,7 @@ def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
         commit_interval=1,
         **({} if step == "defaults" else tuning),
     )
+
     text = {"key_deserializer": "str", "value_deserializer": "json" if step == "means" else "str"}
     frame = app.dataframe(app.topic(name, **text))
     match step:
@@ -94,6 +103,7 @@ def _quix(step: str, bootstrap: str, name: str, directory: str) -> None:
             frame = windows.agg(mean=Mean("pulse")).final().apply(lambda window: window["mean"])
         case "join":
             frame = frame.join_asof(app.dataframe(app.topic(f"{name}-table", **text)), on_merge=_both)
+
     written = "str" if step in ("map", "join") else "json"
     frame.to_topic(app.topic(f"{name}-out", key_serializer="str", value_serializer=written))
     app.run()

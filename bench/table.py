@@ -12,13 +12,14 @@ _RATIO = 10
 
 
 def table(rows: Sequence[Row]) -> str:
-    """Return the table of one section."""
+    """Format one section as a table."""
     return "\n".join(_lines(rows, titles_of(rows)))
 
 
 def _lines(rows: Sequence[Row], titles: Sequence[str]) -> Iterator[str]:
     headings = "".join(f"{title:>{_CELL}}" for title in titles)
     yield f"{rows[0].section:{_CASE + _FIGURE}}{headings}{'of peer':>{_RATIO}}"
+
     case = ""
     for row in main_figures(rows):
         name = f"{row.figure.name}, {row.figure.unit}"

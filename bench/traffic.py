@@ -1,4 +1,4 @@
-"""Count the requests and bytes between the nodes of simulated clusters, at rest and in a failover."""
+"""Count the requests and bytes between the nodes of simulated clusters, at rest and during a failover."""
 
 import argparse
 import asyncio
@@ -17,27 +17,27 @@ from ottla.sim.pipe import SimPipe
 from ottla.sim.world import SimWorld
 
 REST_S = 2
-"""The interval of the brokers' heartbeats."""
+"""The broker heartbeat interval."""
 FAILOVER_S = 12
-"""Longer than the session of a broker."""
+"""Longer than a broker's session timeout."""
 _REPLICATION_FACTOR = 3
 _SETTLING_S = 3
 
 
 @dataclass
 class Traffic:
-    """The requests and bytes that each host has sent and received, by host and kind of request."""
+    """The requests and bytes that each host has sent and received, by host and request type."""
 
     requests: Counter[tuple[str, str]] = field(default_factory=Counter)
     size: Counter[tuple[str, str]] = field(default_factory=Counter)
 
 
 Averages = dict[str, tuple[float, float]]
-"""The requests and bytes of a node, by kind of request."""
+"""A node's average requests and bytes, by request type."""
 
 
 class _Tap:
-    """Counts what is written to the network. A response belongs to the latest request of its connection."""
+    """Counts network writes, attributing each response to the latest request on its connection."""
 
     def __init__(self) -> None:
         self.traffic = Traffic()
@@ -46,6 +46,7 @@ class _Tap:
     def on_write(self, pipe: SimPipe, data: bytes) -> None:
         assert pipe.peer is not None, "the pipe is connected"
         hosts = pipe.host, pipe.peer.host
+
         position = 0
         while not pipe.is_accepted and position < len(data):
             api = request_class(int.from_bytes(data[position + 4 : position + 6])).__name__
@@ -53,6 +54,7 @@ class _Tap:
             self._kinds[pipe] = self._kinds[pipe.peer] = kind
             self.traffic.requests.update((host, kind) for host in hosts)
             position += 4 + int.from_bytes(data[position : position + 4])
+
         for host in hosts:
             self.traffic.size[host, self._kinds[pipe]] += len(data)
 
@@ -64,7 +66,7 @@ class _Tap:
 
 
 def measure(brokers: int, replicas: int, partitions: int) -> dict[tuple[str, str], Averages]:
-    """Return the traffic of a broker and of the active controller, by phase and node.
+    """Return the traffic of an average broker and of the active controller, by phase and node.
 
     Each broker has about `replicas` replicas, and no client is connected.
     """
@@ -79,15 +81,18 @@ def measure(brokers: int, replicas: int, partitions: int) -> dict[tuple[str, str
         await _create_topics(members, brokers * replicas // (partitions * _REPLICATION_FACTOR), partitions)
         await asyncio.sleep(_SETTLING_S)
         at_rest = await tap.count(REST_S)
+
         victim, *survivors = members.brokers
         victim.kill()
         in_failover = await tap.count(FAILOVER_S)
+
         controller = find_holder(Role.ACTIVE, members)
         assert controller is not None, "no controller has failed"
         assert controller.running.replica is not None, "a controller has the metadata log"
         for topic in controller.running.replica.metadata.image.topics.sorted_by_name():
             for _, partition in topic.sorted_partitions():
                 assert victim.config.node_id not in partition.isr, "the failover is complete"
+
         for phase, traffic in (("at rest", at_rest), ("failover", in_failover)):
             results[phase, "broker"] = _averages(traffic, [machine.host for machine in survivors])
             results[phase, "controller"] = _averages(traffic, [controller.host])
@@ -97,7 +102,7 @@ def measure(brokers: int, replicas: int, partitions: int) -> dict[tuple[str, str
 
 
 async def _create_topics(members: Members, count: int, partitions: int) -> None:
-    """Use one request, because every broker fetches and applies each change of the metadata."""
+    """Create the topics in one request, because every broker fetches and applies each metadata change."""
     topics = [
         CreatableTopic(name=f"topic-{n}", num_partitions=partitions, replication_factor=_REPLICATION_FACTOR)
         for n in range(count)
@@ -119,14 +124,16 @@ def _averages(traffic: Traffic, hosts: list[str]) -> Averages:
 
 
 def main() -> None:
-    """Print a table for each size of cluster."""
+    """Print a table for each cluster size."""
     parser = argparse.ArgumentParser(prog="python -m bench.traffic", description=__doc__)
     parser.add_argument("brokers", type=int, nargs="*", default=[10, 30, 100], help="default: 10 30 100")
     parser.add_argument("--replicas", type=int, default=200, help="replicas per broker (default: 200)")
     parser.add_argument("--partitions", type=int, default=10, help="partitions per topic (default: 10)")
     options = parser.parse_args()
-    logging.disable(logging.WARNING)  # the nodes report the failed broker
+
+    logging.disable(logging.WARNING)  # silence the nodes' warnings about the failed broker
     gc.set_threshold(100_000)  # all nodes share one heap
+
     for brokers in options.brokers:
         print(
             f"{brokers} brokers: requests and bytes in {REST_S} s at rest, and {FAILOVER_S} s of a failover"

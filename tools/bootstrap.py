@@ -1,7 +1,7 @@
 """Runs `tools.environment` with a tested version of Python: `python3 -m tools.bootstrap ARGUMENTS`.
 
-A newer Python is not enough, because packages publish their wheels for it months after its release.
-This module and its imports must run on Python 3.9, which macOS has.
+The newest Python may not work, because packages can take months to publish wheels for a new release. This
+module and its imports must run on Python 3.9, which ships with macOS.
 """
 
 from __future__ import annotations
@@ -18,7 +18,8 @@ from tools.lock import locked
 from tools.progress import progress
 
 TESTED = "3.13 3.14 3.12 3.11"
-"""The versions in the order of preference, beginning with the image's. The Makefile reads this line."""
+"""The tested versions in order of preference, starting with the Docker image's. The Makefile parses this
+line."""
 VENV_IS_MISSING = (
     "This Python can't create virtual environments.\n"
     f"On Debian or Ubuntu: sudo apt install python3.{sys.version_info.minor}-venv"
@@ -39,7 +40,8 @@ build = (sys.implementation.name, sys.abiflags, sys.version_info.releaselevel)
 if build == ("cpython", "", "final") and "%d.%d" % sys.version_info[:2] in {_VERSIONS}:
     print(os.path.realpath(sys._base_executable))
 """
-"""Debian's Python lacks `ensurepip` without python3-venv, and free-threaded builds need other wheels."""
+"""Also rejects Debian's Python without python3-venv (no `ensurepip`), and free-threaded builds, which need
+different wheels."""
 
 
 def _probe(python: str | Path, program: str) -> str:
@@ -52,7 +54,10 @@ def _probe(python: str | Path, program: str) -> str:
 
 
 def _find_tested() -> str:
-    """Return the path of a tested Python, or an empty string. An active environment hides no other Python."""
+    """Return the path of a tested Python, or an empty string.
+
+    All of PATH is searched, so an active virtual environment can't hide another Python.
+    """
     names = ["python3", *(f"python{version}" for version in _VERSIONS), "python"]
     installed = [Path(directory, name) for name in names for directory in os.get_exec_path()]
     for python in (*installed, *_DOWNLOADS.glob("cpython-*/bin/python3")):
@@ -62,7 +67,7 @@ def _find_tested() -> str:
 
 
 def _download() -> None:
-    """Let uv download the image's version of Python. After a failure, the log has the reason."""
+    """Download the Docker image's Python version with uv. Failures are written to the log file."""
     print(f"No tested Python was found, so uv downloads Python {_VERSIONS[0]} into {_DOWNLOADS}.", flush=True)
     with _LOG.open("w") as log, TemporaryDirectory(dir="build") as venv, progress("Downloading Python"):
 
@@ -78,16 +83,18 @@ def _download() -> None:
 
 
 def _choose() -> str:
-    """Return the Python of a working `.venv`, or else a tested Python. Exits if there is none."""
+    """Return the Python from a working `.venv`, or else any tested Python. Exit if there is none."""
     if _probe(_VENV_PYTHON, _IS_SET_UP) or _probe(_VENV_PYTHON, _IS_TESTED):
         return os.path.realpath(_VENV_PYTHON)
     if python := _find_tested():
         return python
+
     if not find_spec("ensurepip"):
         sys.exit(VENV_IS_MISSING)
     with locked("python", "Waiting for another command that downloads Python"):
         if not _find_tested():
             _download()
+
     return _find_tested() or sys.exit(
         f"Python {_VERSIONS[0]} could not be downloaded. The reason is in {_LOG}.\n"
         f"Install Python {min(_VERSIONS)} to {max(_VERSIONS)}, from your package manager or python.org.\n"

@@ -1,7 +1,7 @@
-"""Compiles the modules of `ottla.compiled` with mypyc: `python -m tools.compile FOLDER [CACHE]`.
+"""Compiles the modules listed in `ottla.compiled` with mypyc: `python -m tools.compile FOLDER [CACHE]`.
 
-If the folder CACHE has the result for these sources and this Python, it is copied instead.
-Needs a C compiler, Python's header files and the dependency group `compile`.
+If the CACHE directory already contains a build for these sources and this Python, that build is copied
+instead. Compiling requires a C compiler, the Python headers and the `compile` dependency group.
 """
 
 import os
@@ -18,22 +18,23 @@ from ottla.compiled import MODULES, ROOT, build_name, source_of
 _C_FLAGS = (
     "-O2 -g0 -fno-semantic-interposition --param=max-inline-insns-auto=300 --param=inline-unit-growth=300"
 )
-"""The compiler must be allowed to inline small functions into loops."""
+"""Raises the inlining limits, so that the compiler can inline small functions into loops."""
 _MYPY_FLAGS = ["--config-file=", "--follow-imports=silent", "--no-site-packages", "--ignore-missing-imports"]
-"""The result must not depend on the packages that are installed."""
+"""Makes the build independent of which packages are installed."""
 
 
 def compile_into(folder: Path, cache: Path | None = None) -> None:
-    """Put the compiled modules into `folder`, unless they are there. Raises CalledProcessError."""
+    """Build the compiled modules in `folder`, unless they already exist. Raises CalledProcessError."""
     if (folder / build_name()).exists():
         return
     if cache and any((cache / build_name()).glob(f"*{sysconfig.get_config_var('EXT_SUFFIX')}")):
         shutil.copytree(cache / build_name(), folder / build_name())
         return
+
     folder.mkdir(parents=True, exist_ok=True)
     with TemporaryDirectory(dir=folder) as scratch:
         shutil.copytree(f"{ROOT}/ottla", f"{scratch}/ottla", ignore=shutil.ignore_patterns("__pycache__"))
-        target = folder / build_name(scratch)  # the sources may have changed since the test above
+        target = folder / build_name(scratch)  # the sources may have changed since the check above
         arguments = [*_MYPY_FLAGS, *(source_of(module, ".") for module in MODULES)]
         extensions = f"mypyc.build.mypycify({arguments}, group_name={target.name!r})"
         script = f"import mypyc.build, setuptools; setuptools.setup(packages=[], ext_modules={extensions})"
@@ -46,8 +47,9 @@ def compile_into(folder: Path, cache: Path | None = None) -> None:
             errors="replace",
             check=True,
         )
-        with suppress(OSError):  # another process was faster
-            Path(scratch, "result").rename(target)  # atomic, so that no program loads half of the modules
+
+        with suppress(OSError):  # another process finished first
+            Path(scratch, "result").rename(target)  # atomic, so that nothing can load a partial build
 
 
 if __name__ == "__main__":

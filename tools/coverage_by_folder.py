@@ -1,4 +1,4 @@
-"""Print the branch coverage of each folder of Ottla, from the data that `make coverage` has collected."""
+"""Print Ottla's branch coverage by directory, from the data that `make coverage` collected."""
 
 from collections import Counter
 from pathlib import Path
@@ -8,13 +8,14 @@ from coverage import Coverage
 
 _SOURCE: Final = Path(__file__).parents[1] / "src/ottla"
 _SPLIT: Final = (Path(), Path("server"), Path("server/core"), Path("client"), Path("protocol"))
-"""Folders whose subfolders get a row each."""
+"""The directories that are broken down into one row per subdirectory."""
 
 
 def main() -> None:
     coverage = Coverage()
     coverage.combine()
     coverage.save()
+
     branches = Counter[str]()
     taken = Counter[str]()
     for file in coverage.get_data().measured_files():
@@ -23,6 +24,7 @@ def main() -> None:
                 for row in (_folder(Path(file).relative_to(_SOURCE)), "all"):
                     branches[row] += total
                     taken[row] += covered
+
     print(f"{'Folder':28}{'Branches':>9}{'Missed':>8}{'Covered':>9}")
     for row in sorted(branches, key=lambda row: (row == "all", row)):
         print(f"{row:28}{branches[row]:9,}{branches[row] - taken[row]:8,}{taken[row] / branches[row]:9.0%}")

@@ -1,8 +1,8 @@
-"""Texts that are shown outside the repository: the package's description, and the release notes.
+"""Prepares text that is shown outside the repository: the package description and release notes.
 
-Relative links would be broken there. They point into the repository if `OTTLA_REPOSITORY` has its address,
-such as https://example.org/ottla/blob/v0.1.0. Otherwise they become plain text, and pictures are left out.
-`python -m tools.description VERSION` prints the release notes.
+Relative links would break there. If `OTTLA_REPOSITORY` is set to the repository's URL, such as
+https://example.org/ottla/blob/v0.1.0, they become absolute links. Otherwise, they become plain text and
+images are dropped. `python -m tools.description VERSION` prints the release notes.
 """
 
 import os
@@ -20,7 +20,7 @@ _INSTALLATION = (
 
 
 def with_absolute_links(markdown: str, repository: str) -> str:
-    """Return a page of the repository's root without relative links."""
+    """Rewrite the relative links in a Markdown page from the repository root."""
 
     def replace(link: re.Match[str]) -> str:
         if not repository:
@@ -32,7 +32,7 @@ def with_absolute_links(markdown: str, repository: str) -> str:
 
 
 def package_metadata(readme: str, repository: str) -> dict[str, Any]:
-    """Return the fields `readme` and `urls` of pyproject.toml."""
+    """Return the `readme` and `urls` fields for pyproject.toml."""
     published = _UNPUBLISHED.sub(_INSTALLATION, readme).replace("path/to/ottla", "ottla")
     text = with_absolute_links(published, repository)
     urls = {
@@ -44,12 +44,14 @@ def package_metadata(readme: str, repository: str) -> dict[str, Any]:
 
 
 def release_notes(changelog: str, version: str, repository: str) -> str:
-    """Return the section of a version. Exits if the changelog has none."""
+    """Return the changelog section for `version`. Exit if there isn't one."""
     _, heading, rest = changelog.partition(f"\n## {version}\n")
     if not heading:
         sys.exit(f"CHANGELOG.md has no heading `## {version}`.")
+
     section = rest.partition("\n## ")[0].strip()
-    unwrapped = re.sub(r"(?<=\S)\n(?![-|#\n]) *", " ", section)  # GitHub shows each line break of a release
+    # GitHub preserves line breaks in release notes.
+    unwrapped = re.sub(r"(?<=\S)\n(?![-|#\n]) *", " ", section)
     return with_absolute_links(unwrapped, repository)
 
 

@@ -1,6 +1,6 @@
 """Prepares a checkout for the Makefile: creates the virtual environment, installs packages and compiles.
 
-It needs only Python's standard library. Several commands may run it at the same time.
+This uses only the standard library, and is safe to run from several commands at once.
 """
 
 import argparse
@@ -33,16 +33,16 @@ _EXTRAS = {
     "integration": ["all", "rocksdb"],
     "frameworks": [*_PRODUCTS, "parquet", "postgres"],
 }
-"""The extras whose packages a dependency group needs. Ottla itself is not installed, but runs from src/."""
+"""The extras that each dependency group needs. Ottla itself runs from src/ instead of being installed."""
 _SOURCES = ("src", "examples/hospital")
 _VERSION = f"3.{sys.version_info.minor}"
 
 
 def install(group: str, venv: Path = _VENV, extras: Sequence[str] = ()) -> None:
-    """Install a dependency group of pyproject.toml, unless it is installed. Exits if that fails.
+    """Install a dependency group from pyproject.toml, unless it's already installed. Exits on failure.
 
     Args:
-        extras: Extras of Ottla, in addition to those that the group always needs.
+        extras: Ottla extras to install in addition to those that the group always needs.
     """
     constraints = _OWN_CONSTRAINTS.get(group, _CONSTRAINTS)
     stamp = venv / "-".join([group, *extras])
@@ -54,15 +54,18 @@ def install(group: str, venv: Path = _VENV, extras: Sequence[str] = ()) -> None:
 
     if is_installed():
         return
+
     with locked("install", "Waiting for another command that installs packages"):
         if is_installed():
             return
+
         _create(venv)
         print(f"Installing the packages of `{group}` into {venv}", flush=True)
         arguments = [f"--requirements={_PROJECT}", f"--constraints={constraints}", f"--group={group}"]
         arguments += [f"--extra={extra}" for extra in (*_EXTRAS.get(group, ()), *extras)]
         if uv.run_pip_command("install", arguments, venv):
             sys.exit(f"uv could not install `{group}`. Fix the cause above, and try again.")
+
         _add_sources(venv)
         stamp.write_bytes(declared)
 
@@ -72,7 +75,7 @@ def _path_file(venv: Path) -> Path:
 
 
 def _add_sources(venv: Path) -> None:
-    """Let the environment's Python import Ottla and the hospital, also after the checkout has moved."""
+    """Make Ottla and the hospital example importable. Relative paths survive moving the checkout."""
     file = _path_file(venv)
     file.write_text("".join(f"{os.path.relpath(source, file.parent)}\n" for source in _SOURCES))
 
@@ -83,17 +86,19 @@ def _has_this_python(venv: Path) -> bool:
 
 
 def _create(venv: Path) -> None:
-    """Create the environment with pip and uv, if it is missing, incomplete or belongs to another Python."""
+    """Create the environment with pip and uv if it's missing, incomplete or for another Python."""
     if _has_this_python(venv) and (venv / "bin/uv").exists():
         return
     if not (find_spec("venv") and (pip := _bundled_pip())):
         sys.exit(VENV_IS_MISSING)
     if _VERSION not in TESTED.split():
         print(f"Python {_VERSION} is untested. If a package fails, run make without PYTHON.", flush=True)
+
     clear = [] if _has_this_python(venv) else ["--clear"]
     if clear and _is_foreign(venv):
         sys.exit(f"{venv} is your own environment, for another Python. Rename it, and try again.")
-    # `venv` would install the same pip, but spend seconds on compiling all of it to bytecode.
+
+    # `venv` would install the same pip, but would spend seconds compiling it to bytecode.
     options = ["--quiet", "--no-compile", "--disable-pip-version-check", f"--constraint={_CONSTRAINTS}"]
     with progress(f"Creating {venv}"):
         for command in (
@@ -105,14 +110,14 @@ def _create(venv: Path) -> None:
 
 
 def _is_foreign(venv: Path) -> bool:
-    """Return whether emptying the environment could delete files that `make` has not installed."""
+    """Return whether clearing the environment could delete files that `make` didn't install."""
     if venv.is_symlink():
         return any(venv.glob("*"))
     return any(venv.glob("lib/*/site-packages/*.dist-info")) and not (venv / "bin/uv").exists()
 
 
 def _bundled_pip() -> Path | None:
-    """Return the wheel of pip that comes with this Python. Distributions keep it in WHEEL_PKG_DIR."""
+    """Return the pip wheel bundled with this Python. Linux distributions keep it in WHEEL_PKG_DIR."""
     directories = [
         sysconfig.get_config_var("WHEEL_PKG_DIR"),
         f"{sysconfig.get_path('stdlib')}/ensurepip/_bundled",
@@ -121,9 +126,10 @@ def _bundled_pip() -> Path | None:
 
 
 def _should_compile() -> bool:
-    """Return whether the compiled modules are missing and can be built. Says why, if they can't."""
+    """Return whether the compiled modules are missing and can be built. If they can't, print why."""
     if (_COMPILED / build_name()).exists():
         return False
+
     compiler = (os.environ.get("CC") or sysconfig.get_config_var("CC") or "cc").split()[0]
     if not (shutil.which(compiler) and Path(sysconfig.get_path("include"), "Python.h").exists()):
         print(
@@ -131,6 +137,7 @@ def _should_compile() -> bool:
             f" On Debian or Ubuntu: sudo apt install gcc python{_VERSION}-dev"
         )
         return False
+
     if _failure_log().exists():
         print(f"Compiling has failed, so Ottla is slower. To retry, read and remove {_failure_log()}")
         return False
@@ -146,18 +153,19 @@ def _compile() -> None:
     with locked("compile", label):
         if not _should_compile():
             return
+
         install("compile")
         with progress(label):
             command = [f"{_VENV}/bin/python", "-m", "tools.compile", str(_COMPILED)]
             compiler = subprocess.run(command, capture_output=True, errors="replace", check=False)
-        if compiler.returncode > 0:  # after a signal, the next command tries again
+        if compiler.returncode > 0:  # if a signal killed the compiler, let the next command retry
             _COMPILED.mkdir(exist_ok=True)
             _failure_log().write_text(compiler.stderr)
             print(f"Compiling has failed, so records are processed more slowly:\n{compiler.stderr}")
 
 
 def _compile_in_background() -> None:
-    """Start a process that compiles with a low priority. It ends by itself, also if the node stops first."""
+    """Start a low-priority compiler process, which runs to completion even if the node stops first."""
     _BUILD.mkdir(exist_ok=True)
     with (_BUILD / "compile.log").open("a") as log:
         command = ["nice", sys.executable, "-m", "tools.environment", "compile", "--compile=now"]
@@ -171,6 +179,7 @@ def main() -> None:
     parser.add_argument("--into", type=Path, default=_VENV, help="the virtual environment")
     parser.add_argument("--compile", choices=["now", "background"], help="also build the compiled modules")
     options = parser.parse_args()
+
     should_compile = options.compile and _should_compile()
     install(options.group, options.into, options.extra)
     if should_compile and options.compile == "now":

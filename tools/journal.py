@@ -1,4 +1,4 @@
-"""The journal of a test run: a file with one line of JSON for each finished test."""
+"""A test run's journal: a file with one line of JSON for each finished test."""
 
 import json
 from contextlib import suppress
@@ -7,10 +7,10 @@ from typing import Literal, NamedTuple
 
 
 class Result(NamedTuple):
-    """One attempt of one test."""
+    """The result of one attempt at a test."""
 
     test: str
-    """The test's id in pytest."""
+    """The pytest node id."""
     outcome: Literal["passed", "failed", "skipped"]
     skip_reason: str
     ended_s: float
@@ -19,22 +19,23 @@ class Result(NamedTuple):
     commit: str
     python: str
     figures: dict[str, object]
-    """Measurements of the test, from pytest's `record_property`."""
+    """The measurements that the test reported with pytest's `record_property`."""
     images: str = ""
-    """The kind of container images that the run was given, or empty if it had no containers."""
+    """The kind of container images that the run used, or empty if it didn't use containers."""
     shard: str = ""
     """The shard that ran the test on its own machine, or empty if the run wasn't split."""
 
 
 def append_result(journal: Path, result: Result) -> None:
-    """Append a result to the journal, which is created if it is missing."""
+    """Append a result to the journal, creating the file if necessary."""
     journal.parent.mkdir(parents=True, exist_ok=True)
     with journal.open("a") as file:
-        file.write(f"\n{json.dumps(result._asdict())}")  # an interruption may have cut the previous line
+        # Start a new line, in case an interruption truncated the last one.
+        file.write(f"\n{json.dumps(result._asdict())}")
 
 
 def read_results(journal: Path) -> list[Result]:
-    """Return the complete results in the journal, oldest first. A missing journal is empty."""
+    """Return the journal's complete results, oldest first. A missing journal counts as empty."""
     results = []
     for line in journal.read_text().splitlines() if journal.exists() else ():
         with suppress(json.JSONDecodeError):

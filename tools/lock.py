@@ -1,4 +1,4 @@
-"""Lets several `make` commands set up one checkout at the same time."""
+"""A file lock that lets several `make` commands safely set up the same checkout at once."""
 
 import fcntl
 from collections.abc import Iterator
@@ -10,7 +10,7 @@ from tools.progress import progress
 
 @contextmanager
 def locked(name: str, waiting_label: str) -> Iterator[None]:
-    """Hold the checkout's lock with this name. Shows the label while another command holds the lock."""
+    """Hold the checkout's lock called `name`, showing `waiting_label` while waiting for it."""
     path = Path(f"build/{name}.lock")
     path.parent.mkdir(exist_ok=True)
     with path.open("w") as file:

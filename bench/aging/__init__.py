@@ -1,1 +1,1 @@
-"""Measures routine operations on a cluster whose logs are large and consist of small batches."""
+"""Benchmarks of routine operations on an aged cluster, whose large logs consist of small batches."""

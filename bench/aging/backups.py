@@ -1,4 +1,4 @@
-"""Backups, restores and standbys. Each operation returns the peak memory of its own processes, in MB."""
+"""Backup, restore and standby operations. Each returns its own processes' peak memory, in MB."""
 
 import shutil
 import signal
@@ -31,6 +31,7 @@ def follow(cluster: AgedCluster, stop: signal.Signals = signal.SIGTERM) -> float
     output = directory / "standby.out"
     command = [sys.executable, "-m", "ottla", "standby", "run", f"{directory}/backup"]
     command += ["--dir", f"{directory}/standby/data"]
+
     with (
         output.open("wb") as file,
         subprocess.Popen(command, env=command_environment(), stdout=file, stderr=file) as standby,

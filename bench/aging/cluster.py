@@ -1,4 +1,4 @@
-"""A controller and two brokers with generated logs. At first, only broker 1 has the application topics."""
+"""A controller and two brokers with generated logs. The application topics start on broker 1 only."""
 
 import os
 from collections.abc import Iterator, Mapping
@@ -32,15 +32,15 @@ READINGS = TopicPartition("readings", 0)
 BILLS = TopicPartition("bills", 0)
 IMPORTED = TopicPartition("imported", 0)
 WARDS = [TopicPartition("wards", index) for index in range(20)]
-"""Small logs of transactions. Together, they are as large as one of the others."""
+"""Small transactional logs. Together, they are as large as one of the other logs."""
 OFFSETS = TopicPartition(GROUP_METADATA_TOPIC, 0)
 TRANSACTION_STATES = TopicPartition(TRANSACTION_STATE_TOPIC, 0)
 YOUNG = TopicPartition("young", 0)
-"""An empty partition, whose writes need both brokers from the start."""
+"""An empty partition that both brokers replicate from the start."""
 
 PATIENCE_S = 900
 _BYTES_PER_WEEK = 120_000_000
-"""The metadata log grows with the other logs, and covers a week when they have this size."""
+"""The log size that corresponds to one week of metadata. The metadata log grows in proportion."""
 _SETTINGS = {
     "auto.leader.rebalance.enable": "false",
     "offsets.topic.num.partitions": "1",
@@ -58,7 +58,7 @@ _SETTINGS = {
 
 @dataclass
 class AgedCluster:
-    """The running cluster. `directory` contains the nodes' disks, the tier, backups and standbys."""
+    """The running cluster. `directory` holds the nodes' disks, tiered storage, backups and standbys."""
 
     nodes: Nodes
     admin: Admin
@@ -75,12 +75,12 @@ class AgedCluster:
         return [self.directory / f"node-{broker_id}-{disk}" for disk in "ab"]
 
     def log(self, broker_id: int, partition: TopicPartition) -> Path:
-        """Return the directory of a replica, as soon as it exists."""
+        """Wait until a replica's directory exists, and return its path."""
         paths = [disk / f"{partition.topic}-{partition.partition}" for disk in self.disks(broker_id)]
         return wait_until(lambda: next(filter(Path.exists, paths), None))
 
     def prefer(self, broker_id: int, *partitions: TopicPartition) -> None:
-        """Assign partitions to both brokers, with this one as the preferred leader."""
+        """Assign the partitions to both brokers, with `broker_id` as the preferred leader."""
         errors = self.admin.alter_reassignments(dict.fromkeys(partitions, (broker_id, 3 - broker_id)))
         assert not any(errors.values()), errors
 
@@ -90,7 +90,7 @@ class AgedCluster:
         self.ask(2, ElectLeadersRequest(topic_partitions=[topic]))
 
     def lead(self, broker_id: int, partition: TopicPartition) -> None:
-        """Make a broker the leader of a single-partition topic, and wait until it knows."""
+        """Make a broker the leader of a single-partition topic, and wait until its metadata shows that."""
         self.prefer(broker_id, partition)
         self.elect(partition)
         request = MetadataRequest(topics=[MetadataRequestTopic(name=partition.topic)])
@@ -136,7 +136,7 @@ def aged_cluster(contender: Contender, size: int) -> Iterator[AgedCluster]:
                 node.stop(PATIENCE_S)
 
             _age(cluster, size)
-            os.sync()  # or the first operation would wait for these writes
+            os.sync()  # otherwise the first operation would wait for these writes
 
             _start(nodes)
             cluster.wait_for_coordinators(1)
@@ -164,6 +164,7 @@ def _create_topics(cluster: AgedCluster) -> None:
     for partition in (OFFSETS, TRANSACTION_STATES):
         create(partition.topic, assignment={0: [1, 2]}, configs={"cleanup.policy": "compact"})
     create(YOUNG.topic, assignment={0: [1, 2]})
+
     cluster.nodes.append(YOUNG.topic, 100, acks=-1)  # both brokers have now created their logs
 
 

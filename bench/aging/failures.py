@@ -64,17 +64,17 @@ def _depose_with_unreplicated_records(
 ) -> None:
     """End broker 2's leadership while it is ahead of its follower, so that it has to truncate.
 
-    That is usual under load. To make it certain, the follower is suspended for the duration of the election.
+    This happens routinely under load. To guarantee it here, the follower is suspended during the election.
     """
     frame = produce_frame(partition.topic, 100, acks=1, key=b"unreplicated")
     with closing(BlockingClient(cluster.broker(2).port)) as leader:
         cluster.broker(1).send(signal.SIGSTOP)
         try:
-            for _ in range(3):  # a waiting fetch still takes the first record
+            for _ in range(3):  # a pending fetch still replicates the first record
                 error = produce_error(leader.exchange(frame))
                 assert not error, "broker 2 is the leader"
             depose()
-            with suppress(ConnectionError):  # it has already shut down
+            with suppress(ConnectionError):  # the broker has already shut down
                 wait_until(lambda: produce_error(leader.exchange(frame)), interval_s=0.002)
         finally:
             cluster.broker(1).send(signal.SIGCONT)

@@ -15,7 +15,7 @@ from ottla.server.core.log.segment_files import LOG, file_name
 
 _FETCHES = 200
 _FETCH_BYTES = 64 * 1024
-"""Enough to include aborted transactions."""
+"""Large enough for a response to include aborted transactions."""
 _READ_COMMITTED = 1
 _HIGH_WATERMARK = -1
 

@@ -27,11 +27,12 @@ _RESET_PEAK_MEMORY = "5"
 def observe(nodes: Nodes, operation: Callable[[], float | None]) -> Figures:
     """Run an operation under light traffic, and return its four measurements.
 
-    An operation that runs in its own process returns that process's peak memory in MB. Otherwise, the
-    figure is the highest peak among the nodes.
+    If the operation runs in its own process, it returns that process's peak memory in MB. Otherwise, the
+    highest peak among the nodes is reported.
     """
     for pid in nodes.pids():
         Path(f"/proc/{pid}/clear_refs").write_text(_RESET_PEAK_MEMORY)
+
     probes = [NodeProbe(node, node.port) for node in nodes.each]
     probes += [NodeProbe(node, node.controller_port) for node in nodes.controllers]
     writers = [_Writer(nodes.each, partition.topic) for partition in (YOUNG, READINGS, BILLS)]
@@ -59,16 +60,16 @@ def observe(nodes: Nodes, operation: Callable[[], float | None]) -> Figures:
 
 def peak_memory_mb(pid: int) -> float:
     """Return a process's peak resident memory, or 0 if it is exiting."""
-    found = re.search(r"VmHWM:\s+(\d+) kB", Path(f"/proc/{pid}/status").read_text())
-    return int(found[1]) * 1024 / 1e6 if found else 0.0
+    match = re.search(r"VmHWM:\s+(\d+) kB", Path(f"/proc/{pid}/status").read_text())
+    return int(match[1]) * 1024 / 1e6 if match else 0.0
 
 
 class NodeProbe:
     """Measures a node's peak memory and its longest event-loop pause, across restarts.
 
-    A pause is the CPU time that the loop's thread uses while a request waits for its response. Other
-    processes can therefore make a pause look shorter, but hardly longer. Sampling can miss 25 ms of it. A
-    loop that blocks without using the CPU shows up only in the writers' waits.
+    A pause is measured as the CPU time that the loop's thread uses while a request awaits its response.
+    Competing processes can therefore make a pause look shorter, but hardly longer. Sampling can miss 25 ms of
+    a pause. If the loop blocks without using the CPU, only the writers' latency shows it.
     """
 
     interval_s = 0.02
@@ -82,6 +83,7 @@ class NodeProbe:
     def step(self) -> None:
         if (process := self._node.process) is None:
             return
+
         try:
             self.peak_mb = max(self.peak_mb, peak_memory_mb(process.pid))
             self._ping(process.pid)
@@ -116,7 +118,7 @@ def _loop_cpu_ms(pid: int) -> float:
 
 
 class _Writer:
-    """Writes with `acks=all`. After an error it tries the next broker, so no client's backoff is measured."""
+    """A writer with `acks=all` that fails over by itself, so that client backoff isn't measured."""
 
     interval_s = 0.05
 

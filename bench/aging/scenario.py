@@ -1,8 +1,8 @@
 """Runs all operations on one aged cluster.
 
-The order matters. Broker 2 fetches its logs first, so it has no recent producer snapshots, like a broker that
-has run since the last roll. It must truncate before any restart writes them. The operations that destroy the
-aged segments come last.
+The order matters. Broker 2 replicates its logs first, which leaves it without recent producer snapshots, like
+a broker that has been running since the last segment roll. It must truncate before a restart writes new
+snapshots. The operations that destroy the aged segments come last.
 """
 
 from collections.abc import Callable, Generator
@@ -68,5 +68,5 @@ def measure_all(contender: Contender, size_mb: float) -> Generator[tuple[str, Fi
 
             figures = observe(cluster.nodes, partial(operation.run, cluster))
             if contender.apache:
-                del figures[LOOP_PAUSE]  # it has no single event loop
+                del figures[LOOP_PAUSE]  # Apache Kafka doesn't have a single event loop
             yield operation.title, figures

@@ -1,4 +1,4 @@
-"""Check the calls per request and record, and the modules and memory of a start, against their budgets."""
+"""Check the calls per request and per record, and startup modules and memory, against budgets."""
 
 import argparse
 import os
@@ -23,15 +23,16 @@ WORKLOADS: Mapping[str, Workload] = {
 }
 NAMES = (*WORKLOADS, "start")
 _MEMORY_RATIO_MAX = 2.0
-"""The limit of `Footprint.memory_ratio`. It leaves room for the differences between builds of Python."""
+"""The upper limit for `Footprint.memory_ratio`, with headroom for differences between Python builds."""
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Print each count beside its budget. Returns 1 if a budget is missed, otherwise 0."""
+    """Print each count next to its budget. Return 1 if a budget is missed, otherwise 0."""
     options = _parse(arguments)
     budgets = read_budgets()
     verdicts = []
     memory_fits = True
+
     for name in options.names or NAMES:
         if name in WORKLOADS:
             parts = simulate(WORKLOADS[name])
@@ -41,12 +42,14 @@ def main(arguments: Sequence[str]) -> int:
             memory_fits = _check_memory(footprint.memory_ratio)
             parts = dict.fromkeys(footprint.modules, 1)
             unit = "modules"
+
         verdict = Verdict(name, sum(parts.values()), budgets[name])
         verdicts.append(verdict)
         result = f"{verdict.count:7.1f} {unit}, budget {verdict.budget:g} ({verdict.change:+z.1%})"
         _print_result(name, result, holds=verdict.holds)
         if options.explain:
             print(*(f"{count:27.3f} {part}" for part, count in parts.items()), sep="\n")
+
     if options.update:
         update_budgets(verdicts)
         print(f"Updated {COUNTS}. If a count has risen, give the reason in the commit message.")
@@ -68,12 +71,13 @@ def _print_result(name: str, result: str, *, holds: bool) -> None:
 
 
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:
-    """Return the options. Exits if this interpreter would give other counts than the recorded ones."""
+    """Parse the options. Exit if this interpreter's counts wouldn't be comparable with the budgets."""
     parser = argparse.ArgumentParser(prog="make budgets", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"only these of: {', '.join(NAMES)}")
     parser.add_argument("--explain", action="store_true", help="list the counted functions and modules")
     parser.add_argument("--update", action="store_true", help=f"write the counts to {COUNTS.name}")
     options = parser.parse_args(arguments)
+
     if unknown := [name for name in options.names if name not in NAMES]:
         parser.error(f"there is no budget {unknown[0]}. Choose from: {', '.join(NAMES)}")
     if not platform.python_version().startswith(f"{PYTHON}."):
@@ -85,6 +89,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
         parser.error(
             "calls in compiled code can't be counted. Run `make budgets`, or set OTTLA_INTERPRETED=1"
         )
+
     return options
 
 

@@ -1,8 +1,8 @@
-"""Count the Python calls of some hosts of a simulation.
+"""Counts the Python function calls on selected hosts in a simulation.
 
-A call counts if Ottla's code makes or receives it. So a call into a library or the simulator counts once,
-whatever happens inside, and their releases don't change a count. Each resumption of a coroutine or generator
-is a call. Functions that are written in C don't count.
+A call counts if Ottla's code is the caller or the callee. A call into a library or the simulator therefore
+counts once, whatever happens inside, so upgrading them doesn't change the counts. Resuming a coroutine or
+generator counts as a call. Functions written in C don't count.
 """
 
 import sys
@@ -20,7 +20,7 @@ Calls = dict[str, float]
 
 @contextmanager
 def count_calls(hosts: Collection[str], *, per: int) -> Iterator[Calls]:
-    """Count during a block that handles `per` requests or records. The result is filled in at its end."""
+    """Count calls in a block that handles `per` requests or records. The result is filled in on exit."""
     totals = Counter[str]()
 
     def on_call(frame: FrameType, _event: str, _argument: object) -> None:
@@ -37,6 +37,7 @@ def count_calls(hosts: Collection[str], *, per: int) -> Iterator[Calls]:
         yield calls
     finally:
         sys.settrace(previous)
+
     calls.update((function, total / per) for function, total in totals.most_common())
 
 

@@ -1,4 +1,4 @@
-"""A simulated cluster with production's replication, fsync and ACLs. The simulator has no TLS."""
+"""A simulated cluster with production replication, fsync and ACL settings, but no TLS (not simulated)."""
 
 import asyncio
 import logging
@@ -49,13 +49,13 @@ _LOGIN = {
     "sasl_password": PASSWORD,
 }
 _TIMEOUT_S = 120
-"""The limit for a workload, in virtual time."""
+"""The timeout for a workload, in virtual time."""
 
 Workload = Callable[[Members], Awaitable[Calls]]
 
 
 class _SteadyRandom(Random):
-    """Gives each delay of the network and the disks its mean, so that chance forms no batches."""
+    """Replaces each network and disk delay with its mean, so that batches don't form by chance."""
 
     def expovariate(self, lambd: float = 1.0) -> float:
         return 1 / lambd
@@ -81,11 +81,12 @@ def simulate(workload: Workload) -> Calls:
 
 async def _start(cluster: Members) -> None:
     """Start the nodes, and create the user's ACLs and topics."""
-    logging.disable(logging.WARNING)  # nodes warn about brokers that don't listen yet
+    logging.disable(logging.WARNING)  # nodes warn about brokers that aren't listening yet
     try:
         await asyncio.gather(*(machine.start() for machine in cluster.machines))
     finally:
         logging.disable(logging.NOTSET)
+
     acls = [
         Acl(kind, prefix, PatternType.PREFIXED, f"User:{USER}", "*", operation, PermissionType.ALLOW)
         for kind in (ResourceType.TOPIC, ResourceType.GROUP, ResourceType.TRANSACTIONAL_ID)
@@ -97,4 +98,5 @@ async def _start(cluster: Members) -> None:
         await admin.create_acls(acls)
         await admin.create_topic(INPUT, 1)
         await admin.create_topic(OUTPUT, 1)
-    await asyncio.sleep(1)  # the followers begin to fetch
+
+    await asyncio.sleep(1)  # let the followers start fetching

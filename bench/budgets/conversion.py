@@ -1,4 +1,4 @@
-"""The calls that Connect's Avro converter makes for one change event."""
+"""Counts the calls that Connect's Avro converter makes for one change event."""
 
 from bench.budgets.calls import Calls, count_calls
 from ottla.connect import Schema, Type

@@ -1,4 +1,4 @@
-"""The recorded counts in counts.toml, and the rule by which a new count passes."""
+"""The budgets recorded in counts.toml, and the rule for whether a new count passes."""
 
 import re
 import tomllib
@@ -8,13 +8,13 @@ from pathlib import Path
 
 COUNTS = Path(__file__).with_name("counts.toml")
 PYTHON = "3.13"
-"""The version of the image. Other versions make other calls, for example for comprehensions."""
+"""The Docker image's Python version. Call counts differ between versions, e.g. for comprehensions."""
 _SLACK = 0.03
 
 
 @dataclass(frozen=True)
 class Verdict:
-    """A count beside its budget."""
+    """A measured count, compared with its budget."""
 
     name: str
     count: float
@@ -26,7 +26,7 @@ class Verdict:
 
     @property
     def holds(self) -> bool:
-        """Whether the count is near its budget. A gain must be recorded too, or it hides a later loss."""
+        """Whether the count is near its budget. Gains fail too, since they could hide a later regression."""
         return abs(self.change) <= _SLACK
 
 
@@ -36,7 +36,7 @@ def read_budgets(path: Path = COUNTS) -> dict[str, float]:
 
 
 def update_budgets(verdicts: Iterable[Verdict], path: Path = COUNTS) -> None:
-    """Record these counts as the new budgets, and keep all other lines."""
+    """Record these counts as the new budgets, leaving the file's other lines unchanged."""
     text = path.read_text("utf-8")
     for verdict in verdicts:
         line = f"{verdict.name} = {round(verdict.count, 1):g}"

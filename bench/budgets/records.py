@@ -1,4 +1,4 @@
-"""The calls of an application for one JSON record, including its share of fetches, commits and heartbeats."""
+"""Counts an application's calls per JSON record, including fetches, commits and heartbeats."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Sequence, Sized
@@ -46,7 +46,7 @@ async def process(cluster: Members) -> Calls:
 
 
 async def streams(cluster: Members) -> Calls:
-    """Count a record by its key in a state store, exactly once."""
+    """Count records by key in a state store, with exactly-once semantics."""
     handled: list[object] = []
     app = App(GROUP, **cluster.settings(_HOST))
     readings = app.stream(_INPUT).peek(lambda _, value: handled.append(value))
@@ -72,7 +72,7 @@ async def connect_sink(cluster: Members) -> Calls:
 
 
 async def connect_source(cluster: Members) -> Calls:
-    """Convert a record of a source, write it, and track its offset."""
+    """Convert a source record, produce it, and track its offset."""
     handled: list[object] = []
     batches = asyncio.Queue[list[SourceRecord]]()
     rows = count()
@@ -96,7 +96,7 @@ async def connect_source(cluster: Members) -> Calls:
 
 
 class _MemoryOffsets:
-    """The `OffsetStorage` of a task without a worker."""
+    """An in-memory `OffsetStorage`, for running a task without a worker."""
 
     def __init__(self) -> None:
         self._offsets: list[SourceOffset] = []
@@ -109,7 +109,7 @@ class _MemoryOffsets:
 
 
 async def _run_task(cluster: Members, connector: type[Sink | Source], **settings: str) -> None:
-    """Run the only task of a connector."""
+    """Run a connector's single task."""
     login = {
         "security.protocol": "SASL_PLAINTEXT",
         "sasl.mechanism": "PLAIN",
@@ -125,12 +125,13 @@ async def _run_task(cluster: Members, connector: type[Sink | Source], **settings
         | {f"{client}.{name}": login[name] for client in ("producer", "consumer", "admin") for name in login}
     )
     worker.plugins = Plugins(known=[connector])
+
     spec = TaskSpec(TaskId(GROUP, 0), 1, {"name": GROUP, "connector.class": connector.__name__, **settings})
     await create_runner(spec, worker, _MemoryOffsets()).run()
 
 
 async def _count_reader(cluster: Members, application: _Application, handled: Sized) -> Calls:
-    """Return the calls of an application for each record that a producer writes to its input topic."""
+    """Produce records to an application's input topic, and return its calls per record."""
 
     async def add_batch() -> None:
         for key in _BATCH_KEYS:
@@ -144,7 +145,10 @@ async def _count_reader(cluster: Members, application: _Application, handled: Si
 async def _count_records(
     application: _Application, add_batch: Callable[[], Awaitable[None]], handled: Sized
 ) -> Calls:
-    """Run an application, which adds its records to `handled`. Return its calls per record when warm."""
+    """Run an application, and return its calls per record after a warm-up.
+
+    The application must add each record that it processes to `handled`.
+    """
 
     async def handle_batch() -> None:
         expected = len(handled) + len(_BATCH_KEYS)
@@ -157,7 +161,8 @@ async def _count_records(
     async with asyncio.TaskGroup() as tasks:
         running = tasks.create_task(application, context=context)
         await handle_batch()
-        await asyncio.sleep(1)  # the first results are committed
+        await asyncio.sleep(1)  # let the first results be committed
+
         with count_calls({_HOST}, per=_BATCHES * len(_BATCH_KEYS)) as calls:
             for _ in range(_BATCHES):
                 await handle_batch()

@@ -1,4 +1,4 @@
-"""The calls of all three brokers for one request. A client sends one request after the other."""
+"""Counts the calls per request on all three brokers, while a client sends one request at a time."""
 
 from collections.abc import Awaitable, Callable
 from contextlib import closing
@@ -25,10 +25,14 @@ async def produce(cluster: Members) -> Calls:
 
 
 async def fetch(cluster: Members) -> Calls:
-    """Read the next batch in a fetch session. A `Consumer` would read ahead, outside the counted period."""
+    """Fetch the next batch in a fetch session.
+
+    This uses raw requests, because a `Consumer` would read ahead outside the measured period.
+    """
     async with Producer(**cluster.settings("producer"), linger_ms=0) as producer:
         for _ in range(_WARM_UP_REQUESTS + _REQUESTS):
             await producer.send(INPUT, _VALUE)
+
     with closing(await _connect(cluster.brokers[0].host)) as channel:
         metadata = await channel.request(MetadataRequest(topics=[MetadataRequestTopic(name=INPUT)]))
     [topic] = metadata.topics
@@ -59,14 +63,16 @@ async def offset_commit(cluster: Members) -> Calls:
     ) as consumer:
         while not consumer.assignment:
             await consumer.poll(timeout_ms=1_000)
+
         partition = TopicPartition(INPUT, 0)
         return await _count_requests(cluster, lambda number: consumer.commit({partition: number}))
 
 
 async def _count_requests(cluster: Members, send: Callable[[int], Awaitable[object]]) -> Calls:
-    """Return the brokers' calls for each call of `send`, which gets the number of its request."""
+    """Return the brokers' calls per invocation of `send`, which receives the request's number."""
     for number in range(_WARM_UP_REQUESTS):
         await send(number)
+
     with count_calls({broker.host for broker in cluster.brokers}, per=_REQUESTS) as calls:
         for number in range(_REQUESTS):
             await send(_WARM_UP_REQUESTS + number)

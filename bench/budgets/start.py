@@ -1,4 +1,4 @@
-"""The modules and the memory of a real node, after a restart and its first acknowledged record."""
+"""Measures a real node's modules and memory after a restart and its first acknowledged record."""
 
 import re
 import subprocess
@@ -18,16 +18,16 @@ _BARE_PYTHON = (
 
 
 class Footprint(NamedTuple):
-    """What a node has loaded."""
+    """The modules and memory that a node needs to start."""
 
     modules: list[str]
     """Only Ottla's modules, because the others differ between builds of Python."""
     memory_ratio: float
-    """Resident memory, as a multiple of that of a Python process with only an event loop and checksums."""
+    """Resident memory, relative to a bare Python process with only an event loop and checksums."""
 
 
 def measure_start() -> Footprint:
-    """Measure a node's second start. The first one formats its directory, and fills the bytecode cache."""
+    """Measure a node's second startup. The first formats its directory and fills the bytecode cache."""
     with TemporaryDirectory(prefix="budgets-") as path:
         node = OttlaNode(Path(path), environment={"PYTHONVERBOSE": "1"})
         with Nodes([node]) as nodes:
@@ -35,6 +35,7 @@ def measure_start() -> Footprint:
             nodes.create([_TOPIC])
             nodes.append(_TOPIC, 100)
             node.stop()
+
             node.start()
             nodes.append(_TOPIC, 100)
             modules = re.findall(r"import '(ottla\.[\w.]+)' # ", node.output_since_start.decode())

@@ -1,1 +1,1 @@
-"""Benchmark cases: one function per row of the results, one subject per file."""
+"""Benchmark cases, grouped by subject. Each function measures one row of the results."""

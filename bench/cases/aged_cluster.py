@@ -1,4 +1,7 @@
-"""The loss of a site in its third year. Apache Kafka must serve the history of the result too."""
+"""Failover after losing a site in its third year.
+
+Apache Kafka must be able to serve the restored history too.
+"""
 
 import os
 import subprocess
@@ -50,7 +53,7 @@ _SETTINGS = {
 
 
 def _lose_site(contender: Contender, copies: int, *, uses_s3: bool) -> Figures:
-    # The quick tests import all cases, and lack the packages of this module.
+    # Imported here because the quick tests import every case, but don't install this module's dependencies.
     from tests.system.connectors.s3_server import BUCKET, SECRET, USER, S3Server
 
     copies = int(copies * contender.scale)
@@ -66,11 +69,13 @@ def _lose_site(contender: Contender, copies: int, *, uses_s3: bool) -> Figures:
                 "AWS_SECRET_ACCESS_KEY": SECRET,
             }
         run = partial(subprocess.check_output, env=environment)
+
         with contender.new(1, _SETTINGS | {URL: str(root / "tier")}) as first_site:
             first_site.start()
             age(first_site, root / "tier", copies, contender.scale)
             if not uses_s3:
                 _fill_mirror(root, first_site.bootstrap)
+
             (root / "tier.properties").write_text(f"{URL}={root / 'tier'}\n")
             mirroring = ("--tier", str(root / "tier.properties"), "--mirror", f"{stores}/mirror")
             run(
@@ -90,21 +95,25 @@ def _lose_site(contender: Contender, copies: int, *, uses_s3: bool) -> Figures:
             root / "second", properties=apache.configure(), port=apache.port, environment=environment
         )
         target = ("--config", str(node.properties), "--brokers=1")
+
         command = [*_OTTLA, "standby", "run", f"{stores}/backup", *target]
         standby = stack.enter_context(subprocess.Popen(command, env=environment, stdout=subprocess.PIPE))
         stack.callback(standby.kill)
         assert standby.stdout is not None
         assert b"Following" in standby.stdout.readline()
         os.sync()
+
         with Nodes([node]) as second_site:
             figures = _fail_over(
                 partial(run, [*_OTTLA, "standby", "promote", *target, "--standalone"]), second_site
             )
             second_site.stop()
+
         local = (node.directory / f"data/{HISTORY}").glob("*.log")
         assert min(int(file.stem) for file in local) == copies, "no history has reached the disk"
 
-        # The plug-in's jars have no backend for S3, so it gets the originals of the mirrored objects.
+        # The plug-in's jars don't include an S3 backend, so point it at the original objects instead of the
+        # mirror.
         apache.overrides = _SETTINGS | plugin_settings(root / ("tier" if uses_s3 else "mirror"))
         stack.callback(apache.kill)
         apache.start()
@@ -120,7 +129,7 @@ def _fill_mirror(root: Path, bootstrap: str) -> None:
 
 
 def _fail_over(promote: Callable[[], object], site: Nodes) -> Figures:
-    """Measure from the command of the promotion, and then an idle round of the broker."""
+    """Time a failover from the promote command onwards, and then measure the broker while it is idle."""
 
     def seconds_after(work: Callable[[], object]) -> float:
         work()
@@ -130,12 +139,14 @@ def _fail_over(promote: Callable[[], object], site: Nodes) -> Figures:
     promote()
     site.start()
     figures = {FIRST_WRITE: seconds_after(partial(site.append, HISTORY.topic, 100))}
+
     with Pulse(partial(site.append, INPUT, 100)) as producer, ThreadPoolExecutor() as threads:
         commit = threads.submit(seconds_after, partial(_commit, site.bootstrap))
         figures[OLDEST_RECORD] = seconds_after(partial(_read, site.bootstrap, [0]))
         figures[FIRST_COMMIT] = commit.result()
         producer.wait_for_beat()
         figures[PAUSE] = producer.longest_pause_since(began)
+
     figures[CPU_TIME] = site.cpu_s
     idle = site.timed(partial(time.sleep, _ROUND_S))
     return figures | {CPU_SHARE: 100 * idle[CPU_TIME] / _ROUND_S, RESIDENT: site.memory_mb()}
@@ -154,6 +165,7 @@ def _read(bootstrap: str, offsets: Sequence[int]) -> None:
         "log_level": "0",
         "enable.auto.commit": "false",
     }
+
     with closing(confluent_kafka.Consumer(settings)) as consumer:
         for offset in offsets:
             consumer.assign([confluent_kafka.TopicPartition(*HISTORY, offset)])

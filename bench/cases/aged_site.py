@@ -1,4 +1,4 @@
-"""Gives a node the files that years of work would leave, in a minute."""
+"""Generates, in about a minute, the files that a node would accumulate over years."""
 
 import struct
 import time
@@ -43,7 +43,8 @@ _EPOCHS = 200
 _INPUT_PARTITIONS = 24
 _AGE_MS = 3 * 365 * 86_400_000
 _UNCOMPACTED_BYTES = 100_000_000
-"""Of the commits and of the changelog. After any time, compaction leaves up to a segment of commits."""
+"""The size of the offset commit log and of the changelog. However old a log is, compaction can leave up to a
+segment of commits."""
 
 
 def value_at(offset: int) -> bytes:
@@ -51,27 +52,31 @@ def value_at(offset: int) -> bytes:
 
 
 def age(nodes: Nodes, store: Path, copies: int, scale: float) -> None:
-    """Restart a new node with remote segments of one record, and the logs of a Streams application."""
+    """Restart a new node with single-record remote segments and a Streams application's logs."""
     nodes.create([REMOTE_LOG_METADATA_TOPIC], configs={"retention.ms": "-1"})
     nodes.create([GROUP_METADATA_TOPIC, _CHANGELOG], configs={"cleanup.policy": "compact"})
     nodes.create([HISTORY.topic], configs={"remote.storage.enable": "true", "retention.ms": "-1"})
     nodes.create([INPUT], _INPUT_PARTITIONS)
     nodes.append(INPUT, 100)
+
     with Admin(bootstrap_servers=nodes.bootstrap) as admin:
         [topic] = admin.describe_topics([HISTORY.topic])
-    nodes.kill()  # so the next start builds the indexes
+    nodes.kill()  # so that the next startup builds the indexes
 
     data = nodes.each[0].directory / "data"
     elections = [PartitionChangeRecord(topic_id=topic.id, partition_id=0, leader=1)] * _EPOCHS
     _append(data / "__cluster_metadata-0", [_batch_of(elections)])
+
     epochs = [EpochStart(epoch, epoch * copies // _EPOCHS) for epoch in range(_EPOCHS)]
     uploaded = _upload(store, PartitionId(HISTORY.topic, topic.id, 0), epochs, copies)
     _append(data / f"{REMOTE_LOG_METADATA_TOPIC}-0", map(_listing, uploaded))
     for file in list((data / str(HISTORY)).glob("0*")):
         file.rename(file.with_name(file_name(copies, file.suffix)))
     (data / str(HISTORY) / leader_epochs.FILE_NAME).write_bytes(encode_epochs(epochs))
+
     for name, unit in ((GROUP_METADATA_TOPIC, _transaction()), (_CHANGELOG, [_changes()])):
         _append(data / f"{name}-0", unit * int(_UNCOMPACTED_BYTES * scale / sum(map(len, unit))))
+
     nodes.start()
     nodes.append(HISTORY.topic, 100)
 
@@ -80,6 +85,7 @@ def _append(log: Path, new: Iterable[bytearray]) -> None:
     [segment] = log.glob("*.log")
     headers = [header for _, header in batches(segment.read_bytes())]
     offset = headers[-1].last_offset + 1 if headers else 0
+
     with segment.open("ab") as file:
         for batch in new:
             set_base_offset(batch, Offset(offset))
@@ -94,6 +100,7 @@ def _upload(
     snapshot = bytes(SnapshotContent().encode())
     first_ms = _now_ms() - _AGE_MS
     ends = [*(entry.start_offset for entry in epochs[1:]), count]
+
     for (epoch, start), end in zip(epochs, ends, strict=True):
         checkpoint = encode_epochs(epochs[: epoch + 1])
         for offset in range(start, end):
@@ -110,6 +117,7 @@ def _upload(
                 epochs=(EpochStart(epoch, offset),),
                 has_aborts=False,
             )
+
             indexes = layout.Indexes(
                 offset=b"",
                 timestamp=struct.pack(">qi", time_ms, 0),

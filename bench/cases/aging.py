@@ -22,7 +22,7 @@ def _measure(contender: Contender, title: str, size_mb: int) -> Figures:
 
 @contextmanager
 def _results(contender: Contender, size_mb: int) -> Iterator[dict[str, Figures | Exception]]:
-    """Yield the figures of each operation, or the error that ended the run before it had any."""
+    """Yield each operation's figures, or the error that ended the run before the operation finished."""
     results: dict[str, Figures | Exception] = {}
     try:
         results.update(measure_all(contender, size_mb * contender.scale))

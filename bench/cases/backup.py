@@ -1,4 +1,4 @@
-"""An encrypted backup, its restore and its standby, beside librdkafka reading the same records."""
+"""Encrypted backup, restore and standby speed, compared with librdkafka reading the same records."""
 
 import os
 import resource
@@ -41,15 +41,18 @@ def _measure(contender: Contender, *, restores: bool) -> Figures:
     count = int(_RECORDS * contender.scale)
     with nodes.topic() as topic, tempfile.TemporaryDirectory(prefix="backup-") as directory:
         produce(nodes.bootstrap, topic, count, text(_SIZE))
-        os.sync()  # or the disk would still write these records during the backup
+        os.sync()  # otherwise the disk would still be writing these records during the backup
+
         began = time.perf_counter()
         consume(nodes.bootstrap, topic, count)
         reading_s = time.perf_counter() - began
+
         took_s, megabytes = run_command("backup", "run", f"{directory}/backup", nodes.bootstrap)
         if restores:
             took_s, megabytes = run_command(
                 "restore", "cluster", f"{directory}/backup", "--dir", f"{directory}/data"
             )
+
     return {
         THROUGHPUT: count * _SIZE / 1e6 / took_s,
         SHARE_OF_READING: reading_s / took_s,
@@ -100,7 +103,7 @@ def _restore_topic(contender: Contender) -> Figures:
 
 
 def _promote(contender: Contender, megabytes: int) -> Figures:
-    """Measure from the command that promotes a running standby until a client has written to it."""
+    """Measure the time from promoting a running standby until a client's first successful write."""
     count = int(megabytes * 1e6 / _SIZE * contender.scale)
     with tempfile.TemporaryDirectory(prefix="backup-") as directory, ExitStack() as stack:
         url = f"{directory}/backup"
@@ -110,8 +113,10 @@ def _promote(contender: Contender, megabytes: int) -> Figures:
             produce(first_site.bootstrap, "vitals", count, text(_SIZE))
             os.sync()
             backup_s, _ = run_command("backup", "run", url, first_site.bootstrap)
+
         second_site = stack.enter_context(Nodes([OttlaNode(Path(directory, "second"))]))
         target = ("--dir", f"{directory}/second/data")
+
         began = time.perf_counter()
         command = [sys.executable, "-m", "ottla", "standby", "run", url, *target]
         standby = stack.enter_context(

@@ -13,19 +13,20 @@ Measure = Callable[[Contender], Figures]
 
 @dataclass(frozen=True)
 class Case:
-    """One row of the results. `on` lists the classes of contenders that support the case."""
+    """One row of the results. `on` lists the contender classes that support the case."""
 
     title: str
     measure: Measure
     on: tuple[type[Contender], ...] = BOTH
     once: bool = False
-    """Measure only once, because the case takes long."""
+    """Whether to skip repetitions, because the case is slow."""
     library: str | None = None
-    """The title of its figures, if the case measures a library instead of the contender."""
+    """The library's title, if the case measures a client library instead of the contender."""
     alone: bool = False
-    """Remove the other contenders' nodes first. So the contenders take turns, with new nodes in each turn."""
+    """Whether to remove the other contenders' nodes first, so that each contender's turn starts with new
+    nodes."""
     needs: str | None = None
-    """The title of a program without which the case is skipped."""
+    """The title of a required program. The case is skipped if the program isn't installed."""
 
 
 def case(

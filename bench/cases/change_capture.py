@@ -1,4 +1,4 @@
-"""Change data capture from PostgreSQL, beside Debezium in a warm worker of Apache Kafka."""
+"""Change data capture from PostgreSQL, compared with Debezium on a warmed-up Apache Kafka worker."""
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -30,7 +30,7 @@ _ROW = reading(0)
 _INSERT = f"insert into readings select generate_series(%s::int, %s::int){', %s' * (len(astuple(_ROW)) - 1)}"
 _JSON = {"": "JsonConverter", ".schemas.enable": "false"}
 _APICURIO = "io.apicurio.registry.utils.converter.AvroConverter"
-"""Debezium's documentation offers this converter and Confluent's, which is not on Maven Central."""
+"""Debezium's docs suggest either this converter or Confluent's, which isn't on Maven Central."""
 _DEBEZIUM_TUNING = {"max.batch.size": "8192", "max.queue.size": "32768", "poll.interval.ms": "100"}
 
 
@@ -50,6 +50,7 @@ def _capturing(contender: Contender, *, is_avro: bool) -> Iterator[Callable[[], 
         captured += count
         worker.expect(partial(_end_offset, consumer), equals=captured)
         cpu_s = worker.cpu_s - before_s
+
         consumer.assign([TopicPartition(_TOPIC, 0, captured - 1)])
         last = consumer.poll(TIMEOUT_S)
         assert last is not None, "the last record can be read"
@@ -66,6 +67,7 @@ def _capturing(contender: Contender, *, is_avro: bool) -> Iterator[Callable[[], 
         database = stack.enter_context(postgres_server()).database()
         database.execute(CREATE_TABLE)
         worker = stack.enter_context(new_worker(contender, [_TOPIC]))
+
         settings = database.capture_keys() | {"plugin.name": "pgoutput", "topic.prefix": "ward"}
         if worker.is_java:
             _install_debezium(worker.directory / "plugins")
@@ -73,14 +75,16 @@ def _capturing(contender: Contender, *, is_avro: bool) -> Iterator[Callable[[], 
         converter = stack.enter_context(_avro(worker)) if is_avro else _JSON
         for part in ("key", "value"):
             settings |= {f"{part}.converter{suffix}": text for suffix, text in converter.items()}
+
         worker.start()
         consumer = Consumer({"bootstrap.servers": worker.bootstrap, "group.id": "bench"})
         stack.callback(consumer.close)
         if is_avro and worker.is_java:
             settings |= _register_schemas(worker, database, settings, consumer)
             captured = 1
+
         worker.put("capture", CONNECTOR, **settings)
-        measure(1)  # includes the connector's start
+        measure(1)  # absorbs the connector's startup time
         yield measure_when_warm
 
 
@@ -104,13 +108,14 @@ def _avro(worker: Worker) -> Iterator[dict[str, str]]:
 def _register_schemas(
     worker: Worker, database: Database, settings: dict[str, str], consumer: Consumer
 ) -> dict[str, str]:
-    """Capture one row with another connector. Return the settings that use the schemas that it registered.
+    """Register the schemas by capturing one row with another connector. Return settings to reuse them.
 
-    While Apicurio's converter may register schemas, it converts the schema to a string for each record.
+    With auto-registration enabled, Apicurio's converter would serialize the schema for every record.
     """
     database.execute(_INSERT, 1, 1, *astuple(_ROW)[1:])
     worker.put("register", CONNECTOR, **settings, snapshot_mode="initial_only", slot_name="register")
     worker.expect(partial(_end_offset, consumer), equals=1)
+
     worker.request("DELETE", "/connectors/register")
     database.execute("truncate readings")
     return {
@@ -125,11 +130,12 @@ def _end_offset(consumer: Consumer) -> int:
 
 
 def _install_debezium(plugins: Path) -> None:
-    """Add Debezium and the converter as plug-ins. The converter lacks the manifest for a worker."""
+    """Install Debezium and the converter as plug-ins, adding the manifest that the converter lacks."""
     (plugins / "avro").mkdir()
     (plugins / "debezium").symlink_to(ROOT / "build/peers/debezium")
     for jar in (ROOT / "build/peers/avro-converter").glob("*.jar"):
         (plugins / "avro" / jar.name).symlink_to(jar)
+
     with ZipFile(plugins / "avro/manifest.jar", "w") as manifest:
         manifest.writestr("META-INF/services/org.apache.kafka.connect.storage.Converter", _APICURIO)
 

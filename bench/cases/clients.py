@@ -1,4 +1,4 @@
-"""Throughput of applications with librdkafka and with Kafka's Java clients."""
+"""Application throughput with librdkafka and with Kafka's Java clients."""
 
 import re
 import subprocess
@@ -16,7 +16,7 @@ from bench.nodes import Nodes
 from bench.production import with_syncs
 
 BYTES = 400_000_000
-"""Bytes of record values per measurement."""
+"""The total size of the record values in each measurement."""
 _AT_ONCE = 10_000
 _TOOL_FLAGS = ("-Xmx512M", "-XX:+UseG1GC")
 _RATE = re.compile(r"([\d.]+) records/sec")
@@ -31,6 +31,7 @@ def produce(bootstrap: str, topic: str, count: int, value: bytes, **config: obje
     }
     producer = Producer(settings)
     messages = [{"value": value} for _ in range(_AT_ONCE)]
+
     left = count
     while left:
         left -= producer.produce_batch(topic, messages[:left])
@@ -50,6 +51,7 @@ def consume(bootstrap: str, topic: str, count: int) -> None:
             "fetch.queue.backoff.ms": 5,
         }
     )
+
     consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
     while count > 0:
         count -= len(consumer.consume(_AT_ONCE, 10))
@@ -68,6 +70,7 @@ def timed(nodes: Nodes, size: int, count: int, work: Callable[[], None]) -> Figu
     work()
     took_s = time.perf_counter() - began
     cpu_s = nodes.cpu_s - before
+
     megabytes = count * size / 1e6
     return {CPU_PER_MB: cpu_s / megabytes * 1e3, RECORDS: count / took_s, THROUGHPUT: megabytes / took_s}
 
@@ -88,7 +91,7 @@ def _consume(contender: Contender, size: int) -> Figures:
 
 
 def _java_produce(contender: Contender, size: int) -> Figures:
-    """Run kafka-producer-perf-test with default settings. Its rate excludes the start of the JVM."""
+    """Run kafka-producer-perf-test with default settings. The reported rate excludes JVM startup."""
     nodes = contender.shared()
     count = int(BYTES / size * contender.scale)
     with nodes.topic() as topic:
@@ -98,6 +101,7 @@ def _java_produce(contender: Contender, size: int) -> Figures:
         )
         output = _java("ProducerPerformance", *arguments.split(), f"bootstrap.servers={nodes.bootstrap}")
         cpu_s = nodes.cpu_s - before
+
     rate = float(_RATE.findall(output)[-1])
     p50, p99, p999 = map(float, _LATENCIES.findall(output)[-1])
     megabyte = size / 1e6
@@ -122,6 +126,7 @@ def _java_consume(contender: Contender, size: int) -> Figures:
         )
         output = _java("ConsumerPerformance", *arguments.split())
         cpu_s = nodes.cpu_s - before
+
     fetched_per_s = float(output.strip().splitlines()[-1].split(",")[-1])
     return {CPU_PER_MB: cpu_s / (count * size / 1e6) * 1e3, RECORDS: fetched_per_s}
 

@@ -1,4 +1,4 @@
-"""Compares workers of Kafka Connect in distributed mode. Both use a node of Ottla as their broker."""
+"""Compares Kafka Connect workers in distributed mode. Both workers use an Ottla broker."""
 
 import os
 import time
@@ -19,10 +19,10 @@ from bench.nodes import memory_mb
 from bench.warm_up import when_warm
 
 _JVM_FLAGS = (*SERVER_FLAGS.split(), "-Xms256M", "-Xmx2G", "-XX:MaxInlineLevel=15")
-"""Those of connect-distributed.sh. The later sizes of the heap replace the earlier ones."""
+"""The flags from connect-distributed.sh. The later heap sizes override the earlier ones."""
 _JSON = "org.apache.kafka.connect.json.JsonConverter"
 _TUNING = {"offset.flush.interval.ms": "10000", "producer.batch.size": "262144"}
-"""The interval is that of Kafka's connect-distributed.properties, and Java is faster with larger batches."""
+"""The interval is from Kafka's connect-distributed.properties. Larger batches help the Java worker."""
 _PROPERTIES = {**distributed("bench"), "key.converter": _JSON, "value.converter": _JSON, **_TUNING}
 _TRANSFORMS = "org.apache.kafka.connect.transforms"
 _HOIST = {
@@ -44,11 +44,12 @@ _COPY_S = 600
 
 
 class Worker(WorkerProcess):
-    """A worker with the resources of all its processes."""
+    """A Connect worker that reports resource usage across all of its processes."""
 
     def command(self, files: list[str]) -> list[str]:
         if not self.is_java:
             return super().command(files)
+
         log4j = self.directory / "log4j2.yaml"
         log4j.write_text(LOG4J)
         flags = [*_JVM_FLAGS, f"-Dlog4j2.configurationFile={log4j}", "-cp", f"{jars(PREVIOUS)}/*"]
@@ -60,10 +61,10 @@ class Worker(WorkerProcess):
 
     @property
     def cpu_s(self) -> float:
-        """User and system time so far, including that of processes that have ended."""
+        """User and system time so far, including child processes that have exited."""
         total_s = 0.0
         for pid in self.pids:
-            with suppress(OSError):  # it has just ended, and its parent has its time
+            with suppress(OSError):  # the process just exited, so its parent accounts for its time
                 of_children = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[13:15]
                 total_s += time.clock_gettime(~pid << 3 | 2)
                 total_s += sum(map(int, of_children)) / os.sysconf("SC_CLK_TCK")
@@ -78,9 +79,11 @@ class _Copy:
         self._output = worker.directory / f"{name}.out"
         self._input.touch()
         self._output.touch()
+
         keys = {"key_converter": converter, "value_converter": converter}
         worker.put(f"{name}-source", "FileStreamSource", file=self._input, topic=name, **keys, **transform)
         worker.put(f"{name}-sink", "FileStreamSink", file=self._output, topics=name, **keys)
+
         self._appended = 0
         self.append(1)
         worker.expect(lambda: self._output.read_bytes().endswith(b"\n"))
@@ -93,7 +96,7 @@ class _Copy:
         self._appended += count
 
     def run(self, count: int) -> float:
-        """Copy lines, and return the seconds from the first to the last one that arrives."""
+        """Copy `count` lines, and return the seconds between the first and the last line's arrival."""
         self.append(count)
         self._wait_for(self._appended - count + 1)
         began_s = time.perf_counter()
@@ -107,27 +110,28 @@ class _Copy:
 
 @contextmanager
 def new_worker(contender: Contender, topics: Sequence[str] = ()) -> Iterator[Worker]:
-    """Yield a worker that is not started yet. Its own topics and `topics` exist.
+    """Yield an unstarted worker, after creating its internal topics and `topics`.
 
-    Java's worker finds plug-ins in `plugins` below its directory.
+    The Java worker loads plug-ins from the `plugins` subdirectory of its directory.
     """
     with TemporaryDirectory() as name:
         directory = Path(name)
         broker = Contender(directory, contender.scale).new(settings={"group.initial.rebalance.delay.ms": "0"})
         (directory / "plugins").mkdir()
         properties = _PROPERTIES | ({"plugin.path": str(directory / "plugins")} if contender.apache else {})
+
         with broker, Worker(directory, broker.bootstrap, properties, is_java=contender.apache) as worker:
             broker.start()
             own = [topic for key, topic in _PROPERTIES.items() if key.endswith(".topic")]
             broker.create(own, configs={"cleanup.policy": "compact"})
             broker.create(topics)
-            broker.commit(own[0])  # creates the topic of the group coordinator
+            broker.commit(own[0])  # forces the offsets topic to be created
             yield worker
 
 
 @case("start of a worker")
 def start(contender: Contender) -> Figures:
-    """Measure the time until the worker has joined its group, and `GET /health` says so."""
+    """Measure the time until `GET /health` reports that the worker has joined its group."""
     with new_worker(contender) as worker:
         began_s = time.perf_counter()
         worker.start()
@@ -142,6 +146,7 @@ def rest(contender: Contender) -> Figures:
         worker.start()
         for topic in topics:
             _Copy(worker, topic, _JSON, _HOIST)
+
         time.sleep(_CALM_S)
         before_s = worker.cpu_s
         time.sleep(_IDLE_S)
@@ -150,7 +155,7 @@ def rest(contender: Contender) -> Figures:
 
 
 def _file_to_file(contender: Contender, converter: str, transform: Mapping[str, str]) -> Figures:
-    """Measure a warm worker. A record costs the CPU time of the source and the sink together."""
+    """Measure a warmed-up worker. The CPU time per record covers both the source and the sink."""
     count = int(_LINES * contender.scale)
 
     @contextmanager
@@ -172,4 +177,5 @@ COPYING = [
     Case("file to file, HoistField, JSON", partial(_file_to_file, converter=_JSON, transform=_HOIST)),
     Case("file to file, RegexRouter, text", partial(_file_to_file, converter=STRINGS, transform=_ROUTE)),
 ]
-"""Their workers run until the section ends, and would share memory with those of the other cases."""
+"""Separate from `CASES`, because these workers run until the section ends and would share memory with the
+other cases' workers."""

@@ -1,4 +1,4 @@
-"""Loading of `__consumer_offsets` by a new group coordinator. Its groups wait for this after a failover."""
+"""How long groups wait after a failover while the new coordinator loads `__consumer_offsets`."""
 
 import time
 from contextlib import ExitStack, closing
@@ -32,13 +32,13 @@ _GROUPS = 100
 _PARTITIONS = 10
 _CONNECTIONS = 10
 _POLL_S = 0.01
-"""Longer than usual, because the CPU time for these requests is measured too."""
+"""Longer than usual, because the polling requests count towards the measured CPU time."""
 _TOPIC = "read"
 
 
 @case("a group coordinator loads 200,000 commits", once=True)
 def loading(contender: Contender) -> Figures:
-    """Move the only partition of the offsets to the other node. Both nodes have loaded it before."""
+    """Move the single offsets partition to the other node, after both nodes have loaded it once."""
     with contender.new(2, {"offsets.topic.num.partitions": "1"}) as nodes:
         nodes.start()
         nodes.create([GROUP_METADATA_TOPIC], configs={"cleanup.policy": "compact"})
@@ -54,12 +54,13 @@ def loading(contender: Contender) -> Figures:
 
 
 def _commit(nodes: Nodes, count: int) -> None:
-    """Commit `count` offsets. The groups take turns, and each commits all partitions of the topic."""
+    """Commit `count` offsets, cycling through the groups. Each commit covers every partition."""
     with ExitStack() as connections:
         clients = [connections.enter_context(closing(nodes.client())) for _ in range(_CONNECTIONS)]
         nodes.append(_TOPIC, 100)
         (topic,) = clients[0].ask(MetadataRequest(topics=[MetadataRequestTopic(name=_TOPIC)])).topics
         wait_until(lambda: _is_accepted(clients[0].ask(_request(0, topic.topic_id))), timeout_s=TIMEOUT_S)
+
         for first in range(0, count // _PARTITIONS, _CONNECTIONS):
             for number, client in enumerate(clients, first):
                 client.send(_request(number, topic.topic_id))
@@ -84,14 +85,16 @@ def _is_accepted(response: OffsetCommitResponse) -> bool:
 
 
 def _move_coordinator(nodes: Nodes, replicas: list[int]) -> Figures:
-    """Make the first of `replicas` the leader. Measure until it lists all groups."""
+    """Make the first of `replicas` the leader, and measure the time until it lists every group."""
     order = ReassignablePartition(partition_index=0, replicas=replicas)
     topics = [ReassignableTopic(name=GROUP_METADATA_TOPIC, partitions=[order])]
     election = ElectLeadersRequest(
         topic_partitions=[TopicPartitions(topic=GROUP_METADATA_TOPIC, partitions=[0])]
     )
+
     with closing(BlockingClient(nodes.each[replicas[0] - 1].port)) as client:
         client.ask(AlterPartitionReassignmentsRequest(topics=topics))
+
         before = nodes.cpu_s
         began = time.perf_counter()
         client.ask(election)

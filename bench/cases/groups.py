@@ -1,4 +1,4 @@
-"""The rebalance of a large consumer group."""
+"""Rebalance time in a large consumer group."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
@@ -19,11 +19,11 @@ _TIMEOUT_MS = 30_000
 _LEAVING = -1
 _MEMBERS = 500
 _JOINS = 10
-"""Enough that a JVM compiles the code for a member."""
+"""Enough joins for the JVM to compile its per-member code."""
 
 
 class _Consumer:
-    """A group member with its own connection, whose partitions the coordinator assigns (KIP-848)."""
+    """A group member with its own connection, using server-side assignment (KIP-848)."""
 
     def __init__(self, client: BlockingClient, group: str, number: int) -> None:
         self.client = client
@@ -34,10 +34,11 @@ class _Consumer:
         self._has_changed = True
 
     def heartbeat(self) -> ConsumerGroupHeartbeatRequest:
-        """Return the next heartbeat. As Kafka's consumer does, it names only what has changed."""
+        """Build the next heartbeat. Like Kafka's consumer, it includes only the fields that changed."""
         request = ConsumerGroupHeartbeatRequest(
             group_id=self.group, member_id=self._id, member_epoch=self.epoch
         )
+
         if not self.epoch:
             request.rebalance_timeout_ms = _TIMEOUT_MS
             request.subscribed_topic_names = [self.group]
@@ -48,9 +49,10 @@ class _Consumer:
         return request
 
     def receive(self) -> bool:
-        """Read a response. Returns whether the member has a new epoch or other partitions."""
+        """Read a heartbeat response, and return whether the member's epoch or assignment changed."""
         response = self.client.answer()
         assert not response.error_code, response.error_message
+
         self._has_changed = response.assignment is not None
         if response.assignment is not None:
             self.owned = response.assignment.topic_partitions
@@ -68,7 +70,7 @@ class _Consumer:
 
 
 def _beat(members: Sequence[_Consumer]) -> bool:
-    """Let all members send a heartbeat. Returns whether anything has changed."""
+    """Send a heartbeat from every member, and return whether anything changed."""
     for member in members:
         member.client.send(member.heartbeat())
     changes = [member.receive() for member in members]
@@ -83,14 +85,15 @@ def _consumers(nodes: Nodes, size: int) -> Iterator[list[_Consumer]]:
         members = [_Consumer(nodes.client(), group, number) for number in range(size)]
         for member in members:
             connections.callback(member.leave)
+
         while _beat(members) or not all(member.owned for member in members):
-            pass  # the coordinator may learn of the topic late
+            pass  # the coordinator may not know about the topic yet
         yield members
 
 
 @case("a consumer joins 500 others")
 def join(contender: Contender) -> Figures:
-    """Measure until a new consumer has its partitions. The others send their heartbeats without pauses."""
+    """Time how long a new consumer waits for its partitions while the others heartbeat continuously."""
     nodes = contender.shared()
     joins = max(1, round(_JOINS * contender.scale))
     with _consumers(nodes, _MEMBERS) as members:

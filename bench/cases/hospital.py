@@ -1,9 +1,11 @@
-"""The load of a hospital on a cluster with the settings for production, with and without fsync.
+"""A hospital workload on a cluster with production settings, with and without fsync.
 
-The CPU time follows the number of requests more than that of records. So the small hospital has fewer
-gateways and transactions, and leaves two cores some idle time. Each repetition starts a new cluster,
-because the CPU time of a JVM differs from start to start. All its cases share that cluster and its warm-up.
-Six JVMs never stop compiling, so the time of their compilers is not counted, and `when_warm` is not used.
+CPU time depends more on the number of requests than on the number of records. The small hospital therefore
+has fewer gateways and transactions, which leaves some idle time on a two-core machine.
+
+Each repetition starts a new cluster, because a JVM's CPU time varies from one run to the next. All cases in a
+repetition share that cluster and its warm-up. With six JVMs, JIT compilation never stops, so we exclude
+compiler time instead of using `when_warm`.
 """
 
 import asyncio
@@ -45,7 +47,7 @@ from ottla import client
 
 
 class Flow(NamedTuple):
-    """The records of one topic, for 1,000 beds."""
+    """The traffic that 1,000 beds generate on one topic."""
 
     topic: str
     per_second: int
@@ -56,20 +58,20 @@ class Flow(NamedTuple):
 FLOWS = (Flow("vitals", 1_000, 300), Flow("waveforms", 400, 2_000), Flow("hl7", 20, 2_000))
 _GROUPS = 3
 _SENDS_PER_SECOND = 10
-"""Of each gateway."""
+"""How often each gateway sends."""
 _SETTLING_S = 3
 _MEASURED_S = 10
 _FIRST_WRITES_S = 4
-"""With the time to settle, enough for a record in each quiet partition."""
+"""Together with the settling time, long enough to write a record to every quiet partition."""
 _BEHIND_MS = 1_000
-"""If most of the last records take longer, they wait in a queue that grows."""
+"""If most of the final records take longer than this, a backlog is building up."""
 _IDLE_PERCENT_MIN = 5
 _WARM_UP_FACTOR = 15
-"""The warm-up of the cluster, as a multiple of the head start of a single node."""
+"""The cluster's warm-up, as a multiple of a single node's warm-up."""
 
 
 class _Load(NamedTuple):
-    """The size of a hospital. Its gateways send in turn."""
+    """The size of a hospital's workload. The gateways take turns sending."""
 
     beds: int
     gateways: int
@@ -88,7 +90,7 @@ class _Load(NamedTuple):
             yield from ((flow, number % self.beds, value) for number in range(first, end))
 
     def total(self, turns: int) -> int:
-        """Return the number of records in the first turns."""
+        """Return the total number of records sent in the first `turns` turns."""
         return sum(self._count(flow.per_second, turns) for flow in self.flows)
 
     def _count(self, per_second: int, turns: int) -> int:
@@ -99,7 +101,7 @@ _SMALL = _Load(beds=200, gateways=2, bills_per_second=2)
 _USUAL = _Load(beds=1_000, gateways=10, bills_per_second=10)
 _LARGE = _USUAL._replace(beds=10_000)
 _WARM_UP = _USUAL._replace(bills_per_second=100)
-"""A JVM compiles a method after thousands of calls, which ten transactions a second reach too late."""
+"""A JVM compiles a method after thousands of calls, which takes too long at ten transactions a second."""
 _QUIET_FLOWS = (Flow("wide", 50, 300, partitions=300), Flow("narrow", 50, 300, partitions=3))
 _QUIET = _Load(beds=1_000, gateways=5, bills_per_second=0, flows=_QUIET_FLOWS)
 """Each request has a single record, and most partitions are idle at any time."""
@@ -108,19 +110,20 @@ _BILLS = Flow("bills", 10, 1_000)
 
 @dataclass
 class _Hospital:
-    """A running cluster with the topics of a hospital, and the clients that outlast a measurement."""
+    """A running cluster with the hospital's topics, and the clients that measurements share."""
 
     cluster: ProductionCluster
     readers: ProcessPoolExecutor
     billing: Producer
 
     def run(self, load: _Load, seconds: float, *, syncs: bool) -> tuple[Figures, bool]:
-        """Return the figures of `seconds` of this load, and whether the cluster fell behind."""
+        """Apply the load for `seconds`. Return the figures, and whether the cluster fell behind."""
         asyncio.run(set_syncs(self.cluster.administrator, syncs=syncs))
         turns = int((_SETTLING_S + seconds) * load.turns_per_second)
         first_s = math.ceil(time.time())
         read = partial(_read, self.cluster.librdkafka, load.flows, first_s=first_s, count=load.total(turns))
         reading = [self.readers.submit(read, group) for group in range(_GROUPS)]
+
         with ThreadPoolExecutor() as writers:
             writing = [
                 writers.submit(asyncio.run, _send(self.cluster.application, load, first_s, turns)),
@@ -130,6 +133,7 @@ class _Hospital:
             usage = self._usage(seconds)
         for writer in writing:
             writer.result()
+
         by_group = [reader.result() for reader in reading]
         latencies = percentiles([latency for group in by_group for latency in group])
         is_behind = any(median(group[-len(group) // 10 :]) > _BEHIND_MS for group in by_group)
@@ -137,12 +141,13 @@ class _Hospital:
         return main | usage, is_behind
 
     def _usage(self, seconds: float) -> Figures:
-        """Wait, and return what the nodes and the machine have used meanwhile."""
+        """Wait for `seconds`, and return the nodes' and the machine's resource usage over that period."""
         nodes = self.cluster.nodes
         before = _work_s(nodes)
         idle_before_s = _idle_s()
         began_s = time.monotonic()
         time.sleep(seconds)
+
         percent = 100 / (time.monotonic() - began_s)
         used_s = [now_s - earlier_s for now_s, earlier_s in zip(_work_s(nodes), before, strict=True)]
         return {
@@ -154,7 +159,7 @@ class _Hospital:
 
 
 def _work_s(nodes: Nodes) -> list[float]:
-    """Return the CPU time so far of each broker and then of each controller, without JIT compilers."""
+    """Return the CPU time used by each broker and then each controller, excluding JIT compilation."""
     pairs = zip((*nodes.each, *nodes.controllers), nodes.pids(), strict=True)
     return [cpu_s(node) - compiling_s(pid) for node, pid in pairs]
 
@@ -182,6 +187,7 @@ def _running(contender: Contender) -> Iterator[_Hospital]:
         billing.init_transactions(TIMEOUT_S)
         hospital = _Hospital(cluster, readers, billing)
         hospital.run(_QUIET, _FIRST_WRITES_S, syncs=True)  # the first write to each partition creates files
+
         enough_s = nodes.cpu_s + contender.warm_up_cpu_s * _WARM_UP_FACTOR * contender.scale
         syncs = cycle((False, True))
         while nodes.cpu_s < enough_s:
@@ -190,21 +196,22 @@ def _running(contender: Contender) -> Iterator[_Hospital]:
 
 
 def _idle_s() -> float:
-    """Return the time for which an average core has been idle, also while a process waited for the disk."""
+    """Return the average idle time per core, including I/O wait."""
     idle, waiting = map(int, Path("/proc/stat").read_text().split()[4:6])
     return (idle + waiting) / os.sysconf("SC_CLK_TCK") / multiprocessing.cpu_count()
 
 
 async def _send(settings: dict[str, Any], load: _Load, first_s: int, turns: int) -> None:
-    """Let the gateways send in turn. The timestamp of a record is the time at which it was due.
+    """Send from each gateway in turn, timestamping each record with the time when it was due.
 
-    They use Ottla's client. Idempotent producers of librdkafka take most of two cores when acknowledgements
-    are late, also with Apache Kafka, and so starve the brokers.
+    The gateways use Ottla's client. When acknowledgements are late, librdkafka's idempotent producers use
+    most of two cores and starve the brokers, even with Apache Kafka.
     """
     async with AsyncExitStack() as stack:
         gateways = [
             await stack.enter_async_context(client.Producer(**settings)) for _ in range(load.gateways)
         ]
+
         for turn in range(turns):
             due_s = first_s + turn / load.turns_per_second
             await asyncio.sleep(due_s - time.time())
@@ -212,6 +219,7 @@ async def _send(settings: dict[str, Any], load: _Load, first_s: int, turns: int)
                 (flow.topic, bed % flow.partitions, b"bed-%d" % bed, value, round(due_s * 1e3), ())
                 for flow, bed, value in load.records(turn)
             )
+
         for gateway in gateways:
             await gateway.flush()
 
@@ -227,7 +235,7 @@ def _bill(producer: Producer, load: _Load, ends_s: float) -> None:
 def _read(
     login: dict[str, Any], flows: tuple[Flow, ...], group: int, *, first_s: int, count: int
 ) -> list[float]:
-    """Read `count` records that were due from `first_s` on. Return the latencies after settling, in ms."""
+    """Read `count` records due at or after `first_s`. Return the latencies after settling, in ms."""
     settings = {"group.id": f"ward-{group}", "auto.offset.reset": "earliest"}
     latencies = []
     with closing(Consumer(login | settings)) as consumer:
@@ -237,6 +245,7 @@ def _read(
                 raise TimeoutError(f"{count} records did not arrive within {TIMEOUT_S} s")
             if error := message.error():
                 raise KafkaException(error)
+
             due_s = message.timestamp()[1] / 1e3
             if due_s >= first_s:
                 count -= 1

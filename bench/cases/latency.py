@@ -1,4 +1,4 @@
-"""Latency of single records: until the acknowledgement, and end to end from producer to consumer."""
+"""Single-record latency, both to the acknowledgement and end to end from producer to consumer."""
 
 import subprocess
 import sys
@@ -16,7 +16,7 @@ _SECONDS = 4
 _RECORDS_PER_SECOND = 1_000
 _ONE_BY_ONE = 10_000
 _BACKLOG_MS = 100
-"""A longer median latency is time in a queue that grows."""
+"""A median latency above this means that a backlog is building up."""
 
 
 @case("librdkafka produces one after the other")
@@ -27,6 +27,7 @@ def one_by_one(contender: Contender) -> Figures:
     with nodes.topic() as topic:
         producer = Producer({"bootstrap.servers": nodes.bootstrap, "linger.ms": 0, "log_level": 0})
         producer.list_topics(topic)
+
         for _ in range(int(_ONE_BY_ONE * contender.scale)):
             began = time.perf_counter()
             producer.produce(topic, bytes(100))
@@ -49,12 +50,14 @@ def end_to_end(contender: Contender) -> Figures:
         reader = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True)
         assert reader.stdout is not None, "stdout is a pipe"
         assert reader.stdout.readline() == "ready\n", "the consumer is ready"
+
         before = nodes.cpu_s
         began = time.monotonic()
         _send(nodes.bootstrap, topic, count)
         p50, p99, p999 = map(float, reader.stdout.readline().split())
         cpu_percent = (nodes.cpu_s - before) / (time.monotonic() - began) * 100
         reader.wait()
+
     if p50 > _BACKLOG_MS:
         warnings.warn("it fell behind the producer", Unrepresentative, stacklevel=1)
     return {P50: p50, P99: p99, P999: p999, CPU_SHARE: cpu_percent}
@@ -63,10 +66,11 @@ def end_to_end(contender: Contender) -> Figures:
 def _send(bootstrap: str, topic: str, count: int) -> None:
     """Send records at a fixed rate, regardless of the node's speed.
 
-    Each value is the time of its `produce` call.
+    Each record's value is the time of its `produce` call.
     """
     producer = Producer({"bootstrap.servers": bootstrap, "linger.ms": 0, "log_level": 0})
     producer.list_topics(topic)
+
     began = time.monotonic()
     for number in range(count):
         time.sleep(max(0.0, began + number / _RECORDS_PER_SECOND - time.monotonic()))
@@ -80,11 +84,13 @@ def _receive(bootstrap: str, topic: str, count: int) -> None:
     consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
     consumer.poll(60)  # skip the existing record
     print("ready", flush=True)
+
     latencies: list[float] = []
     while len(latencies) < count:
         message = consumer.poll(60)
         assert message is not None, "every record arrives within a minute"
         latencies.append((time.monotonic() - float(message.value() or b"")) * 1e3)
+
     print(*percentiles(latencies).values(), flush=True)
     consumer.close()
 

@@ -1,4 +1,4 @@
-"""Creation of many topics, and compaction."""
+"""Bulk topic creation and log compaction."""
 
 from math import inf
 from pathlib import Path
@@ -19,7 +19,7 @@ _FREQUENT_LOG_TASKS = {
     "log.cleaner.backoff.ms": "100",
     "log.retention.check.interval.ms": "100",
 }
-"""Settings that run retention and compaction at once instead of after 30 seconds, and every 100 ms."""
+"""Start retention and compaction right away instead of after 30 seconds, and run them every 100 ms."""
 
 
 @case("1,000 topics in one call")
@@ -37,7 +37,7 @@ def topics(contender: Contender) -> Figures:
 
 @case("compaction", once=True)
 def compaction(contender: Contender) -> Figures:
-    """Fill a log with many records per key, allow its compaction, and measure until a tenth is left."""
+    """Fill a log with many records per key, and time its compaction down to a tenth of the size."""
     held = {
         "cleanup.policy": "compact",
         "min.cleanable.dirty.ratio": "0.01",
@@ -45,22 +45,24 @@ def compaction(contender: Contender) -> Figures:
     }
     nodes = contender.shared(settings=_FREQUENT_LOG_TASKS)
     count = int(200_000 * contender.scale)
+
     with nodes.topic(configs={"segment.bytes": str(_SEGMENT_BYTES)} | held) as topic:
         _fill(nodes.bootstrap, topic, count)
         log = nodes.each[0].directory / f"data/{topic}-0"
-        left_bytes = count * 100 + _SEGMENT_BYTES  # the active segment stays
+        left_bytes = count * 100 + _SEGMENT_BYTES  # the active segment isn't compacted
 
         def work() -> None:
             _alter(nodes.bootstrap, topic, {"min.compaction.lag.ms": "0"})
             wait_until(lambda: _size(log) < left_bytes, timeout_s=TIMEOUT_S, interval_s=POLL_S)
 
         figures = nodes.timed(work)
+
     megabytes = count / 1e3
     return {CPU_PER_MB: figures[CPU_TIME] / megabytes * 1e3, THROUGHPUT: megabytes / figures[TIME]}
 
 
 def _size(log: Path) -> float:
-    """Return the total size of the segments in bytes, or infinity if a segment is deleted meanwhile."""
+    """Return the segments' total size in bytes, or infinity if one is deleted while we count."""
     try:
         return sum(segment.stat().st_size for segment in log.glob("*.log"))
     except FileNotFoundError:

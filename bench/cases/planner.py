@@ -1,4 +1,4 @@
-"""The planner of `ottla rebalance`, without a cluster."""
+"""The `ottla rebalance` planner, measured without a cluster."""
 
 import time
 
@@ -13,7 +13,7 @@ from ottla.operations.planner.plan import plan_moves
 
 @case("plan a rebalance of 100 brokers and 200,000 replicas", (Contender,), once=True)
 def planning(contender: Contender) -> Figures:
-    """Ten of the brokers are new."""
+    """Plan a rebalance after adding ten brokers to a cluster of 90."""
     layout = grown_cluster(old=90, new=10, replicas=int(200_000 * contender.scale), racks=3)
     began_s = time.process_time()
     moves = plan_moves(layout, Goal(balance=True))

@@ -1,4 +1,4 @@
-"""Compares Python clients: records per second, and CPU time of the client for each record."""
+"""Compares Python clients by throughput and by client CPU time per record."""
 
 import json
 import subprocess
@@ -24,12 +24,13 @@ from bench.readings import CREATE_TABLE, PULSE
 from bench.results import CONFLUENT, FASTSTREAM, OURS, POSTGRES
 
 _RECORDS = {"aiokafka": 300_000, "kafka-python": 50_000}
-"""By library, so that each runs for a few seconds."""
+"""Record counts for the slower libraries, chosen so that each runs for a few seconds."""
 _RECORDS_OF_OTHERS = 1_000_000
 _AVRO_RECORDS = 30_000
 _SINGLE_RECORDS = 5_000
 _BATCHED_RECORDS = 50_000
-"""Also for an empty handler. Both are multiples of the batch size, also with `--quick`."""
+"""Also used for empty handlers. This and `_SINGLE_RECORDS` are multiples of the batch size, even with
+`--quick`."""
 _STYLES = {
     "async": "an async handler",
     "blocking": "a blocking handler",
@@ -52,12 +53,13 @@ def _avro(contender: Contender, library: str, verb: str) -> Figures:
 
 
 def _transfer(nodes: Nodes, module: str, library: str, verb: str, *more: str, count: int) -> Figures:
-    """Let a client write or read a new topic."""
+    """Measure a client that writes to or reads from a new topic."""
     with nodes.topic() as topic:
         arguments = (nodes.bootstrap, topic, str(count), *more)
         if verb == "reads":
             _measure(module, OURS, "writes", *arguments, count=count)
         figures = _measure(module, library, verb, *arguments, count=count)
+
         with closing(Consumer({"bootstrap.servers": nodes.bootstrap, "group.id": topic})) as consumer:
             offsets = consumer.get_watermark_offsets(TopicPartition(topic, 0), _TIMEOUT_S)
     assert offsets == (0, count), "the topic has each record once"
@@ -72,22 +74,25 @@ def _handle(contender: Contender, library: str, style: str, *, inserts: bool) ->
     measure = partial(_measure, "bench.handlers", library, style, nodes.bootstrap, topic, str(count))
     if not inserts:
         return measure("", count=count)
+
     database = contender.enter_once("database", _database())
     database.execute("truncate readings")
     url = f"postgresql://{USER}:{PASSWORD}@127.0.0.1:{database.port}/{database.name}"
     figures = measure(url, count=count)
+
     inserted = database.execute("select count(*) from readings where pulse = %s", PULSE)
     assert inserted == [(count,)], "the table has a row for each record"
     return figures
 
 
 def _measure(module: str, library: str, *arguments: str, count: int) -> Figures:
-    """Run a client, which prints its elapsed seconds and its CPU seconds for `count` records."""
+    """Run a client process, which prints the elapsed and CPU seconds that `count` records took."""
     python = str(FRAMEWORKS / "bin/python") if library == FASTSTREAM else sys.executable
     command = [python, "-m", module, library, *arguments]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=_TIMEOUT_S, check=False)
     if done.returncode:
         raise RuntimeError(f"the client failed: {done.stderr[-1_000:]}")
+
     took_s, cpu_s = json.loads(done.stdout.splitlines()[-1])
     return {CPU_PER_RECORD: cpu_s / count * 1e6, RECORDS: count / took_s}
 

@@ -19,7 +19,7 @@ _SEGMENT_BYTES = 1_000_000_000
 
 
 def _recover(contender: Contender, batches: Callable[[], Iterator[shapes.Batch]]) -> Figures:
-    """Measure the whole startup, including what an empty node needs."""
+    """Measure the entire startup, including the time that an empty node would take."""
     with contender.new() as nodes:
         [node] = nodes.each
         log = node.directory / "data/aged-0"

@@ -1,4 +1,4 @@
-"""CPU time and latency of single request types, sent by the native load generator."""
+"""CPU time and latency for individual request types, sent by the native load generator."""
 
 from collections.abc import Callable
 from functools import partial
@@ -19,10 +19,10 @@ _CONCURRENCY = {
     "32 in flight": (1, 32),
 }
 _LARGE_S = 0.4
-"""Duration with large requests. Longer runs would fill the page cache."""
+"""The run time for large requests. Longer runs would fill the page cache."""
 _PREPARED_BYTES = 1 << 30
 _PREPARED_S = 0.15
-"""Size of one segment, and a duration in which requests do not fill it."""
+"""A run time short enough that the requests don't fill a segment of `_PREPARED_BYTES`."""
 
 
 def _produce(contender: Contender, size: int, concurrency: tuple[int, int]) -> Figures:
@@ -33,7 +33,7 @@ def _produce(contender: Contender, size: int, concurrency: tuple[int, int]) -> F
 
 
 def _produce_into_pages(contender: Contender) -> Figures:
-    """Produce into a preallocated file in the page cache, so that the kernel allocates no pages."""
+    """Produce into a preallocated, cached file, so that the kernel doesn't need to allocate pages."""
     nodes = contender.shared()
     with nodes.topic(configs={"preallocate": "true", "segment.bytes": str(_PREPARED_BYTES)}) as topic:
         nodes.append(topic, 100)
@@ -42,7 +42,7 @@ def _produce_into_pages(contender: Contender) -> Figures:
 
 
 def _fill(nodes: Nodes, topic: str) -> None:
-    """Write zeros after the existing records of the log."""
+    """Write zeros after the log's existing records."""
     (path,) = nodes.each[0].directory.rglob(f"{topic}-0/*.log")
     with path.open("r+b") as file:
         file.seek(MIB)
@@ -70,7 +70,7 @@ def _seconds(contender: Contender, size: int) -> float:
 
 
 def _rows(verb: str, measure: Callable[..., Figures]) -> list[Case]:
-    """Return cases for small requests with every concurrency and for larger requests with one connection."""
+    """Return cases for small requests at every concurrency, and larger requests on one connection."""
     variants = [("100 B", concurrency) for concurrency in _CONCURRENCY] + [
         (size, "1 connection") for size in ("16 KiB", "1 MiB")
     ]

@@ -1,4 +1,4 @@
-"""The same load for each broker, on clusters of several sizes. The cost per record should stay the same."""
+"""A fixed load per broker on clusters of different sizes. The cost per record should stay constant."""
 
 import time
 from functools import partial
@@ -17,7 +17,7 @@ from bench.nodes import TIMEOUT_S, cpu_s
 _PARTITIONS_PER_BROKER = 4
 _TICKS_PER_SECOND = 5
 _RECORDS_PER_BATCH = 25
-"""In each tick, each partition gets one batch. That makes 500 records per second for each broker."""
+"""Each partition receives one batch per tick, which adds up to 500 records per second per broker."""
 _SETTLING_S = 2
 _MEASURED_S = 8
 
@@ -28,22 +28,29 @@ def _scale(contender: Contender, brokers: int) -> Figures:
         nodes.start()
         settings: dict[str, Any] = {"bootstrap.servers": nodes.bootstrap, "log_level": 0}
         topics = [f"topic-{number}" for number in range(brokers)]
+
         admin = AdminClient(settings)
         wait_until(lambda: len(admin.list_topics(timeout=TIMEOUT_S).brokers), equals=brokers)
         for created in admin.create_topics([NewTopic(t, _PARTITIONS_PER_BROKER, 3) for t in topics]).values():
             created.result(TIMEOUT_S)
+
         producers = {topic: Producer({**settings, "enable.idempotence": True}) for topic in topics}
         consumers = [
             Consumer({**settings, "group.id": topic, "enable.auto.commit": False}) for topic in topics
         ]
         for topic, consumer in zip(topics, consumers, strict=True):
             consumer.assign([TopicPartition(topic, index, 0) for index in range(_PARTITIONS_PER_BROKER)])
+
         _run(producers, consumers, _SETTLING_S)
         before = [cpu_s(node) for node in (*nodes.each, *nodes.controllers)]
         began_s = time.monotonic()
         records = _run(producers, consumers, _MEASURED_S * contender.scale)
         elapsed_s = time.monotonic() - began_s
-        used = [cpu_s(node) - at for node, at in zip((*nodes.each, *nodes.controllers), before, strict=True)]
+        used = [
+            cpu_s(node) - before_s
+            for node, before_s in zip((*nodes.each, *nodes.controllers), before, strict=True)
+        ]
+
         for consumer in consumers:
             consumer.close()
         return {
@@ -53,15 +60,17 @@ def _scale(contender: Contender, brokers: int) -> Figures:
 
 
 def _run(producers: dict[str, Producer], consumers: list[Consumer], seconds: float) -> int:
-    """Let the producers send in turn, and return the number of records when all have been read."""
+    """Send from each producer in turn, wait until everything is consumed, and return the record count."""
     turns = list(producers.items()) * max(1, round(seconds * _TICKS_PER_SECOND))
     per_turn, value = _PARTITIONS_PER_BROKER * _RECORDS_PER_BATCH, text(300)
+
     began_s = time.monotonic()
     for turn, (topic, producer) in enumerate(turns):
         time.sleep(max(0.0, began_s + turn / (len(producers) * _TICKS_PER_SECOND) - time.monotonic()))
         for number in range(per_turn):
             producer.produce(topic, value, partition=number // _RECORDS_PER_BATCH)
         producer.poll(0)
+
     expected = len(turns) * per_turn // len(consumers)
     for consumer in consumers:
         assert len(consumer.consume(expected, TIMEOUT_S)) == expected, "every record is read"

@@ -49,7 +49,7 @@ def _tail(contender: Contender, condition: str, *, is_one_command: bool = True) 
 
 def _kcat_and_grep(contender: Contender) -> Figures:
     with _filled_topics(contender) as topics:
-        # Without a short wait, kcat would spend half a second on noticing the end of each topic.
+        # With the default wait, kcat would take half a second to detect the end of each topic.
         kcat = ["kcat", "-C", "-e", "-q", "-K:", "-X", "fetch.wait.max.ms=10"]
         readers = [shlex.join([*kcat, "-b", contender.shared().bootstrap, "-t", topic]) for topic in topics]
 

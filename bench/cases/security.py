@@ -29,7 +29,7 @@ class _Listener(NamedTuple):
 
     @property
     def settings(self) -> dict[str, str]:
-        """The configuration of a node that has it, and checks permissions."""
+        """The node settings that add this listener and enable authorization."""
         return {
             "listeners": (
                 "PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller_port},"
@@ -66,7 +66,7 @@ def _listener(contender: Contender) -> _Listener:
 
 @cache
 def _secured(contender: Contender) -> Nodes:
-    """Return a running node with a user."""
+    """Return a running node on which the benchmark's SCRAM user exists."""
     nodes = contender.shared(settings=_listener(contender).settings)
     credential = salted_credential("SCRAM-SHA-256", "secret", b"0123456789abcdef", 4_096)
     with closing(nodes.client()) as client:

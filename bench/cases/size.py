@@ -1,4 +1,4 @@
-"""Nodes with very many partitions, producers and connections."""
+"""Nodes with very large numbers of partitions, producers and connections."""
 
 import signal
 import time
@@ -38,21 +38,22 @@ from ottla.protocol.wire.messages.metadata_request import MetadataRequest, Metad
 
 _PARTITIONS_PER_TOPIC = 1_000
 _REPLICAS = 2
-"""With three, each node of Apache Kafka would need more than 20,000 open files."""
+"""With three replicas, each Apache Kafka node would need more than 20,000 open files."""
 _PATIENCE_S = 600
 _POLL_S = 0.1
 _ALL = -1
 _SEGMENT_MIB = 32
-"""More than the first batches of all producers need."""
+"""Large enough to hold every producer's first batch."""
 _IN_FLIGHT = 100
 
 
 @case("three nodes, 20,000 partitions", once=True)
 def partitions(contender: Contender) -> Figures:
-    """Stop a node, start it again, and kill another one. Neither is the active controller.
+    """Restart one node, and then kill another. Neither node is the active controller.
 
-    The pause is that of the active controller during the stop. The restart lasts until the node is in all its
-    ISRs, and the failover until the killed node is in none and a record is acknowledged.
+    The pause is measured on the active controller during the shutdown. The restart ends when the node has
+    rejoined all its ISRs. The failover ends when the killed node has left every ISR and a record is
+    acknowledged.
     """
     topics = [f"wide-{number}" for number in range(round(20 * contender.scale))]
     with contender.new(3) as nodes:
@@ -60,8 +61,9 @@ def partitions(contender: Contender) -> Figures:
         for topic in topics:
             nodes.create([topic], _PARTITIONS_PER_TOPIC, replicas=_REPLICAS)
             for index in range(_PARTITIONS_PER_TOPIC - 3, _PARTITIONS_PER_TOPIC):
-                _append(nodes.each, topic, index)  # brokers create partitions after the response
+                _append(nodes.each, topic, index)  # brokers create the partitions only after responding
         _await_isrs(nodes.each[0], topics, _is_full)
+
         figures = {RESIDENT: nodes.memory_mb(), CPU_TIME: nodes.cpu_s}
         active = _active_controller(nodes)
         stopped, killed = (node for node in nodes.each if node is not active)
@@ -85,15 +87,17 @@ def partitions(contender: Contender) -> Figures:
 
 @case("a new segment with 200,000 producer ids", once=True)
 def producers(contender: Contender) -> Figures:
-    """Measure the longest pause of the node while it writes the snapshot of a partition's producers."""
+    """Measure the node's longest pause while it writes a partition's producer snapshot."""
     with contender.new() as nodes:
         nodes.start()
         nodes.create(["busy"], configs={"segment.bytes": str(_SEGMENT_MIB * MIB)})
         nodes.append("busy", 1)
+
         with closing(nodes.client()) as client:
             for first in range(0, int(200_000 * contender.scale), _IN_FLIGHT):
                 frames = [produce_frame("busy", 1, producer_id=first + each) for each in range(_IN_FLIGHT)]
                 assert not any(map(produce_error, client.exchange_all(frames))), "each batch is appended"
+
             large = produce_frame("busy", MIB)
             with _pauses_of(nodes.port) as longest_pause_ms:
                 for _ in range(_SEGMENT_MIB + 1):
@@ -118,7 +122,7 @@ def _seconds(work: Callable[[], None]) -> float:
 
 @contextmanager
 def _pauses_of(port: int) -> Iterator[Callable[[], float]]:
-    """Send small requests to `port`. Yield a function that returns the longest pause so far in ms."""
+    """Ping `port` continuously, and yield a function that returns the longest pause so far, in ms."""
     request = ApiVersionsRequest(client_software_name="bench", client_software_version="1")
     with closing(BlockingClient(port)) as client, Pulse(lambda: client.ask(request)) as pulse:
         pulse.wait_for_beat()
@@ -143,11 +147,13 @@ def _is_full(isr: Sequence[int]) -> bool:
 
 
 def _await_isrs(node: OttlaNode, topics: Sequence[str], holds: Callable[[Sequence[int]], bool]) -> None:
-    """Wait until the condition holds for each ISR in the metadata of `node`."""
+    """Wait until `holds` is true for every ISR in `node`'s metadata."""
 
     def holds_in(topic: str) -> bool:
-        (found,) = client.ask(MetadataRequest(topics=[MetadataRequestTopic(name=topic)])).topics
-        return not found.error_code and all(holds(partition.isr_nodes) for partition in found.partitions)
+        (metadata,) = client.ask(MetadataRequest(topics=[MetadataRequestTopic(name=topic)])).topics
+        return not metadata.error_code and all(
+            holds(partition.isr_nodes) for partition in metadata.partitions
+        )
 
     with closing(BlockingClient(node.port)) as client:
         for topic in topics:

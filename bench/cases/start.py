@@ -1,4 +1,4 @@
-"""Start-up time until the first acknowledged record, and the resources of an idle node."""
+"""Startup time until the first acknowledged record, and an idle node's resource usage."""
 
 import subprocess
 import time
@@ -13,15 +13,16 @@ from bench.nodes import Nodes
 _TOPIC = "first"
 _CALM_S = 2
 _TOOL_FLAGS = ("-Xmx256M", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-Djava.awt.headless=true")
-"""JVM flags of Kafka's scripts."""
+"""The JVM flags that Kafka's shell scripts use."""
 
 
 @case("start of a formatted node")
 def formatted(contender: Contender) -> Figures:
-    """Measure the start with a data directory that was in use before."""
+    """Measure startup with an existing data directory."""
     with contender.new() as nodes:
         _first_record(nodes)
         nodes.stop()
+
         began = time.perf_counter()
         nodes.start()
         nodes.append(_TOPIC, 100)
@@ -30,7 +31,7 @@ def formatted(contender: Contender) -> Figures:
 
 @case("start on an empty directory")
 def unformatted(contender: Contender) -> Figures:
-    """Measure the first start, including the creation of a topic."""
+    """Measure the first startup, including creating a topic."""
     began = time.perf_counter()
     with contender.unformatted() as nodes:
         _first_record(nodes)
@@ -39,7 +40,7 @@ def unformatted(contender: Contender) -> Figures:
 
 @case("a node at rest")
 def rest(contender: Contender) -> Figures:
-    """Measure a new node with one record."""
+    """Measure a new, idle node that stores one record."""
     with contender.new() as nodes:
         _first_record(nodes)
         time.sleep(_CALM_S)
@@ -63,6 +64,7 @@ def tool(contender: Contender) -> Figures:
         ]
     else:
         command = [str(contender.checkout / "bin/kafka-topics.sh"), *arguments]
+
     began = time.perf_counter()
     subprocess.run(command, capture_output=True, check=True)
     return {TIME: time.perf_counter() - began}

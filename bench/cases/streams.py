@@ -1,4 +1,4 @@
-"""Compares stream-processing libraries: records per second, and CPU time of the process per record."""
+"""Compares stream-processing libraries by throughput and by CPU time per record."""
 
 import asyncio
 import os
@@ -42,7 +42,8 @@ _COLUMNS = {_OTTLA: OURS, _AT_LEAST_ONCE: OURS, _JAVA: KAFKA}
 _JAVA_APP = ROOT / "bench/StreamsApp.java"
 _BACKLOG = 3_000_000
 _BACKLOG_OF_JAVA = 6_000_000
-"""With its defaults, Java is about as fast as the writer, and a measurement needs several of its commits."""
+"""With default settings, Java almost keeps up with the writer, and a measurement must span several commits.
+"""
 _KEYS = 1_000
 _BATCH_BYTES = 250_000
 _START_S = 60
@@ -51,24 +52,25 @@ _RESULT_S = 120
 _READINGS_APART_MS = 10
 _READINGS_PER_WINDOW = 60_000 // _READINGS_APART_MS
 _WINDOWS = {_OTTLA: 10, _JAVA: 50, QUIX: 5}
-"""For one measurement of means, by library, so that each runs for a few seconds."""
+"""How many windows each library averages per measurement, chosen so that each runs for a few seconds."""
 _KEPT = {"retention.ms": "-1"}
-"""Records have timestamps of 1970, so the broker would delete them during a measurement."""
+"""Disables retention. The records are timestamped in 1970, so the broker would delete them mid-measurement.
+"""
 _SETTLE_S = 8
-"""Members send heartbeats more often for some seconds after a change of their tasks."""
+"""Members heartbeat more often for a few seconds after their tasks change."""
 
 
 class _Sample(NamedTuple):
-    """What an application has done until a time."""
+    """An application's progress and CPU time at one point in time."""
 
     time_s: float
     cpu_s: float
     offset: int
-    """The committed offset of its input."""
+    """The committed input offset."""
 
 
 def _run(contender: Contender, library: str, step: str) -> Figures:
-    """Measure an application with a backlog. Each pass first replaces the records that the last one read."""
+    """Measure an application working through a backlog, which is topped up before each pass."""
     nodes = contender.shared()
     is_fast = (library, step) == (_JAVA, "defaults")
     backlog = _BACKLOG_OF_JAVA if is_fast else int(_BACKLOG * contender.scale)
@@ -79,14 +81,16 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
         with _paused(pid) if is_fast else nullcontext():
             _write(nodes.bootstrap, topic, read + backlog - written, first_ms=written + 1)
         written = read + backlog
+
         samples = [*_samples(nodes.bootstrap, topic, pid, written)]
         read = samples[-1].offset if samples else read
         samples = [
             sample for sample in samples if sample.offset < written
-        ]  # it is idle before its last commit
+        ]  # the application idles before its last commit
+
         if len(samples) < 3:
             raise RuntimeError(f"it committed only {len(samples)} times")
-        _, first, *_, last = samples  # the first commit may be long ago
+        _, first, *_, last = samples  # the first commit may be an old one
         records = last.offset - first.offset
         return {
             CPU_PER_RECORD: (last.cpu_s - first.cpu_s) / records * 1e6,
@@ -101,10 +105,10 @@ def _run(contender: Contender, library: str, step: str) -> Figures:
 
 
 def _means(contender: Contender, library: str) -> Figures:
-    """Measure the CPU time until all results of a backlog are committed. The application stays warm.
+    """Measure the CPU time until a backlog's results are all committed. The application stays warm.
 
-    Input offsets don't show the progress after a repartition. There is no rate, because it would include the
-    wait for the last commits.
+    We wait for results because input offsets don't reflect progress after a repartition. Throughput isn't
+    reported, because it would include the wait for the final commits.
     """
     return contender.enter_once(library, _running_means(contender, library))()
 
@@ -121,9 +125,10 @@ def _running_means(contender: Contender, library: str) -> Iterator[Callable[[], 
     def measure(windows: int) -> Figures:
         nonlocal written
         count = windows * _READINGS_PER_WINDOW
-        end = (written or WARDS) + count  # one more record of each ward closes its last window
+        end = (written or WARDS) + count  # one extra record per ward closes its last window
         with _paused(pid):
             write_readings(nodes.bootstrap, topic, range(written, end))
+
         before_s = _cpu_s(pid)
         means = {float(result.value() or b"") for result in islice(results, windows * WARDS)}
         assert means == {PULSE}, "each mean is correct"
@@ -139,7 +144,7 @@ def _running_means(contender: Contender, library: str) -> Iterator[Callable[[], 
         nodes.create([f"{topic}-out"], configs=_KEPT)
         results = _messages(nodes.bootstrap, topic)
         with running_app(library, "means", nodes.bootstrap, topic, directory) as pid:
-            measure(1)  # includes its start
+            measure(1)  # absorbs the startup time
             yield measure_when_warm
 
 
@@ -149,7 +154,7 @@ def _cpu_s(pid: int) -> float:
 
 @contextmanager
 def _paused(pid: int) -> Iterator[None]:
-    """Pause a process, so that it leaves a backlog. An open transaction might time out meanwhile."""
+    """Suspend a process so that a backlog builds up. An open transaction might time out meanwhile."""
     os.kill(pid, signal.SIGSTOP)
     try:
         yield
@@ -167,7 +172,7 @@ def _write(
 
 
 def write_readings(bootstrap: str, topic: str, numbers: range) -> None:
-    """Write these readings as JSON. The first one starts a minute, and each minute has 6,000."""
+    """Write the numbered readings as JSON, timestamped at 6,000 per minute from a minute boundary."""
     encode = msgspec.json.encode
     records = (
         (topic, 0, value.patient.encode(), encode(value), 60_000 + value.id * _READINGS_APART_MS, ())
@@ -201,6 +206,7 @@ def running_app(library: str, step: str, bootstrap: str, topic: str, directory: 
     else:
         python = sys.executable if library.startswith("ottla") else str(FRAMEWORKS / "bin/python")
         command = [python, "-m", "bench.stream_apps", library, *arguments]
+
     with (Path(directory) / "output").open("w") as output:
         process = subprocess.Popen(command, cwd=ROOT, stdout=output, stderr=subprocess.STDOUT)
     try:
@@ -211,10 +217,11 @@ def running_app(library: str, step: str, bootstrap: str, topic: str, directory: 
 
 
 def _samples(bootstrap: str, topic: str, pid: int, count: int) -> Iterator[_Sample]:
-    """Yield a sample after each commit, until all records are processed or the time is over."""
+    """Yield a sample after each commit, until all records are processed or time runs out."""
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "log_level": 0})
     ends_s = time.monotonic() + _START_S
     last = 0
+
     while time.monotonic() < ends_s and last < count:
         offset = consumer.committed([TopicPartition(topic, 0)], 10)[0].offset
         if offset > last:
@@ -227,7 +234,7 @@ def _samples(bootstrap: str, topic: str, pid: int, count: int) -> Iterator[_Samp
 
 
 def _latency(contender: Contender, library: str) -> Figures:
-    """Measure the time from the timestamp of a record to its result, at 200 records per second."""
+    """Measure the latency from a record's timestamp to its result, at 200 records per second."""
     nodes = contender.shared()
     count = int(2_000 * contender.scale)
     with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as directory:
@@ -254,7 +261,7 @@ def _latency(contender: Contender, library: str) -> Figures:
 
 
 def _restart(contender: Contender, library: str) -> Figures:
-    """Measure the time from the start of an application with 1 GB of state to its first result."""
+    """Measure the time from starting an application with 1 GB of state to its first result."""
     nodes = contender.shared()
     count = int(1_000_000 * contender.scale)
     with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as directory:
@@ -264,6 +271,7 @@ def _restart(contender: Contender, library: str) -> Figures:
         _write(nodes.bootstrap, topic, 1)
         if library == _JAVA:
             compiled(_JAVA_APP)
+
         began_s = time.monotonic()
         with running_app(library, "latest", nodes.bootstrap, topic, directory):
             next(_results(nodes.bootstrap, topic))
@@ -271,21 +279,24 @@ def _restart(contender: Contender, library: str) -> Figures:
 
 
 def _takeover(contender: Contender) -> Figures:
-    """Measure the time from SIGTERM for the owner of a task to the first committed result of its standby."""
+    """Measure the time from sending SIGTERM to a task's owner to the standby's first committed result."""
     nodes = contender.shared()
     count = int(100_000 * contender.scale)
     with nodes.topic(configs=_KEPT) as topic, TemporaryDirectory() as first, TemporaryDirectory() as second:
         nodes.create([f"{topic}-out"], configs=_KEPT)
         _write(nodes.bootstrap, topic, count, keys=count)
+
         results = _results(nodes.bootstrap, topic)
         running = partial(running_app, _OTTLA, "count", nodes.bootstrap, topic)
         producer = Producer({"bootstrap.servers": nodes.bootstrap, "linger.ms": 0, "log_level": 0})
         producer.list_topics(topic)  # connects before the measurement
+
         with running(first) as owner:
             list(islice(results, count))
             with running(second):
                 asyncio.run(_add_standby(nodes.bootstrap, topic))
-                time.sleep(_SETTLE_S + random.random())  # at any time between two heartbeats
+                time.sleep(_SETTLE_S + random.random())  # land at a random point between two heartbeats
+
                 began_s = time.monotonic()
                 os.kill(owner, signal.SIGTERM)
                 assert hasattr(os, "waitid"), "on macOS, this case needs Python 3.13"
@@ -296,10 +307,11 @@ def _takeover(contender: Contender) -> Figures:
 
 
 async def _add_standby(bootstrap: str, group_id: str) -> None:
-    """Configure a standby replica, and wait until a member has it."""
+    """Configure a standby replica, and wait until it is assigned to a member."""
     async with asyncio.timeout(_START_S), Admin(bootstrap_servers=bootstrap) as admin:
         group = ConfigResource(ConfigResourceType.GROUP, group_id)
         await admin.alter_configs(group, {"streams.num.standby.replicas": "1"}, [])
+
         while True:
             members = (await cluster_of(admin).call(describe_streams_group(group_id))).members
             if any(member.tasks.standby for member in members):
@@ -323,6 +335,7 @@ def _messages(bootstrap: str, topic: str) -> Iterator[Message]:
         }
     )
     consumer.assign([TopicPartition(f"{topic}-out", 0, OFFSET_BEGINNING)])
+
     while True:
         message = consumer.poll(_RESULT_S)
         if message is None:

@@ -1,4 +1,4 @@
-"""Tiered storage in a directory, beside Apache Kafka with Aiven's plug-in."""
+"""Tiered storage in a local directory, compared with Apache Kafka using Aiven's plug-in."""
 
 import subprocess
 import sys
@@ -45,13 +45,14 @@ CHUNK_CACHE = {
 
 @contextmanager
 def _with_history(contender: Contender, brokers: int, megabytes: int) -> Iterator[tuple[Nodes, int]]:
-    """Yield nodes whose first one has a tiered partition, and the number of its records."""
+    """Yield nodes with a tiered partition on the first node, and the partition's record count."""
     count = int(megabytes * 1e6 / _SIZE * contender.scale)
     with tempfile.TemporaryDirectory(prefix="tier-") as store:
         settings = plugin_settings(Path(store)) | _SETTINGS | (CHUNK_CACHE if contender.apache else {})
         with contender.new(brokers, settings) as nodes:
             nodes.start()
             nodes.create([_TOPIC], configs=_TIERED, replicas=1)
+
             produce(nodes.bootstrap, _TOPIC, count, text(_SIZE))
             log = nodes.each[0].directory / f"data/{_TOPIC}-0"
             wait_until(lambda: len(list(log.glob("*.log"))), equals=1, timeout_s=5 * TIMEOUT_S)
@@ -60,27 +61,31 @@ def _with_history(contender: Contender, brokers: int, megabytes: int) -> Iterato
 
 @case("read 2 GB of history", once=True)
 def read_history(contender: Contender) -> Figures:
-    """Read it once to warm up, once for the CPU time, and once beside a producer."""
+    """Read the history three times: to warm up, to measure CPU time, and alongside a producer."""
     with _with_history(contender, 1, 2_000) as (nodes, count):
         nodes.create(["live"])
         producer = Producer({"bootstrap.servers": nodes.bootstrap, "linger.ms": 0, "log_level": 0})
+
         read = partial(consume, nodes.bootstrap, _TOPIC, count)
         read()
         reading = nodes.timed(read)
+
         for _ in range(3_000):  # warms up a JVM
             _acknowledge(producer)
         alone = percentiles([_acknowledge(producer) for _ in range(2_000)])[P99]
+
         command = [sys.executable, "-m", "bench.cases.tiering", nodes.bootstrap, str(count)]
         latencies = []
         with subprocess.Popen(command, cwd=ROOT) as reader:
             while reader.poll() is None:
                 latencies.append(_acknowledge(producer))
         beside = percentiles(latencies)[P99]
+
     return {CPU_TIME: reading[CPU_TIME], TIME: reading[TIME], P99: beside, P99_RISE: beside / alone}
 
 
 def _acknowledge(producer: Producer) -> float:
-    """Return the milliseconds until one record is acknowledged."""
+    """Produce one record, and return its acknowledgement latency in milliseconds."""
     time.sleep(0.001)
     began = time.perf_counter()
     producer.produce("live", bytes(100))

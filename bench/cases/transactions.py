@@ -1,4 +1,4 @@
-"""Cost of transactions with librdkafka."""
+"""The cost of transactions, measured with librdkafka."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -16,11 +16,12 @@ _PARTITIONS = 3
 _PRODUCERS = 50
 _TRANSACTIONS = 3_000
 _SYNCED_TRANSACTIONS = 1_000
-"""Apache Kafka commits only about 100 a second with fsync. The case without fsync has warmed it."""
+"""With fsync, Apache Kafka commits only about 100 a second. The case without fsync has already warmed it up.
+"""
 
 
 def _start(nodes: Nodes, topic: str, number: int) -> Producer:
-    """Return a producer that has committed a first transaction."""
+    """Return a producer that has already committed one transaction."""
     producer = Producer(
         {
             "bootstrap.servers": nodes.bootstrap,
@@ -44,10 +45,10 @@ def _commit(producer: Producer, topic: str) -> None:
 
 def _at_once(contender: Contender, transactions: int) -> Figures:
     nodes = contender.shared()
-    each = int(transactions * contender.scale / _PRODUCERS)
+    per_producer = int(transactions * contender.scale / _PRODUCERS)
 
     def commit_all(producer: Producer) -> None:
-        for _ in range(each):
+        for _ in range(per_producer):
             _commit(producer, topic)
 
     with nodes.topic(_PARTITIONS) as topic, ThreadPoolExecutor(_PRODUCERS) as threads:
@@ -57,7 +58,11 @@ def _at_once(contender: Contender, transactions: int) -> Figures:
         list(threads.map(commit_all, started))
         took_s = time.perf_counter() - began
         cpu_s = nodes.cpu_s - before
-    return {COMMITS: each * _PRODUCERS / took_s, CPU_PER_COMMIT: cpu_s / (each * _PRODUCERS) * 1e3}
+
+    return {
+        COMMITS: per_producer * _PRODUCERS / took_s,
+        CPU_PER_COMMIT: cpu_s / (per_producer * _PRODUCERS) * 1e3,
+    }
 
 
 _TITLE = "50 producers commit transactions"

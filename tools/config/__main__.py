@@ -15,9 +15,11 @@ def main() -> int:
     arguments = _arguments()
     files = output(arguments.jars)
     stale = [path for path, text in files.items() if not path.exists() or path.read_text() != text]
+
     if arguments.check:
         print("\n".join(map(str, stale)) or "up to date")
         return 1 if stale else 0
+
     for path in stale:
         path.write_text(files[path])
     print(f"{len(stale)} files written")
@@ -25,7 +27,7 @@ def main() -> int:
 
 
 def output(jars: Path) -> dict[Path, str]:
-    """Return the text of every generated file by its path."""
+    """Return the contents of each generated file, by path."""
     return {TABLE: table(kafka_definitions(jars))}
 
 

@@ -10,7 +10,7 @@ _FLAGS = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m")
 
 
 class KafkaDefinitions(NamedTuple):
-    """Configuration keys by kind of resource, as `ConfigDefinitions.java` prints them."""
+    """Kafka's settings by resource type, as printed by `ConfigDefinitions.java`."""
 
     broker: list[dict[str, Any]]
     broker_quotas: list[dict[str, Any]]

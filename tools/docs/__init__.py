@@ -1,1 +1,1 @@
-"""Generate the pages of docs/ that describe the code: `make docs`."""
+"""Generates the documentation pages that are derived from the code: `make docs`."""

@@ -1,4 +1,4 @@
-"""`python -m tools.docs`: write the generated pages of docs/."""
+"""Writes the generated pages in docs/: `python -m tools.docs`."""
 
 import sys
 
@@ -6,7 +6,7 @@ from tools.docs.pages import pages
 
 
 def main() -> int:
-    """Write every generated page. Returns the exit code."""
+    """Write every generated page, and return the exit code."""
     for path, text in pages().items():
         path.write_text(text, encoding="utf-8")
     return 0

@@ -1,4 +1,4 @@
-"""Generate docs/server/apis.md from the modules that handle the APIs."""
+"""Generate docs/server/apis.md from the API handler modules."""
 
 import ast
 from collections.abc import Iterator

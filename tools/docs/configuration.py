@@ -1,4 +1,4 @@
-"""Generates docs/server/configuration.md from the tables of the broker."""
+"""Generate docs/server/configuration.md from the broker's settings tables."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
@@ -31,7 +31,7 @@ _VARIABLES: Final = ("KAFKA_LOG_RETENTION_MS", "KAFKA_NODE_ID", "KAFKA_MY__OWN_K
 
 
 class Kind(NamedTuple):
-    """Configuration keys of one kind of resource, and which of them are supported."""
+    """The settings for one resource type, and which of them Ottla supports."""
 
     title: str
     definitions: Definitions

@@ -1,4 +1,4 @@
-"""Generate docs/connect/reference.md and docs/connect/settings.md from the classes of `ottla.connect`."""
+"""Generate docs/connect/reference.md and docs/connect/settings.md from the `ottla.connect` classes."""
 
 import inspect
 from collections.abc import Iterator
@@ -35,7 +35,7 @@ _WITH_BASES: Final[dict[type, list[type]]] = {
     connect.SourceTask: [ConnectorTask],
     connect.Record: [SinkExtras, SinkTaskExtras],
 }
-"""Classes that are not exported, each before a class that is."""
+"""Unexported classes to document, keyed by the exported class that they should precede."""
 _FOR_TESTS: Final = {
     testing.SourceDriver: ("__init__", "read", "poll", "restart", "close"),
     testing.SinkDriver: ("__init__", "write", "commit", "restart", "close"),
@@ -49,19 +49,21 @@ def connect_reference_page() -> str:
     """Return the text of docs/connect/reference.md."""
     parts = [_REFERENCE]
     for name in dict.fromkeys([*_ORDER.split(), *connect.__all__]):
-        found = getattr(connect, name)
-        if isinstance(found, type):
-            for class_ in [*_WITH_BASES.get(found, []), found]:
+        exported = getattr(connect, name)
+        if isinstance(exported, type):
+            for class_ in [*_WITH_BASES.get(exported, []), exported]:
                 parts += describe_class(class_, "##", members=_documented(class_), has_constructor=False)
-        elif callable(found):
-            parts += describe_function(name, found, "##")
+        elif callable(exported):
+            parts += describe_function(name, exported, "##")
         else:
-            parts.append(f"## {name}\n\nThe `Schema` of the logical type `{found.name}`.\n")
+            parts.append(f"## {name}\n\nThe `Schema` of the logical type `{exported.name}`.\n")
+
     for driver, names in _FOR_TESTS.items():
         members = {name: vars(driver).get(name) or vars(Driver)[name] for name in names}
         parts += describe_class(driver, "##", members=members)
     for check in (testing.check_source, testing.check_sink):
         parts += describe_function(check.__name__, check, "##")
+
     return "\n".join(parts)
 
 
@@ -73,6 +75,7 @@ def connect_settings_page() -> str:
     parts += ["## All connectors\n", _table(ConnectorConfig)]
     parts += ["### All sources\n", _table(SourceConfig, ConnectorConfig)]
     parts += ["### All sinks\n", _table(SinkConfig, ConnectorConfig)]
+
     parts += [
         "## Connectors\n",
         *_plugins(plugins, Connector),
@@ -94,11 +97,12 @@ def _documented(class_: type) -> dict[str, Any]:
 
 
 def _plugins(plugins: list[type[Plugin]], *kinds: type) -> Iterator[str]:
-    """Describe plugins. Those for keys and for values share a section."""
+    """Yield a section for each plugin. A plugin's key and value variants share one section."""
     by_name: dict[str, list[type[Plugin]]] = {}
     for plugin in (each for each in plugins if issubclass(each, kinds)):
         name = plugin.class_name.rpartition(".")[2].partition("$")[0].removesuffix("Connector")
         by_name.setdefault(name, []).append(plugin)
+
     for name, variants in by_name.items():
         yield f"### {name}\n"
         yield ", ".join(f"`{each.class_name}`" for each in variants) + "\n"
@@ -108,7 +112,7 @@ def _plugins(plugins: list[type[Plugin]], *kinds: type) -> Iterator[str]:
 
 
 def _table(class_: type, base: type | None = None) -> str:
-    """Return the keys of a class, except those that it has unchanged from `base`."""
+    """Return a table of the class's settings, omitting those inherited unchanged from `base`."""
     inherited = () if base is None else definitions(base)
     texts = documentation(class_)
     rows = [_row(each, texts[each.attribute]) for each in definitions(class_) if each not in inherited]

@@ -31,7 +31,7 @@ _WIDTH: Final = 100
 
 
 class DocumentedField(NamedTuple):
-    """A field of a class. `default` is empty if the field is required."""
+    """A documented class field. `default` is empty if the field is required."""
 
     name: str
     type_: Any
@@ -39,11 +39,11 @@ class DocumentedField(NamedTuple):
     meaning: str
 
 
-# --- parts of a section --------------------------------------------------------------------------
+# --- rendering Markdown --------------------------------------------------------------------------
 
 
 def describe_settings(class_: type) -> Iterator[str]:
-    """Yield a table of the settings that a class defines itself."""
+    """Yield a table of a class's own settings, excluding inherited ones."""
     yield "| Setting | Type | Default | Meaning |\n|---|---|---|---|"
     for each in own_fields(class_):
         default = f"`{each.default}`" if each.default else "required"
@@ -55,37 +55,44 @@ def describe_settings(class_: type) -> Iterator[str]:
 def describe_class(
     class_: type, heading: str, *, members: dict[str, Any] | None = None, has_constructor: bool = True
 ) -> Iterator[str]:
-    """Yield the section of a class. Without `has_constructor`, users get its objects from Ottla.
+    """Yield the Markdown section for a class.
 
-    `members` are the methods and properties to describe. Default: `public_members`.
+    `members` are the methods and properties to describe, and default to `public_members`. Pass
+    `has_constructor=False` for classes that users don't instantiate themselves.
     """
     yield f"{heading} {class_.__name__}\n"
     if issubclass(class_, Exception):
         yield f"A subclass of {listed(base.__name__ for base in class_.__bases__)}.\n"
+
     initialize = (members or vars(class_)).get("__init__") if has_constructor else None
     if inspect.isfunction(initialize) and not issubclass(class_, Exception) and not is_dataclass(class_):
         yield f"```py\n{_signature(class_.__name__, initialize)}\n```\n"
+
     yield _markdown(inspect.getdoc(class_) or "")
     if initialize is not None and (text := initialize.__doc__):
         yield _markdown(inspect.cleandoc(text))
+
     if issubclass(class_, Enum):
         meanings = _meanings(_source(class_))
         lines = [f"- `{name}`: {meaning}" for name, meaning in meanings.items()]
         yield "\n".join(lines or [fill(f"One of {listed(class_.__members__)}.", 120)]) + "\n"
         return
+
     creator = next(owner for owner in class_.__mro__ if "__init__" in vars(owner)) if members else class_
     attributes = _attributes(creator) if creator.__module__.startswith("ottla.") else ()
-    if found := [*own_fields(class_), *attributes]:
-        yield "\n".join(f"- `{_declaration(each)}`{_after(each.meaning)}" for each in found) + "\n"
+    if documented := [*own_fields(class_), *attributes]:
+        yield "\n".join(f"- `{_declaration(each)}`{_after(each.meaning)}" for each in documented) + "\n"
+
     for name, member in (public_members(class_) if members is None else members).items():
         if name != "__init__" and not is_internal(member):
             yield from describe_function(f"{class_.__name__}.{name}", member, f"{heading}#")
 
 
 def describe_function(name: str, member: Any, heading: str) -> Iterator[str]:
-    """Yield the section of a function or property, with each of its overloads."""
+    """Yield the Markdown section for a function or property, including any overloads."""
     text = inspect.getdoc(member)
     assert text, f"{name} needs a docstring"
+
     yield f"{heading} {name}\n"
     if callable(member):
         signatures = [_signature(name.rpartition(".")[2], each) for each in get_overloads(member) or [member]]
@@ -94,7 +101,7 @@ def describe_function(name: str, member: Any, heading: str) -> Iterator[str]:
 
 
 def _markdown(docstring: str) -> str:
-    """Convert the sections of a docstring, such as `Args` and `Example`, to lists and blocks of code."""
+    """Convert docstring sections such as `Args` and `Example` to Markdown lists and code blocks."""
 
     def convert(section: re.Match[str]) -> str:
         title = section[1].replace("Args", "Arguments")
@@ -111,16 +118,18 @@ def _markdown(docstring: str) -> str:
 
 
 def _signature(name: str, function: Any) -> str:
-    """Return how to call a function, with one parameter per line if there are many."""
+    """Format a function's signature, with one parameter per line if it is too long."""
     signature = inspect.signature(function)
     parameters = [each for each in signature.parameters.values() if each.name != "self"]
-    has_settings = "bootstrap_servers" in signature.parameters  # they have tables of their own
+    has_settings = "bootstrap_servers" in signature.parameters  # settings are documented in separate tables
     if has_settings:
         parameters = [each for each in parameters if each.kind is not Parameter.KEYWORD_ONLY]
+
     texts = [_parameter(each) for each in parameters] + ["**settings"] * has_settings
     is_keyword = [each.kind is Parameter.KEYWORD_ONLY for each in parameters]
     if True in is_keyword and not any(each.kind is Parameter.VAR_POSITIONAL for each in parameters):
         texts.insert(is_keyword.index(True), "*")
+
     start = f"{'await ' if inspect.iscoroutinefunction(function) else ''}{name}("
     end = ")" if function.__name__ == "__init__" else f") -> {_type(signature.return_annotation)}"
     line = f"{start}{', '.join(texts)}{end}"
@@ -134,7 +143,7 @@ def _parameter(parameter: Parameter) -> str:
         parameter.kind.name, ""
     )
     text = f"{stars}{parameter.name}: {_type(parameter.annotation)}"
-    if parameter.default is MISSING:  # its text has an address
+    if parameter.default is MISSING:  # its repr contains a memory address
         return f"{text} = ..."
     return text if parameter.default is Parameter.empty else f"{text} = {_literal(parameter.default)}"
 
@@ -153,12 +162,12 @@ def _after(meaning: str | None) -> str:
 
 
 def listed(names: Iterable[str]) -> str:
-    """Return names as code, for a sentence."""
+    """Format names as inline code, joined with commas and "and"."""
     *first, last = (f"`{name}`" for name in names)
     return f"{', '.join(first)} and {last}" if first else last
 
 
-# --- what the code says --------------------------------------------------------------------------
+# --- inspecting the code -------------------------------------------------------------------------
 
 
 def public_members(class_: type) -> dict[str, Any]:
@@ -174,24 +183,25 @@ def public_members(class_: type) -> dict[str, Any]:
 
 
 def is_internal(member: Any) -> bool:
-    """Return whether a method is only for Ottla's own code. Its docstring says so with Sphinx's marker."""
+    """Return whether a member is internal to Ottla, as marked by Sphinx's `:meta private:`."""
     return ":meta private:" in (inspect.getdoc(member) or "")
 
 
 def own_fields(class_: type) -> Iterator[DocumentedField]:
-    """Yield the fields that a data class or a named tuple defines itself."""
+    """Yield a dataclass's or named tuple's own fields, excluding inherited ones."""
     hints = get_type_hints(class_)
     meanings = _meanings(_source(class_))
     defaults = getattr(class_, "_field_defaults", {})
     if is_dataclass(class_):
         defaults = {each.name: each.default for each in fields(class_) if each.default is not MISSING}
+
     for name in inspect.get_annotations(class_):
         default = _literal(defaults[name]) if name in defaults else ""
         yield DocumentedField(name, hints[name], default, meanings.get(name, ""))
 
 
 def _attributes(class_: type) -> Iterator[DocumentedField]:
-    """Yield the attributes with a docstring that `__init__` sets."""
+    """Yield the documented public attributes that `__init__` sets."""
     for method in _source(class_).body:
         if isinstance(method, ast.FunctionDef) and method.name == "__init__":
             for name, meaning in _meanings(method).items():
@@ -206,20 +216,21 @@ def _source(class_: type) -> ast.ClassDef:
 
 
 def _meanings(definition: ast.ClassDef | ast.FunctionDef) -> dict[str, str]:
-    """Return the strings that follow the assignments in a class or a function, by name."""
-    found = {}
+    """Return the attribute docstrings in a class or function body, by attribute name."""
+    docstrings = {}
     for assignment, after in pairwise(definition.body):
         if isinstance(assignment, ast.Assign | ast.AnnAssign) and isinstance(after, ast.Expr):
             target = assignment.target if isinstance(assignment, ast.AnnAssign) else assignment.targets[0]
             if isinstance(after.value, ast.Constant):
-                found[ast.unparse(target).removeprefix("self.")] = str(after.value.value)
-    return found
+                docstrings[ast.unparse(target).removeprefix("self.")] = str(after.value.value)
+    return docstrings
 
 
 def _type(hint: Any) -> str:
-    """Return a type as in the source, without modules."""
-    if isinstance(hint, str | ForwardRef):  # the page about streams explains `*Key` once
+    """Format a type hint as it would appear in source code, without module prefixes."""
+    if isinstance(hint, str | ForwardRef):  # the Streams reference explains `*Key` once, up front
         return re.sub(r"dsl\.|\*Key, ", "", getattr(hint, "__forward_arg__", str(hint))).replace("'", '"')
+
     origin = get_origin(hint)
     parts = [_type(part) for part in get_args(hint)]
     if origin in (Union, UnionType):
@@ -237,7 +248,7 @@ def _type(hint: Any) -> str:
 
 
 def _choices(hint: Any) -> str:
-    """Return a type for a table, where `|` separates cells."""
+    """Format a type hint for a table cell, avoiding `|` because it separates cells."""
     if get_origin(hint) in (Union, UnionType):
         return " or ".join(_choices(part) for part in get_args(hint))
     if get_origin(hint) is Literal:

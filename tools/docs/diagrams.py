@@ -1,6 +1,7 @@
-"""Shows `mermaid` blocks on the site as pictures that `make diagrams` has drawn.
+"""Replaces `mermaid` blocks on the site with the SVG images that `make diagrams` rendered.
 
-The theme would load Mermaid from another site, and draw them in each reader's browser.
+Otherwise, the theme would load Mermaid from a third-party site and render the diagrams in each reader's
+browser.
 """
 
 import hashlib
@@ -16,15 +17,15 @@ _BLOCK = re.compile(r"^```mermaid\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
 def sources() -> dict[Path, str]:
-    """Return the source of each diagram in docs/, by the path of its picture."""
-    found = [
-        each for page in _DOCS.rglob("*.md") for each in _BLOCK.findall(page.read_text(encoding="utf-8"))
+    """Return the source of each diagram in docs/, keyed by the path of its image."""
+    blocks = [
+        block for page in _DOCS.rglob("*.md") for block in _BLOCK.findall(page.read_text(encoding="utf-8"))
     ]
-    return {_picture_of(source): source for source in found}
+    return {_picture_of(source): source for source in blocks}
 
 
 def fence(source: str, *arguments: Any, **options: Any) -> str:
-    """Return the HTML of a block. The picture is inline, so that it has the colours of the theme."""
+    """Return the HTML for a `mermaid` block. The SVG is inlined so that it uses the theme's colours."""
     picture = _picture_of(source)
     if not picture.exists():
         raise SuperFencesException(f"Run `make diagrams`. This diagram has no picture:\n{source}")

@@ -1,4 +1,4 @@
-"""`python -m tools.docs.draw mermaid.min.js`: draw the missing pictures, and delete unused ones."""
+"""Renders missing diagrams and deletes unused ones: `python -m tools.docs.draw mermaid.min.js`."""
 
 import re
 import shutil
@@ -17,7 +17,7 @@ _DRAW = """async ([id, source]) => {
 
 
 def _without_styles(svg: str) -> str:
-    """Remove Mermaid's styles, because the site has its own. Also remove data that draws nothing."""
+    """Strip Mermaid's styles, because the site has its own, along with data that isn't rendered."""
     svg = re.sub(r'<style>.*?</style>| data-[a-z-]+="[^"]*"| style=";*"', "", svg, flags=re.DOTALL)
     svg = svg.replace("max-width:", "--width:", 1)
     return re.sub(r"(\.\d\d)\d+", r"\1", svg) + "\n"
@@ -27,6 +27,7 @@ def main(script: str) -> None:
     diagrams = sources()
     for unused in set(PICTURES.iterdir()) - diagrams.keys():
         unused.unlink()
+
     with sync_playwright() as playwright:
         page = playwright.chromium.launch(executable_path=shutil.which("chromium")).new_page()
         page.add_script_tag(path=script)

@@ -1,7 +1,7 @@
-"""Markdown extension for links from the site to repository files that are not pages.
+"""A Markdown extension that fixes links from the site to repository files that aren't pages.
 
-Such links point into the repository if the environment variable `OTTLA_REPOSITORY` has its address, such as
-https://example.org/ottla/blob/main. Otherwise they become plain text.
+If the `OTTLA_REPOSITORY` environment variable is set to the repository's URL, such as
+https://example.org/ottla/blob/main, these links point there. Otherwise, they become plain text.
 """
 
 import os
@@ -24,6 +24,7 @@ class _LinksOutside(Treeprocessor):
             path = target.rpartition("../")[2]
             if path == target or not (_ROOT / path.partition("#")[0]).exists():
                 continue
+
             if repository:
                 link.set("href", f"{repository}/{path}")
             else:
@@ -33,7 +34,8 @@ class _LinksOutside(Treeprocessor):
 
 class _Outside(Extension):
     def extendMarkdown(self, md: Markdown) -> None:  # noqa: N802 - name defined by Markdown
-        md.treeprocessors.register(_LinksOutside(md), "outside", 1)  # runs after the links exist
+        # Low priority, so it runs after links are parsed.
+        md.treeprocessors.register(_LinksOutside(md), "outside", 1)
 
 
 def makeExtension(**config: Any) -> Extension:  # noqa: N802 - name defined by Markdown

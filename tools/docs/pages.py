@@ -1,4 +1,4 @@
-"""All generated pages of docs/. A test fails if one of them is out of date."""
+"""The list of generated pages in docs/. A test fails if any of them is out of date."""
 
 from pathlib import Path
 
@@ -14,7 +14,7 @@ _DOCS = Path(__file__).parents[2] / "docs"
 
 
 def pages() -> dict[Path, str]:
-    """Return the text of every generated page by its path."""
+    """Return the contents of each generated page, by path."""
     return {
         _DOCS / "server/configuration.md": configuration_page(),
         _DOCS / "server/apis.md": apis_page(),

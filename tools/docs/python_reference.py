@@ -87,6 +87,7 @@ def _blocking() -> Iterator[str]:
             method for method, member in methods if method not in there and not is_internal(member)
         ]:
             yield f"The blocking `{name}` omits {listed(missing)}.\n"
+
     yield from describe_function("read_topic", blocking.read_topic, "###")
 
 
@@ -127,17 +128,18 @@ def _testing() -> Iterator[str]:
 
 
 def _types_of_admin() -> Iterator[str]:
-    """Describe the errors and types of `Admin`, except those that `ottla.client` exports."""
+    """Describe the errors and types that `Admin` uses, except those exported by `ottla.client`."""
     found: set[type] = {
         admin.Operation,
         admin.PatternType,
         admin.PermissionType,
         admin.ResourceType,
-    }  # of ACLs
+    }  # used in ACLs
     found |= {admin.GroupNotEmpty, admin.GroupNotFound, admin.InvalidConfiguration, admin.NotAConsumerGroup}
     for method in public_members(ottla.client.Admin).values():
         for hint in get_type_hints(inspect.unwrap(method)).values():
             _collect(hint, found)
+
     yield "## Admin types\n\nImport these names from `ottla.client.admin`.\n"
     for class_ in sorted(found, key=lambda each: each.__name__):
         if class_.__name__ not in dir(ottla.client):
@@ -146,9 +148,10 @@ def _types_of_admin() -> Iterator[str]:
 
 
 def _collect(hint: Any, found: set[type]) -> None:
-    """Add Ottla's classes in a type, and those in their fields."""
+    """Add the Ottla classes that a type hint refers to, directly or through their fields, to `found`."""
     for part in [hint.__bound__] if isinstance(hint, TypeVar) else get_args(hint):
         _collect(part, found)
+
     class_ = get_origin(hint) or hint
     if not isinstance(class_, type) or class_ in found:
         return

@@ -1,4 +1,4 @@
-"""Generate docs/stable-names.md from the code, so that a test notices each rename of a public name."""
+"""Generate docs/stable-names.md from the code, so that a test catches any renamed public name."""
 
 import ast
 import re
@@ -95,14 +95,14 @@ JSON_OF_COMMANDS: Final = {
     "transactions": "cli/commands/transactions.py",
     "users": "cli/commands/users.py cli/toolkit/acl_display.py cli/toolkit/confirmation.py",
 }
-"""The files whose functions build the JSON of commands, as dictionary literals."""
+"""For each command, the files whose functions build its JSON output as dictionary literals."""
 _JSON_OF_SERVICES: Final = {
     "Connect: `/ottla/overview`": "connect/rest/overview.py",
     "Streams: queries": "streams/queries/results.py",
     "HTTP errors": "web/messages.py",
 }
 _NOT_PRINTED: Final = {"bootstrap_servers", "properties", "origin", "ranges"}
-"""Keys of dictionaries that commands pass to clients or to the audit trail."""
+"""Dictionary keys that commands pass to clients or the audit trail, and never print."""
 _METRICS: Final = "server/node/monitoring/*.py */*/metrics.py cli/toolkit/standby.py"
 _ACTION: Final = (
     r"login|logout|(acl|change|connector|consumer|dead-letters|group|login|messages|topic|transaction|user)"
@@ -145,9 +145,11 @@ def _fields() -> _Rows:
     rows = {_code(names.split()): _keys(files) - _NOT_PRINTED for names, files in JSON_OF_COMMANDS.items()}
     suffixes = _keys(JSON_OF_COMMANDS["tail"], r"[A-Z]\w+")
     rows["`tail`"] |= {part + suffix for part in ("key", "value") for suffix in ("", *suffixes)}
+
     rows |= {title: _keys(files) for title, files in _JSON_OF_SERVICES.items()}
     rows["Connect: `/ottla/overview`"] |= {*WaitingRecord._fields, *TopicPartition._fields}
     rows["Streams: queries"] |= {*Version._fields}
+
     logging = "server/node/system/logging.py"
     rows["`--log-format json`"] = _keys(logging) | _strings(logging, "values|exception")
     return rows
@@ -159,7 +161,8 @@ def _values() -> _Rows:
         "`state` of a node": get_args(Condition),
         "`state` of a dead letter": State,
         "`state` of reprocessing": _choices(ResendStatus, "state"),
-        "`cause` in `may-stop`": {*_choices(StopBlocker, "cause")} - {"permission"},  # that one is an error
+        # "permission" is reported as an error.
+        "`cause` in `may-stop`": {*_choices(StopBlocker, "cause")} - {"permission"},
         "`action` in `apply`": _choices(PlannedChange, "action"),
         "`status` of a change": _strings("cli/toolkit/move_command.py", "planned|cancelled|done"),
         "`keyFormat`, `valueFormat`": get_args(Format),
@@ -177,6 +180,7 @@ def _audit() -> _Rows:
         for keyword in call.keywords
         if keyword.arg
     }
+
     of_nodes = "server/requests/audit_log.py"
     return {
         "Actions": _strings(console, _ACTION) | {f"connector.{verb}" for verb in verbs},
@@ -205,7 +209,7 @@ def _choices(class_: type, field: str) -> tuple[str, ...]:
 
 @cache
 def _nodes(files: str) -> list[ast.AST]:
-    """Return the syntax nodes of the package's files that match these space-separated glob patterns."""
+    """Return all AST nodes in the package files that match these space-separated glob patterns."""
     paths = [path for pattern in files.split() for path in (_ROOT / "src/ottla").glob(pattern)]
     return [node for path in paths for node in ast.walk(ast.parse(path.read_bytes()))]
 
@@ -215,7 +219,7 @@ def _strings(files: str, pattern: str) -> set[str]:
 
 
 def _keys(files: str, pattern: str = r"[a-z]\w+") -> set[str]:
-    """Return the keys of the dictionary literals in the functions of these files."""
+    """Return the keys of all dictionary literals inside functions in these files."""
     functions = (node for node in _nodes(files) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef))
     literals = (node for function in functions for node in ast.walk(function) if isinstance(node, ast.Dict))
     return _matching((key for literal in literals for key in literal.keys), pattern)

@@ -50,13 +50,14 @@ _NOT_EXPORTED: Final[dict[str, list[type]]] = {
     "Tests": [SimulatedTestDriver],
 }
 _CREATED_BY_USERS: Final = ("App", "StateStore", "TestDriver", "MockContext", "MockValuesContext")
-"""The ends of the names of classes whose constructor is public."""
+"""Name suffixes of the classes whose constructors are public."""
 
 
 def streams_reference_page() -> str:
     """Return the text of docs/streams/reference.md."""
     names = {name for section in _SECTIONS.values() for name in section.split()}
     assert not (missing := set(streams.__all__) - names - {"Topic"}), f"add {missing} to a section"
+
     described: dict[Any, str] = {}
     parts = [_HEAD]
     for title, section in _SECTIONS.items():
@@ -69,11 +70,15 @@ def streams_reference_page() -> str:
         for class_ in _NOT_EXPORTED.get(title, []):
             heading, *rest = _class(class_, described)
             parts += [heading, f"Import this class from `{class_.__module__}`.\n", *rest]
+
     return "\n".join([*parts, _SETTINGS, *describe_settings(StreamsSettings)])
 
 
 def _class(class_: type, described: dict[Any, str]) -> Iterator[str]:
-    """Describe a class. `described` has the class under which each earlier method was described."""
+    """Describe a class, linking to any methods that were already described for another class.
+
+    `described` maps each method documented so far to the name of the class where it appears.
+    """
     members = {}
     inherited = dict[str, list[str]]()
     for name, member in _members(class_).items():
@@ -82,9 +87,12 @@ def _class(class_: type, described: dict[Any, str]) -> Iterator[str]:
         else:
             members[name] = member
             described[member] = class_.__name__
+
     has_constructor = class_.__name__.endswith(_CREATED_BY_USERS)
     sections = list(describe_class(class_, "###", members=members, has_constructor=has_constructor))
-    first_method = next((at for at, text in enumerate(sections) if text.startswith("#### ")), len(sections))
+    first_method = next(
+        (index for index, text in enumerate(sections) if text.startswith("#### ")), len(sections)
+    )
     yield from sections[:first_method]
     for owner, names in inherited.items():
         yield fill(f"It also provides {listed(names)} from [`{owner}`](#{owner.lower()}).", 120) + "\n"
@@ -92,7 +100,7 @@ def _class(class_: type, described: dict[Any, str]) -> Iterator[str]:
 
 
 def _members(class_: type) -> dict[str, Any]:
-    """Return the constructor and the public members of a class, also those from Ottla's base classes."""
+    """Return a class's constructor and public members, including those from Ottla base classes."""
     return {
         name: member
         for owner in reversed(class_.__mro__)

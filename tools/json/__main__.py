@@ -20,7 +20,7 @@ def main() -> int:
 
 
 def table(jars: Path) -> str:
-    """Return the text of the module: the fields of metadata, coordinator and control records."""
+    """Return the source of a module that lists the fields of metadata, coordinator and control records."""
     records = [definition for definition in definitions.load(jars) if definition.kind in _KINDS]
     rows = [_struct(definition, struct) for definition in records for struct in definition.structures]
     return "\n".join([*_HEAD, *rows, "}", ""])
@@ -47,6 +47,7 @@ def _struct(definition: Definition, struct: Structure) -> str:
         )
         for field in struct.fields
     ]
+
     lines = [f'    "{definition.module}.{struct.name}": (']
     lines += [f"        {_row(field)}," for field in fields]
     return "\n".join([*lines, "    ),"])

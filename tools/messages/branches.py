@@ -1,4 +1,4 @@
-"""Generate code that differs between versions, with one branch per range of versions that share it."""
+"""Generates version-dependent code, with one branch for each range of versions that share the same code."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -17,7 +17,7 @@ class Branch:
 
 
 def by_version(known: Versions, render: Callable[[int], Iterable[str]]) -> list[Branch]:
-    """Call `render` for every known version. Returns branches from the newest to the oldest version."""
+    """Call `render` for each known version, and return the branches, newest version first."""
     branches: list[Branch] = []
     for version in reversed(list(known)):
         lines = tuple(render(version))
@@ -29,7 +29,7 @@ def by_version(known: Versions, render: Callable[[int], Iterable[str]]) -> list[
 
 
 def merge(parts: Iterable[list[Branch]]) -> list[list[Branch]]:
-    """Join parts that branch at the same versions, and unconditional lines between them, into one `if`."""
+    """Merge parts that branch at the same versions into one `if`, along with any lines between them."""
     merged: list[list[Branch]] = []
     for part in parts:
         if len(merged) > 1 and len(merged[-1]) == 1 and _ranges(merged[-2]) == _ranges(part):
@@ -55,6 +55,7 @@ def code(branches: list[Branch]) -> list[str]:
     """Return the branches as one `if` statement, newest versions first, without empty branches."""
     if len(branches) == 1:
         return list(branches[0].lines)
+
     lines: list[str] = []
     for index, branch in enumerate(branches):
         if branch.lines:
@@ -72,10 +73,11 @@ def _arm(condition: str | None, lines: Lines, *, is_first: bool) -> list[str]:
 
 
 def _condition(branches: list[Branch], index: int) -> str | None:
-    """Return the condition of a branch, as an `elif` after the newer branches. None if it always holds."""
+    """Return a branch's condition, assuming that it follows the newer branches. None means `else`."""
     versions = branches[index].versions
     newer_are_excluded = all(branch.lines for branch in branches[:index])
     is_last = index == len(branches) - 1
+
     if newer_are_excluded:
         return None if is_last else f"version >= {versions.low}"
     if versions.low == versions.high and not is_last:

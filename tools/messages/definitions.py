@@ -62,10 +62,10 @@ class Structure:
 
 @dataclass(frozen=True, slots=True)
 class Definition:
-    """A message with its structs.
+    """A message definition, with its structs.
 
-    `structures[0]` is the message itself; `family` is the jar it comes from; `stable` is `versions` without
-    the latest version if Kafka marks it as unstable.
+    `structures[0]` is the message itself, and `family` names the jar that it comes from. `stable` is the same
+    as `versions`, but excludes the latest version if Kafka marks that as unstable.
     """
 
     name: str
@@ -87,7 +87,7 @@ class Definition:
 
 
 def load(jars: Path) -> list[Definition]:
-    """Return all messages that the release in `jars` supports, by name.
+    """Return all messages that the Kafka release in `jars` supports, sorted by name.
 
     Raises `FileNotFoundError` if a jar is missing.
     """
@@ -96,10 +96,11 @@ def load(jars: Path) -> list[Definition]:
 
 
 def _of_jar(jars: Path, jar: str) -> Iterator[Definition]:
-    found = sorted(jars.glob(f"{jar}-[0-9]*.jar"))
-    if not found:
+    matches = sorted(jars.glob(f"{jar}-[0-9]*.jar"))
+    if not matches:
         raise FileNotFoundError(f"no {jar} in {jars}")
-    with zipfile.ZipFile(found[-1]) as archive:
+
+    with zipfile.ZipFile(matches[-1]) as archive:
         for name in archive.namelist():
             if name.startswith(_FOLDERS) and name.endswith(".json"):
                 raw = json.loads(_COMMENT.sub("", archive.read(name).decode()))
@@ -129,14 +130,17 @@ def _structures(raw: dict[str, Any], valid: Versions, flexible: Versions) -> Ite
     shared = {struct["name"]: struct for struct in raw.get("commonStructs", ())}
     pending = [(raw["name"], raw["fields"], valid)]
     seen = set()
+
     while pending:
         name, fields, known = pending.pop(0)
         if name in seen:
             continue
         seen.add(name)
+
         fields = extended(name, fields)
         parsed = tuple(_field(field, known, flexible) for field in fields)
         yield Structure(name, known, parsed)
+
         for field, inner in zip(fields, parsed, strict=True):
             struct = field["type"].removeprefix("[]")
             if "fields" in field:
@@ -151,6 +155,7 @@ def _field(raw: dict[str, Any], known: Versions, flexible: Versions) -> FieldSpe
     present = versions.parse(raw["versions"]) if "versions" in raw else tagged
     if tagged:
         assert tagged == present, f"{raw['name']} is tagged in some of its versions only"
+
     own_flexible = versions.parse(raw["flexibleVersions"]) if "flexibleVersions" in raw else flexible
     default = raw.get("default")
     return FieldSpec(

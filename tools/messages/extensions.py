@@ -1,6 +1,7 @@
-"""Fields that Ottla adds to Kafka's messages. They are tagged, so Kafka's programs skip them (KIP-482).
+"""Fields that Ottla adds to Kafka's messages. They are tagged, so Apache Kafka ignores them (KIP-482).
 
-Ottla's clients must ask for such a field. All other clients get the same bytes as from Apache Kafka.
+Ottla's clients must request these fields explicitly. All other clients receive the same bytes as they would
+from Apache Kafka.
 """
 
 from typing import Any, Final
@@ -72,9 +73,9 @@ FIELDS: Final[dict[str, list[dict[str, Any]]]] = {
         },
     ],
 }
-"""By the name of the struct."""
+"""The added fields, by struct name."""
 
 
 def extended(struct: str, fields: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Return the fields of a struct, then those that Ottla adds."""
+    """Return a struct's fields, followed by any that Ottla adds."""
     return fields + FIELDS.get(struct, [])

@@ -1,4 +1,4 @@
-"""Precompiled `struct.Struct` constants of a generated module. Adjacent fields of fixed size share one."""
+"""Precompiled `struct.Struct` constants for generated modules. Adjacent fixed-size fields share one."""
 
 from tools.messages.definitions import FieldSpec
 from tools.messages.types import CODES
@@ -19,7 +19,7 @@ TAG_COUNT = "B"
 
 
 class FixedStructs:
-    """The constants of one module, named after their format, so that equal formats share a constant."""
+    """One module's `Struct` constants. Each is named after its format, so equal formats are shared."""
 
     def __init__(self) -> None:
         self._formats: dict[str, str] = {}
