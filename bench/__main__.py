@@ -53,7 +53,7 @@ def main() -> int:
 def _why_unpublishable() -> str | None:
     """Return why this machine's results can't be published, or None if they can.
 
-    Publishing requires every peer, and the same kind of Python build as the Docker image.
+    Publishing requires every peer, and the Docker image's Python version, built with PGO.
     """
     for title, reason in absent_peers().items():
         return f"--docs needs {title}, but {reason}"

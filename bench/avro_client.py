@@ -1,7 +1,7 @@
 """A Python client process that writes or reads objects as Avro.
 
-Run as `python -m bench.avro_client LIBRARY VERB BOOTSTRAP TOPIC COUNT
-REGISTRY`. The output format is the same as for `bench.python_client`. Both producers are idempotent.
+Run as `python -m bench.avro_client LIBRARY VERB BOOTSTRAP TOPIC COUNT REGISTRY`. The output format is the
+same as for `bench.python_client`. Both producers are idempotent.
 """
 
 import sys

@@ -1,4 +1,4 @@
-"""Runs cases on each contender in turn, so that background noise affects all of them equally."""
+"""Runs cases on each contender in turn, so that background noise affects all of them."""
 
 import os
 import time

@@ -160,7 +160,7 @@ def cpu_s(node: OttlaNode) -> float:
 
 
 def memory_mb(pids: Sequence[int], kind: str) -> float:
-    """Return the processes' resident memory. `Pss` splits shared pages among their users."""
+    """Return the processes' resident memory. `Pss` splits each shared page among the processes using it."""
     lines = [line for pid in pids for line in Path(f"/proc/{pid}/smaps_rollup").read_text().splitlines()]
     return sum(int(line.split()[1]) for line in lines if line.startswith(f"{kind}:")) * 1024 / 1e6
 

@@ -75,7 +75,7 @@ class Row:
         return self.ratio(other, OURS) if self.figure.more_is_better else self.ratio(OURS, other)
 
     def ratio(self, one: str, other: str) -> float | None:
-        """Return the ratio of the two contenders' medians, or None if either is missing or flawed."""
+        """Return `one`'s median divided by `other`'s, or None if either is missing or flawed."""
         if one not in self.by or other not in self.by or not self.by[other].median:
             return None
         if self.figure.is_condition or self.by[one].flaw or self.by[other].flaw:

@@ -3,7 +3,7 @@
 Run as `python -m bench.stream_apps LIBRARY STEP BOOTSTRAP NAME DIRECTORY`. The application reads the topic
 NAME, whose keys and values are strings, and writes to the topic `NAME-out`. STEP is one of:
 
-- `map`.
+- `map`: a stateless change to each value.
 - `count`: a count per key.
 - `windows`: a count per key and minute.
 - `join`: a join with the table `NAME-table`.

@@ -40,8 +40,8 @@ build = (sys.implementation.name, sys.abiflags, sys.version_info.releaselevel)
 if build == ("cpython", "", "final") and "%d.%d" % sys.version_info[:2] in {_VERSIONS}:
     print(os.path.realpath(sys._base_executable))
 """
-"""Also rejects Debian's Python without python3-venv (no `ensurepip`), and free-threaded builds, which need
-different wheels."""
+"""Prints the interpreter's path if it is a tested Python. This rules out Debian's Python without python3-venv
+(no `ensurepip`), and free-threaded builds, which need different wheels."""
 
 
 def _probe(python: str | Path, program: str) -> str:

@@ -26,7 +26,10 @@ class Verdict:
 
     @property
     def holds(self) -> bool:
-        """Whether the count is near its budget. Gains fail too, since they could hide a later regression."""
+        """Whether the count is near its budget.
+
+        An improvement fails too until it is recorded, because it could otherwise hide a later regression.
+        """
         return abs(self.change) <= _SLACK
 
 

@@ -1,4 +1,4 @@
-"""Counts an application's calls per JSON record, including fetches, commits and heartbeats."""
+"""Counts an application's calls per JSON record, including its share of fetches, commits and heartbeats."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Sequence, Sized

@@ -112,8 +112,7 @@ def _lose_site(contender: Contender, copies: int, *, uses_s3: bool) -> Figures:
         local = (node.directory / f"data/{HISTORY}").glob("*.log")
         assert min(int(file.stem) for file in local) == copies, "no history has reached the disk"
 
-        # The plug-in's jars don't include an S3 backend, so point it at the original objects instead of the
-        # mirror.
+        # The plug-in's jars don't include an S3 backend, so if the mirror is in S3, use the original objects.
         apache.overrides = _SETTINGS | plugin_settings(root / ("tier" if uses_s3 else "mirror"))
         stack.callback(apache.kill)
         apache.start()

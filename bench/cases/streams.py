@@ -42,8 +42,7 @@ _COLUMNS = {_OTTLA: OURS, _AT_LEAST_ONCE: OURS, _JAVA: KAFKA}
 _JAVA_APP = ROOT / "bench/StreamsApp.java"
 _BACKLOG = 3_000_000
 _BACKLOG_OF_JAVA = 6_000_000
-"""With default settings, Java almost keeps up with the writer, and a measurement must span several commits.
-"""
+"""By default, Java is about as fast as the writer, and a measurement must span several of its commits."""
 _KEYS = 1_000
 _BATCH_BYTES = 250_000
 _START_S = 60
@@ -52,10 +51,9 @@ _RESULT_S = 120
 _READINGS_APART_MS = 10
 _READINGS_PER_WINDOW = 60_000 // _READINGS_APART_MS
 _WINDOWS = {_OTTLA: 10, _JAVA: 50, QUIX: 5}
-"""How many windows each library averages per measurement, chosen so that each runs for a few seconds."""
+"""The number of windows in one `means` measurement, chosen so that each library runs for a few seconds."""
 _KEPT = {"retention.ms": "-1"}
-"""Disables retention. The records are timestamped in 1970, so the broker would delete them mid-measurement.
-"""
+"""Disables retention, which would delete the records mid-measurement because they are dated 1970."""
 _SETTLE_S = 8
 """Members heartbeat more often for a few seconds after their tasks change."""
 

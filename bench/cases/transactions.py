@@ -16,8 +16,8 @@ _PARTITIONS = 3
 _PRODUCERS = 50
 _TRANSACTIONS = 3_000
 _SYNCED_TRANSACTIONS = 1_000
-"""With fsync, Apache Kafka commits only about 100 a second. The case without fsync has already warmed it up.
-"""
+"""Fewer, because Apache Kafka commits only about 100 transactions a second with fsync. The case without fsync
+has already warmed it up."""
 
 
 def _start(nodes: Nodes, topic: str, number: int) -> Producer:

@@ -29,7 +29,7 @@ def by_version(known: Versions, render: Callable[[int], Iterable[str]]) -> list[
 
 
 def merge(parts: Iterable[list[Branch]]) -> list[list[Branch]]:
-    """Merge parts that branch at the same versions into one `if`, along with any lines between them."""
+    """Merge parts that branch at the same versions into one `if`, with unconditional lines between them."""
     merged: list[list[Branch]] = []
     for part in parts:
         if len(merged) > 1 and len(merged[-1]) == 1 and _ranges(merged[-2]) == _ranges(part):

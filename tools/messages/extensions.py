@@ -1,4 +1,4 @@
-"""Fields that Ottla adds to Kafka's messages. They are tagged, so Apache Kafka ignores them (KIP-482).
+"""Fields that Ottla adds to Kafka's messages. They are tagged, so other programs skip them (KIP-482).
 
 Ottla's clients must request these fields explicitly. All other clients receive the same bytes as they would
 from Apache Kafka.
