@@ -1,4 +1,4 @@
-"""Gives the package its description and its URLs, which depend on the repository that builds it."""
+"""A Hatch hook that sets the package's description and URLs, which depend on the repository building it."""
 
 import os
 import runpy
@@ -9,7 +9,7 @@ from hatchling.metadata.plugin.interface import MetadataHookInterface
 
 
 class DescriptionHook(MetadataHookInterface):
-    """Takes the fields from `tools/description.py`."""
+    """Fills in the metadata fields that `tools/description.py` computes."""
 
     def update(self, metadata: dict[str, Any]) -> None:
         module = runpy.run_path(str(Path(self.root, "tools/description.py")))  # builds can't import `tools`

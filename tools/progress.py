@@ -1,4 +1,4 @@
-"""Shows the progress of a step of the set-up. It runs before any package is installed."""
+"""A progress indicator for setup steps. It must work before any packages are installed."""
 
 import sys
 from collections.abc import Iterator
@@ -11,9 +11,10 @@ _LOG_INTERVAL_S = 5
 
 @contextmanager
 def progress(label: str) -> Iterator[None]:
-    """Show the seconds that the `with` block has taken.
+    """Show the elapsed seconds while the `with` block runs.
 
-    A terminal gets one line that changes, and a file gets a line every five seconds.
+    On a terminal, a single line is updated in place. If stderr is redirected, a new line is printed every
+    five seconds.
     """
     has_ended = Event()
     stream = sys.stderr
@@ -26,11 +27,13 @@ def progress(label: str) -> Iterator[None]:
                 print(f"\r{label} ... {seconds} s\x1b[K", end="", file=stream, flush=True)
             elif seconds % _LOG_INTERVAL_S == 1:
                 print(f"{label} ... {seconds} s", file=stream, flush=True)
+
         if stream.isatty():
             print("\r\x1b[K", end="", file=stream, flush=True)
 
     thread = Thread(target=show, daemon=True)
     thread.start()
+
     try:
         yield
     finally:

@@ -33,7 +33,7 @@ INTEGRATION: Shards = {
     "simulation": ["tests/sim"],
     "streams": ["tests/streams"],
 }
-"""Each shard should take less than ten minutes on two cores, including its set-up."""
+"""Each shard should take less than ten minutes on two cores, including setup."""
 
 NIGHTLY: Shards = {
     "connect": INTEGRATION["connect"] + INTEGRATION["connectors"],
@@ -68,7 +68,7 @@ def _shards_for_change(path: PurePosixPath) -> Iterable[str]:
         case ("src", "ottla", "connect", *_):
             return ["connect", "connectors"]
         case ("src", "ottla", package, _, *_):
-            # These shards contain the packages that other tests build on, such as `protocol`.
+            # These shards cover packages that other tests depend on, such as `protocol`, so run everything.
             shard = shard_of(f"tests/{package}", INTEGRATION)
             return INTEGRATION if shard in ("client", "server", "simulation") else [shard]
         case ("tests", *_, name) if name.startswith("test_"):
@@ -77,12 +77,12 @@ def _shards_for_change(path: PurePosixPath) -> Iterable[str]:
             return ["docs"]
         case (name,) if name.endswith(".md"):
             return ["docs"]
-        case _:  # pins, the Makefile and test helpers can affect any test
+        case _:  # version pins, the Makefile and test helpers can affect any test
             return INTEGRATION
 
 
 def _changed_since(commit: str) -> list[str]:
-    # Without --no-renames, a moved file would only count for its new package.
+    # Without --no-renames, a moved file would only be listed under its new path.
     command = ["git", "diff", "--name-only", "--no-renames", "--merge-base", "-z", commit, "--"]
     diff = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
     if diff.returncode:

@@ -1,4 +1,7 @@
-"""Adds the compiled modules to a wheel. Without a compiler, and on Windows, the wheel is pure Python."""
+"""A Hatch hook that adds the compiled modules to a wheel.
+
+On Windows, or if there is no compiler, the wheel is pure Python.
+"""
 
 import os
 import subprocess
@@ -15,14 +18,17 @@ class CompileHook(BuildHookInterface):
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         self._scratch = TemporaryDirectory()
-        if sys.platform == "win32":  # the compiled modules are not tested there
+        if sys.platform == "win32":  # the compiled modules aren't tested on Windows
             return
-        # An editable installation runs the files of the checkout, and so looks where these do.
+
+        # An editable install runs from the checkout, so it looks for the compiled modules there too.
         built = Path(self.root, "build/compiled")
         folder = built if version == "editable" else Path(self._scratch.name)
+
         paths = [str(Path(self.root, "src")), *os.environ.get("PYTHONPATH", "").split(os.pathsep)]
         environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, paths))}
         command = [sys.executable, "-m", "tools.compile", str(folder), str(built)]
+
         if subprocess.run(command, cwd=self.root, env=environment, check=False).returncode:
             self.app.display_warning("Nothing was compiled: records are processed more slowly")
         elif version != "editable":

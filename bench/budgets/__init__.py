@@ -1,1 +1,1 @@
-"""Performance budgets that don't depend on the speed of the machine: `make budgets`."""
+"""Performance budgets that don't depend on the machine's speed: `make budgets`."""

@@ -1,4 +1,4 @@
-"""Clusters of three combined nodes with a replication factor of three."""
+"""Benchmarks on a cluster of three combined nodes, with a replication factor of three."""
 
 from bench.cases.case import case
 from bench.cases.clients import BYTES, produce, text, timed
@@ -30,7 +30,7 @@ def latency(contender: Contender) -> Figures:
 
 @case("three nodes, memory")
 def memory(contender: Contender) -> Figures:
-    """Measure new nodes that have replicated the same records."""
+    """Measure the memory usage of fresh nodes after they have replicated a fixed amount of data."""
     with contender.new(_NODES) as nodes:
         nodes.start()
         nodes.create(["kept"], partitions=_NODES)

@@ -1,1 +1,1 @@
-"""Generate the table of Kafka's configuration definitions from the classes in its jars."""
+"""Generates the table of Kafka's configuration definitions from the classes in its jars."""

@@ -1,4 +1,4 @@
-"""Render Kafka's configuration definitions as a module of constants, which is quick to import."""
+"""Renders Kafka's configuration definitions as a module of constants, which is quick to import."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -20,10 +20,11 @@ Row = tuple[str, str, str | None, str, tuple[Any, ...] | None, str]
 
 
 def table(kafka: KafkaDefinitions) -> str:
-    """Return the text of `ottla/server/config/kafka_definitions.py`."""
+    """Return the source of `ottla/server/config/kafka_definitions.py`."""
     groups = (kafka.broker, kafka.broker_quotas, kafka.topic, kafka.group, kafka.client_metrics)
     names = ("BROKER", "BROKER_QUOTAS", "TOPIC", "GROUP", "CLIENT_METRICS")
     parts = [_rows(name, keys, kafka.update_modes) for name, keys in zip(names, groups, strict=True)]
+
     parts.append(_names("REQUIRED", (key["name"] for keys in groups for key in keys if key["required"])))
     parts.append(_names("INTERNAL", (key["name"] for keys in groups for key in keys if key["internal"])))
     parts.append(_topic_synonyms(kafka))
@@ -49,6 +50,7 @@ def _rows(title: str, keys: Iterable[dict[str, Any]], modes: dict[str, str]) -> 
 def _validator(validator: dict[str, Any] | None) -> tuple[Any, ...] | None:
     if validator is None:
         return None
+
     match validator["kind"]:
         case "Range":
             return ("range", _number(validator.get("min")), _number(validator.get("max")))
@@ -97,7 +99,7 @@ def _mapping(title: str, types: str, pairs: dict[str, Any]) -> str:
 
 
 def _literal(value: object) -> str:
-    """Return a Python literal in ruff's formatting."""
+    """Return `value` as a Python literal, formatted the way ruff would format it."""
     if isinstance(value, str):
         return '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
     if isinstance(value, tuple):

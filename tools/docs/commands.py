@@ -16,7 +16,7 @@ ran successfully but found a problem.
 
 
 def commands_page() -> str:
-    """Return the text of docs/operations/commands.md."""
+    """Return the contents of docs/operations/commands.md."""
     page = _HEAD
     for title, names in (COMMANDS_BY_TASK | {"Kafka's tools": tuple(TOOL_MODULES)}).items():
         page += f"\n## {title}\n\n| Command | What it does |\n|---|---|\n"

@@ -1,6 +1,7 @@
-"""`python -m tools.docs.published DIRECTORY` rewrites a copy of docs/ for a release.
+"""Rewrites a copy of docs/ for a release: `python -m tools.docs.published DIRECTORY`.
 
-The pages in the repository assume a checkout. On the published site, readers install Ottla by name instead.
+The pages in the repository assume that readers have a checkout, whereas readers of the published site install
+Ottla with pip.
 """
 
 import re
@@ -30,7 +31,7 @@ FIRST_PAGES = {
     "es/index.md": _SPANISH,
     "es/quickstart.md": _SPANISH,
 }
-"""The pages that must work without a checkout, each with the text that introduces `pip install`."""
+"""The pages that must work without a checkout, mapped to the text that introduces `pip install`."""
 _INSTALLED_COMMANDS = {
     r"make start": "ottla start",
     r"make \.venv/test": "pip install confluent-kafka",
@@ -45,6 +46,7 @@ def published(name: str, markdown: str) -> str:
     markdown = markdown.replace("path/to/ottla", "ottla")
     if name not in FIRST_PAGES:
         return _UNPUBLISHED.sub("", markdown)
+
     for pattern, command in _INSTALLED_COMMANDS.items():
         markdown = re.sub(pattern, command, markdown)
     return _UNPUBLISHED.sub(FIRST_PAGES[name] + _INSTALL, markdown)

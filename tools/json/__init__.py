@@ -1,1 +1,1 @@
-"""Generate the JSON field names of records, as Kafka's tools print them, from the definitions in its jars."""
+"""Generates the JSON field names that Kafka's tools print for records, from the definitions in its jars."""

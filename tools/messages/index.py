@@ -1,4 +1,4 @@
-"""Generate `ottla.protocol.wire.index`, the list of all messages. Their classes are imported on first use."""
+"""Generates `ottla.protocol.wire.index`, which lists all messages and imports their classes on first use."""
 
 from collections.abc import Iterator
 
@@ -17,9 +17,10 @@ _CONTROL_RECORDS = {
     "KRaftVersionRecord": (5,),
     "VotersRecord": (6,),
 }
-"""Control record types.
+"""The control record types for each message.
 
-The definitions lack them, see ControlRecordType. ABORT and COMMIT share a message.
+Kafka defines these in `ControlRecordType` rather than in the message definitions. ABORT and COMMIT share one
+message.
 """
 
 
@@ -31,6 +32,7 @@ def index(definitions: list[Definition]) -> str:
 def _requests(definitions: list[Definition]) -> Iterator[str]:
     by_name = {definition.name: definition for definition in definitions}
     requests = _by_key(definitions, "request")
+
     yield "REQUESTS: dict[str, ApiEntry] = {"
     for request in requests:
         response = by_name[request.name.removesuffix("Request") + "Response"]
@@ -45,6 +47,7 @@ def _requests(definitions: list[Definition]) -> Iterator[str]:
         yield "    ),"
     yield "}"
     yield ""
+
     yield "BY_KEY: dict[int, ApiEntry] = {api.key: api for api in REQUESTS.values()}"
     yield ""
 
@@ -64,11 +67,13 @@ def _record_entry(type_: int | None, record: Definition) -> str:
 
 def _control(definitions: list[Definition]) -> Iterator[str]:
     by_name = {definition.name: definition for definition in definitions}
+
     yield "CONTROL_RECORDS: dict[int, RecordEntry] = {"
     for name, types in _CONTROL_RECORDS.items():
         record = by_name[name]
         for type_ in types:
             yield _record_entry(type_, record)
+
     yield "}"
     yield ""
 
@@ -88,6 +93,7 @@ def _coordinators(definitions: list[Definition]) -> Iterator[str]:
             yield f"            {_range(value)},"
             yield "        ),"
         yield "    },"
+
     yield "}"
     yield ""
 

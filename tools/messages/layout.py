@@ -1,4 +1,4 @@
-"""Split a struct into the parts that generated code reads at once: fixed-size runs or single fields."""
+"""Splits a struct into the parts that generated code reads in one step: fixed-size runs or single fields."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -9,14 +9,14 @@ from tools.messages.types import CODES
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """Adjacent fields of fixed size. `closes` means that only the tagged fields follow."""
+    """A run of adjacent fixed-size fields. `closes` is true if only tagged fields follow it."""
 
     fields: tuple[FieldSpec, ...]
     closes: bool
 
 
 def parts(structure: Structure) -> Iterator[Run | FieldSpec]:
-    """Yield the fields without a tag, in wire order. The last part is always a run, which may be empty."""
+    """Yield the untagged fields in wire order. The last part is always a run, which may be empty."""
     run: list[FieldSpec] = []
     for field in structure.fields:
         if field.tag is not None:
@@ -24,10 +24,12 @@ def parts(structure: Structure) -> Iterator[Run | FieldSpec]:
         if field.type in CODES:
             run.append(field)
             continue
+
         if run:
             yield Run(tuple(run), closes=False)
             run = []
         yield field
+
     yield Run(tuple(run), closes=True)
 
 

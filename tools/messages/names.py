@@ -1,4 +1,4 @@
-"""Convert Kafka's names to Python's naming conventions."""
+"""Converts Kafka's names to Python's naming conventions."""
 
 import re
 

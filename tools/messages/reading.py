@@ -1,4 +1,4 @@
-"""Generate the `read` methods of messages and structs."""
+"""Generates the `read` methods for messages and structs."""
 
 from collections.abc import Iterator
 from functools import partial
@@ -11,7 +11,7 @@ from tools.messages.types import CODES, NUMBERS, default, size_min
 
 
 class ReadBody:
-    """Generator of the statements that read the fields of `it` from `source`."""
+    """Generates the body of a `read` method, which reads the fields of `it` from `source`."""
 
     def __init__(self, definition: Definition, structure: Structure, fixed: FixedStructs) -> None:
         self._definition = definition
@@ -28,6 +28,7 @@ class ReadBody:
                 yield by_version(known, partial(self._run, part))
             else:
                 yield by_version(known, partial(self._field, part))
+
         fields = tagged(self._structure)
         if fields:
             defaults = [f"it.{field.attribute} = {default(field)}" for field in fields]
@@ -39,6 +40,7 @@ class ReadBody:
         for field in run.fields:
             if field not in present:
                 yield f"it.{field.attribute} = {default(field)}"
+
         closes = run.closes and has_only_unknown_tags(self._definition, self._structure, version)
         targets = [f"it.{field.attribute}" for field in present]
         if closes and present:
@@ -61,6 +63,7 @@ class ReadBody:
         present = [field for field in tagged(self._structure) if version in field.versions]
         if version not in self._definition.flexible or not present:
             return
+
         yield "tags = source.unsigned_varint()"
         yield "if tags:"
         yield "    for _ in range(tags):"
@@ -76,12 +79,14 @@ class ReadBody:
         form = "compact_" * (version in field.flexible) + "nullable_" * (version in field.nullable)
         if field.element:
             return self._array(field, field.element, version, form)
+
         if field.type[0].isupper():
             struct = f"{field.type}.read(source, version)"
             if version not in field.nullable:
                 return struct
             null = "source.int8() < 0" if field.tag is None else "source.unsigned_varint() == 0"
             return f"None if {null} else {struct}"
+
         return self._scalar(field.type, form)
 
     def _scalar(self, type_: str, form: str) -> str:
@@ -101,6 +106,7 @@ class ReadBody:
             return f"source.int32s({count})"
         if element in NUMBERS:
             return f'source.numbers({count}, "{CODES[element]}")'
+
         if element[0].isupper():
             each = f"{element}.read(source, version)"
         else:
@@ -115,6 +121,7 @@ def read_method(definition: Definition, structure: Structure, fixed: FixedStruct
         if is_message
         else []
     )
+
     body = ReadBody(definition, structure, fixed).lines()
     return [
         "@classmethod",

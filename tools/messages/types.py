@@ -1,4 +1,4 @@
-"""Map Kafka's types to Python: annotations, defaults, `struct` codes and minimum sizes on the wire."""
+"""Maps Kafka's types to Python annotations, defaults, `struct` codes and minimum wire sizes."""
 
 from tools.messages.definitions import Definition, FieldSpec
 
@@ -13,10 +13,10 @@ CODES = {
     "bool": "?",
     "uuid": "16s",
 }
-"""`struct` format codes of the types of fixed size."""
+"""The `struct` format code for each fixed-size type."""
 
 NUMBERS = ("int8", "int16", "int64")
-"""Number types that occur in arrays. Arrays of int32 have their own methods."""
+"""The numeric types that occur in arrays, except for int32, whose arrays have dedicated methods."""
 
 WIDTHS = {
     "int8": 1,
@@ -49,17 +49,19 @@ def annotation(field: FieldSpec) -> str:
         text = _SCALARS[inner]
     else:
         text = "int" if inner in CODES else inner
+
     if field.element:
         text = f"list[{text}]"
     return f"{text} | None" if field.nullable else text
 
 
 def default(field: FieldSpec) -> str:
-    """Return the default as a Python expression that creates a new value."""
+    """Return a Python expression that creates a fresh copy of the field's default value."""
     if field.default == "null":
         return "None"
     if field.element:
         return "[]"
+
     if field.default is None:
         return _EMPTY.get(field.type) or ("0" if field.type in CODES else f"{field.type}()")
     if field.type == "bool":
@@ -68,17 +70,18 @@ def default(field: FieldSpec) -> str:
 
 
 def is_shared(field: FieldSpec) -> bool:
-    """Return whether all instances can share the default, as it is immutable."""
+    """Return whether the field's default is immutable, so that all instances can share it."""
     return default(field)[-1] not in ")]"
 
 
 def is_set(definition: Definition, field: FieldSpec, value: str) -> str:
-    """Return a Python expression that is true if `value` is not the default."""
+    """Return a Python expression that is true if `value` differs from the field's default."""
     empty = default(field)
     if empty == f"{field.type}()":
         struct = definition.structure(field.type)
         tests = [is_set(definition, inner, f"{value}.{inner.attribute}") for inner in struct.fields]
         return " or ".join([f"{value} is None"] * bool(field.nullable) + tests)
+
     if empty == "None":
         return f"{value} is not None"
     if empty == "[]":
@@ -89,11 +92,12 @@ def is_set(definition: Definition, field: FieldSpec, value: str) -> str:
 
 
 def size_min(definition: Definition, type_: str) -> int:
-    """Return the minimum size in bytes of an array element of this type over all versions, at least 1."""
+    """Return the fewest bytes that an array element of this type takes in any version, but at least 1."""
     if type_ in WIDTHS:
         return WIDTHS[type_]
     if not type_[0].isupper():
         return 1
+
     structure = definition.structure(type_)
     return max(1, min(_struct_size_min(definition, type_, version) for version in structure.versions))
 

@@ -1,4 +1,4 @@
-"""Parse version ranges of Kafka's message definitions: `3+`, `1-2`, `5`, `none`."""
+"""Parses the version ranges in Kafka's message definitions, such as `3+`, `1-2`, `5` and `none`."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -8,7 +8,7 @@ OPEN_END = 32767
 
 @dataclass(frozen=True, slots=True)
 class Versions:
-    """A range of versions from `low` to `high`, both included. Empty if `low` is greater than `high`."""
+    """An inclusive range of versions from `low` to `high`. It is empty if `low` is greater than `high`."""
 
     low: int
     high: int

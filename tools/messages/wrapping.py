@@ -1,13 +1,14 @@
-"""Wrap long lines of generated code in ruff's formatting."""
+"""Wraps long lines of generated code the way ruff would."""
 
 LINE_MAX = 110
 
 
 def wrapped(line: str) -> list[str]:
-    """Split a line that is too long into several. Only assignments are split."""
+    """Split a line into several if it is too long. Only assignments can be split."""
     target, sign, value = line.strip().partition(" = " if " = " in line else " += ")
     if len(line) <= LINE_MAX or not sign or target.startswith(("if ", "elif ")):
         return [line]
+
     indent = line[: len(line) - len(line.lstrip())]
     opening, parts, closing = _broken(target, sign, value)
     return [indent + opening, *(f"{indent}    {part}" for part in parts), indent + closing]
@@ -32,6 +33,7 @@ def _choice(value: str) -> list[str]:
     """Split a conditional expression into three lines."""
     if " is None else " not in value:
         return [value]
+
     null, _, rest = value.partition(" if ")
     test, _, otherwise = rest.partition(" else ")
     return [null, f"if {test}", f"else {otherwise}"]

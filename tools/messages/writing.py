@@ -1,4 +1,4 @@
-"""Generate the `write` methods of messages and structs."""
+"""Generates the `write` methods for messages and structs."""
 
 from collections.abc import Iterator
 from functools import partial
@@ -12,7 +12,7 @@ from tools.messages.types import CODES, NUMBERS, is_set
 
 
 class WriteBody:
-    """Generator of the statements that append the fields of `self` to `out`."""
+    """Generates the body of a `write` method, which appends the fields of `self` to `out`."""
 
     def __init__(self, definition: Definition, structure: Structure, fixed: FixedStructs) -> None:
         self._definition = definition
@@ -37,6 +37,7 @@ class WriteBody:
         for field in run.fields:
             if field not in present:
                 yield from self._refusal(field)
+
         closes = run.closes and has_only_unknown_tags(self._definition, self._structure, version)
         values = [f"self.{field.attribute}" for field in present]
         if closes and present:
@@ -64,8 +65,10 @@ class WriteBody:
         for field in fields:
             if version not in field.versions:
                 yield from self._refusal(field)
+
         if version not in self._definition.flexible or not any(version in field.versions for field in fields):
             return
+
         yield "tags = []"
         for field in fields:
             if version in field.versions:
@@ -73,6 +76,7 @@ class WriteBody:
                 yield "    field = bytearray()"
                 yield from indent(self._value(field, version, "field"))
                 yield f"    tags.append(({field.tag}, field))"
+
         yield "if tags:"
         yield "    put_tags(out, tags)"
         yield "else:"
@@ -85,9 +89,11 @@ class WriteBody:
         value = f"self.{field.attribute}"
         flexible = version in field.flexible
         nullable = version in field.nullable
+
         if field.nullable and not nullable:
             yield f"if {value} is None:"
             yield f'    raise cannot_be_null("{camel_case(field.name)}", version)'
+
         if field.element:
             yield from self._array(field, field.element, version, out)
         elif field.type[0].isupper():
@@ -99,7 +105,11 @@ class WriteBody:
             yield f"put_{'compact_' * flexible}{'nullable_' * nullable}{shape}({out}, {value})"
 
     def _struct(self, field: FieldSpec, value: str, nullable: bool, out: str) -> Iterator[str]:
-        """Write a struct. A nullable struct starts with a byte: 1, or for null -1 (0 in a tagged field)."""
+        """Yield the statements that write a struct.
+
+        A nullable struct starts with a marker byte: 1 if it is present, and -1 if it is null (or 0 in a
+        tagged field).
+        """
         if nullable:
             yield f"if {value} is None:"
             yield f"    {out}.append({'0xFF' if field.tag is None else '0'})"
@@ -113,9 +123,11 @@ class WriteBody:
         value = f"self.{field.attribute}"
         flexible = version in field.flexible
         body = _elements(element, value, flexible, out)
+
         if version not in field.nullable:
             yield from body
             return
+
         yield f"if {value} is None:"
         yield f"    {out}.append(0)" if flexible else rf'    {out} += b"\xff\xff\xff\xff"'
         yield "else:"
@@ -123,13 +135,15 @@ class WriteBody:
 
 
 def _elements(element: str, value: str, flexible: bool, out: str) -> list[str]:
-    """Return the statements that write the count and the elements of an array that is not null."""
+    """Return the statements that write a non-null array's length and elements."""
     if element == "int32":
         return [f"put_{'compact_' * flexible}int32s({out}, {value})"]
+
     size = f"len({value})"
     count = f"put_compact_array({out}, {size})" if flexible else f"{out} += pack_int32({size})"
     if element in NUMBERS:
         return [count, f'put_numbers({out}, {value}, "{CODES[element]}")']
+
     name = snake_case(element)
     if element == "string":
         each = f"put_{'compact_' * flexible}string({out}, {name})"
@@ -148,5 +162,6 @@ def write_method(definition: Definition, structure: Structure, fixed: FixedStruc
         if is_message
         else []
     )
+
     body = [*check, *WriteBody(definition, structure, fixed).lines()]
     return ["def write(self, out: bytearray, version: int) -> None:", *indent(body or ["pass"])]
