@@ -79,7 +79,6 @@ def test_a_test_that_has_passed_is_repeated_only_on_request(
         "3 passed, 3 failed, 1 skipped",
         "Start: 3 s",
         "test_is_skipped`: no engine",
-        "a file was missing (1 test)\n",
         "Failed tests\n\n- `tests/test_it.py::test_crashes`\n- `tests/test_it.py::test_fails_by_chance`",
     ],
 )
@@ -105,9 +104,8 @@ def test_the_page_of_a_run_without_containers_says_so(attempts: list[Result]) ->
     assert "**Container images:** none\n" in page([attempts[0]._replace(images="")], [])
 
 
-def test_the_page_counts_a_failed_test_that_its_fix_has_renamed(attempts: list[Result]) -> None:
-    fix = Change("1234567", "a better name", ["tests/test_it.py::test_old_name"])
-    assert "a better name (1 test)\n" in page(attempts, [fix])
+def test_a_commit_names_the_tests_that_it_fixes(changes: list[Change]) -> None:
+    assert [change.fixes for change in changes] == [["tests/test_it.py::test_is_fixed"]]
 
 
 @pytest.mark.parametrize(("fixes", "count"), [([], 1), (["removed"], 0)])
@@ -115,7 +113,7 @@ def test_the_failure_of_a_removed_test_counts_until_a_change_fixes_it(
     attempts: list[Result], fixes: list[str], count: int
 ) -> None:
     failure = attempts[0]._replace(test="removed", outcome="failed")
-    change = Change("1234567", "remove it", fixes)
+    change = Change("1234567", fixes)
     assert len(without_removed([failure], [change], start_s=failure.ended_s + 1)) == count
 
 

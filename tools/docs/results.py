@@ -60,7 +60,6 @@ class Change(NamedTuple):
     """A commit that was made after the run began."""
 
     commit: str
-    subject: str
     fixes: Sequence[str]
     """The ids of tests, from the lines `Fixes: ID` of its message."""
 
@@ -68,21 +67,14 @@ class Change(NamedTuple):
 def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
     """Return the page for the results in a journal."""
     final = counted(attempts, changes)
-    not_passed = {result.test for result in final if result.outcome != "passed"}
     figures = [f"{name}: {value}" for result in final for name, value in result.figures.items()]
     failed = [f"`{result.test}`" for result in final if result.outcome == "failed"]
     skipped = [f"`{result.test}`: {result.skip_reason}" for result in final if result.outcome == "skipped"]
-    fixed = [
-        f"`{change.commit}` {change.subject} ({count} {'test' if count == 1 else 'tests'})"
-        for change in changes
-        if (count := len(set(change.fixes) - not_passed))
-    ]
     lines = [
         *_summary(attempts, final),
         *_table(final, _minutes_by_path(attempts)),
         *_section("Measurements", sorted(figures)),
         *_section("Failed tests", sorted(failed)),
-        *_section("Failures fixed during the run", fixed),
         *_section("Skipped tests", sorted(skipped)),
     ]
     return "\n".join(lines) + "\n"
@@ -115,7 +107,8 @@ def _summary(attempts: Sequence[Result], final: Sequence[Result]) -> Iterator[st
     first, last = attempts[0].commit, attempts[-1].commit
     images = sorted({result.images for result in final if result.images})
     yield "# Test results\n"
-    yield "`make nightly` runs all tests and generates this page.\n"
+    yield "`make nightly` runs all tests and generates this page."
+    yield "A test that fails counts as failed until a commit fixes it, even if it passes when it is rerun.\n"
     yield "- **Result:** " + ", ".join(
         f"{outcomes[name]:,} {name}" for name in ("passed", "failed", "skipped")
     )
@@ -173,11 +166,11 @@ def _section(title: str, items: Sequence[str]) -> Iterator[str]:
 
 def changes_since(commit: str, checkout: Path) -> list[Change]:
     """Return the commits of a checkout after `commit`, oldest first."""
-    command = ["git", "log", "-z", "--reverse", "--format=%h%n%B", f"{commit}..HEAD"]
+    command = ["git", "log", "-z", "--reverse", "--format=%h%n%b", f"{commit}..HEAD"]
     log = subprocess.run(command, cwd=checkout, capture_output=True, text=True, check=True).stdout
     return [
-        Change(name, subject, [line.removeprefix(_FIXES) for line in body if line.startswith(_FIXES)])
-        for name, subject, *body in map(str.splitlines, log.split("\0")[:-1])
+        Change(name, [line.removeprefix(_FIXES) for line in body if line.startswith(_FIXES)])
+        for name, *body in map(str.splitlines, log.split("\0")[:-1])
     ]
 
 
