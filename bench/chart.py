@@ -3,6 +3,8 @@
 from collections.abc import Sequence
 from html import escape
 
+from bench.figures import rounded
+
 _WIDTH = 760
 _LABELS = 450
 _BARS = 255
@@ -39,5 +41,5 @@ def _bar(label: str, cost: float, unit: float, top: int) -> str:
         f'<text x="{_LABELS - 10}" y="{top + 14}" text-anchor="end">{escape(label)}</text>'
         f'<rect x="{_LABELS}" y="{top + 4}" width="{min(cost, _COST_MAX) * unit:.1f}" height="12" rx="2" '
         f'fill="{_WORSE if cost > 1 else _BETTER}"/>'
-        f'<text x="{_WIDTH - 4}" y="{top + 14}" text-anchor="end" font-weight="600">{cost:.2f}</text>'
+        f'<text x="{_WIDTH - 4}" y="{top + 14}" text-anchor="end" font-weight="600">{rounded(cost)}</text>'
     )

@@ -1,7 +1,7 @@
 """Insert results into the documentation, between `<!-- make bench -->` and `<!-- end -->`."""
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from itertools import groupby
 from pathlib import Path
@@ -10,7 +10,7 @@ from textwrap import fill
 from bench import sizing
 from bench.before import without_before
 from bench.chart import chart
-from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, shown
+from bench.figures import BUSIEST_BROKER, CPU_OF_NODES, MACHINE_IDLE, P50, P99, RESIDENT, rounded
 from bench.highlights import ENGLISH, HIGHLIGHTS, MEMORY, SPANISH, START, Language, found
 from bench.nodes import ROOT
 from bench.results import KAFKA, OURS, Results, Row, flaws_of, main_figures, titles_of
@@ -20,7 +20,7 @@ from ottla import KAFKA_VERSION
 _MARKED_SECTION = re.compile(r"(<!-- make bench -->).*?(?=<!-- end -->)", re.DOTALL)
 _WIDTH = 120
 _HOSPITAL = "A hospital"
-"""The section that the page shows first, in a table of its own. Each measurement has new nodes."""
+"""The section that the page shows first, in a separate table. Each of its trials starts new nodes."""
 _HOSPITAL_FIGURES = (CPU_OF_NODES, P50, P99, RESIDENT, BUSIEST_BROKER, MACHINE_IDLE)
 _SPANISH_NUMBERS = str.maketrans(",.", ".,")
 
@@ -43,29 +43,32 @@ def update(results: Results, root: Path = ROOT) -> None:
 
 
 def _cost_label(row: Row) -> str:
-    """The chart inverts a rate, which gives the time for the same work."""
+    """Return the label of a bar. The chart inverts rates, so they are labelled as times."""
     return f"{row.case}: {'time' if row.figure.more_is_better else row.figure.name}"
 
 
 def _fill(page: Path, texts: Sequence[str]) -> None:
-    """Replace the marked sections of a page by these texts."""
+    """Replace the marked sections of a page with `texts`, in order."""
     remaining = iter(texts)
     text, count = _MARKED_SECTION.subn(lambda mark: mark[1] + next(remaining, ""), page.read_text("utf-8"))
     if count != len(texts):
-        raise ValueError(f"{page} has {count} sections marked `<!-- make bench -->`, and needs {len(texts)}")
+        raise ValueError(f"{page} has {count} sections marked `<!-- make bench -->`, but needs {len(texts)}")
     page.write_text(text, encoding="utf-8")
 
 
 def summary(results: Results) -> str:
-    """Return in how many workloads each side wins."""
+    """Return a sentence that says how many workloads Ottla wins and loses."""
     costs = [row.cost or 1 for row in standings(results.rows)]
     won = sum(cost < 1 / NOISE for cost in costs)
     lost = sum(cost > NOISE for cost in costs)
-    return f"Ottla is more than a tenth better in {won} of {len(costs)} workloads, and its peer in {lost}.\n"
+    return (
+        f"Ottla does better than its peer in {won} of {len(costs)} workloads, and worse in {lost}. "
+        "Differences below 10 % count as a tie.\n"
+    )
 
 
 def _hospital(results: Results) -> str:
-    """Return a line for each case and system, the ratios, and the origin of all figures."""
+    """Return the hospital table, followed by a description of the run that produced it."""
     rows = [row for row in results.rows if row.section == _HOSPITAL]
     lines = [_head("", *(figure.name for figure in _HOSPITAL_FIGURES))]
     for case, of_case in groupby(rows, lambda row: row.case):
@@ -82,7 +85,7 @@ def _hospital(results: Results) -> str:
 
 
 def _sizing(results: Results) -> str:
-    return _head("Work, with fsync", "One core serves", "Three brokers should serve at most") + "".join(
+    return _head("Workload, with fsync", "Maximum for one core", "Advised limit for three brokers") + "".join(
         _line(text, rates) for text, *rates in sizing.capacities(results.rows)
     )
 
@@ -102,23 +105,23 @@ def _home(results: Results, language: Language) -> str:
 
 
 def _readme(results: Results, language: Language) -> str:
-    """Return the sentence on start and memory, with the command and the date of its run."""
+    """Return the README's sentences about startup time and memory, with the run's command and date."""
     rows = dict(found(results, (START, MEMORY)))
     figures = [_range(rows[each], title) for title in (OURS, KAFKA) for each in (START, MEMORY)]
     return language.readme.format(*_localized(figures, language), command=results.command, date=results.date)
 
 
 def _range(row: Row, title: str) -> str:
-    return f"{_limits(row.by[title].values, shown)} {row.figure.unit}"
+    return f"{_limits(row.by[title].values)} {row.figure.unit}"
 
 
-def _limits(values: Sequence[float], format_: Callable[[float], str]) -> str:
-    """Return the lowest and the highest value, or one figure if they are equal."""
-    return "\N{EN DASH}".join(dict.fromkeys([format_(min(values)), format_(max(values))]))
+def _limits(values: Sequence[float]) -> str:
+    """Return the lowest and the highest value, or a single value if they are equal after rounding."""
+    return "\N{EN DASH}".join(dict.fromkeys([rounded(min(values)), rounded(max(values))]))
 
 
 def _median(row: Row, title: str) -> str:
-    return f"{shown(row.by[title].median)} {row.figure.unit}"
+    return f"{rounded(row.by[title].median)} {row.figure.unit}"
 
 
 def _localized(cells: list[str], language: Language) -> list[str]:
@@ -128,7 +131,7 @@ def _localized(cells: list[str], language: Language) -> list[str]:
 
 
 def sections(results: Results) -> str:
-    """Return a table for each section, and what has no ratio or no figure."""
+    """Return a table for each section, followed by lists of the missing ratios and measurements."""
     rows = [row for row in results.rows if row.section != _HOSPITAL]
     tables = [_section(title, [*of_section]) for title, of_section in groupby(rows, lambda row: row.section)]
     missing = [
@@ -157,18 +160,21 @@ def _section(title: str, rows: Sequence[Row]) -> str:
         )
         for row in main_figures(rows)
     ]
-    return "".join([f"### {title}\n\n", _head("What", *columns), *lines])
+    return "".join([f"### {title}\n\n", _head("Measurement", *columns), *lines])
 
 
 def _origin(results: Results) -> str:
-    """Return a line that needs no translation: command, date, machine and repetitions."""
+    """Describe the run's command, date, machine and repetitions, in a form that suits both languages."""
     origin = f"{results.date}, Apache Kafka {KAFKA_VERSION}, {results.machine}, n = {results.repetitions}"
-    origin += f", {results.duration_s / 60:.0f} min"
+    origin += f", {rounded(results.duration_s / 60, decimals_max=0)} min"
     return fill(f"`{results.command}`, {origin}", _WIDTH, break_on_hyphens=False) + "\n"
 
 
 def _cells(row: Row, *titles: str) -> list[str]:
-    """Return each contender's figure, and the ratio. Times in seconds and the hospital have ranges."""
+    """Return a cell for each contender, and one for the ratio.
+
+    Times in seconds and the hospital's results are shown as ranges, and all other results as medians.
+    """
     is_ratio = row.figure.unit == "x"
     known = {title for title, found in row.by.items() if not (is_ratio and found.flaw)}
     describe = _range if row.figure.unit == "s" or row.section == _HOSPITAL else _median
@@ -176,17 +182,19 @@ def _cells(row: Row, *titles: str) -> list[str]:
 
 
 def _ratio(row: Row) -> str:
-    """Return Ottla's figure divided by that of its peer, in bold if the peer's median is better.
+    """Return Ottla's figure divided by its peer's, in bold if the peer's median is better.
 
-    The hospital gets the range of this ratio over all pairs of measurements.
+    For the hospital, return the range of this ratio across all pairs of trials.
     """
     exact = row.ratio(OURS, row.peer)
     if exact is None:
         return ""
-    ratio = round(exact, 2)
+
+    # Compare the ratio that readers see, so that "1.0" is never bold.
+    ratio = float(rounded(exact).replace(",", ""))
     is_worse = ratio < 1 if row.figure.more_is_better else ratio > 1
     pairs = [ours / theirs for ours in row.by[OURS].values for theirs in row.by[row.peer].values if theirs]
-    text = _limits(pairs if row.section == _HOSPITAL else [exact], "{:.2f}".format)
+    text = _limits(pairs if row.section == _HOSPITAL else [exact])
     return f"**{text}**" if is_worse else text
 
 

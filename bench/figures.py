@@ -1,25 +1,25 @@
-"""Kinds of results, with their units."""
+"""The metrics that the benchmarks report, with their units, and functions that format their values."""
 
 from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
 class Figure:
-    """A kind of result, such as CPU time."""
+    """A metric that a benchmark reports, such as CPU time."""
 
     name: str
     unit: str
     more_is_better: bool = False
     is_condition: bool = False
-    """It describes the conditions of a measurement, so it is always shown, and has no ratio."""
+    """Whether the metric describes the test conditions. Reports always show these, without a ratio."""
 
 
 class Unrepresentative(UserWarning):
-    """A measurement shows less than its contender can do. The message says why."""
+    """Warns that a measurement understates a contender's performance. The message explains why."""
 
 
 Figures = dict[Figure, float]
-"""Results of one measurement, most important figure first."""
+"""The results of one measurement, with the most important metric first."""
 
 TIME = Figure("time", "s")
 CPU_TIME = Figure("CPU time", "s")
@@ -42,7 +42,7 @@ CPU_PER_RECORD = Figure("CPU per record", "µs")
 CPU_PER_MB = Figure("CPU per MB", "ms")
 RESIDENT = Figure("memory", "MB")
 PEAK_MEMORY = Figure("peak memory", "MB")
-PROPORTIONAL = Figure("memory, shared pages in parts", "MB")
+PROPORTIONAL = Figure("proportional memory", "MB")
 CPU_PER_COMMIT = Figure("CPU per transaction", "ms")
 COMMITS = Figure("transactions", "/s", more_is_better=True)
 REQUESTS = Figure("requests", "/s", more_is_better=True)
@@ -58,6 +58,22 @@ SHARE_OF_BACKUP = Figure("rate / the backup's", "x", more_is_better=True)
 
 
 def shown(value: float) -> str:
-    """Format a value with about three significant digits."""
+    """Format a value for the terminal, with at least three significant digits."""
     digits = next((each for each, least in enumerate((100, 10, 1)) if abs(value) >= least), 3)
     return f"{value:,.{digits}f}"
+
+
+def rounded(value: float, *, decimals_max: int = 6) -> str:
+    """Format a value for the documentation, with two significant digits: 0.74, 4.0, 42 or 20,000.
+
+    Measurements vary too much between runs for a third digit to mean anything.
+    """
+    if value == 0:
+        return "0"
+
+    # Take the exponent after rounding, because 9.96 becomes 10.
+    scientific = f"{value:.1e}"
+    exponent = int(scientific.partition("e")[2])
+    if 1 - exponent > decimals_max:
+        return f"{value:.{decimals_max}f}"
+    return f"{float(scientific):,.{max(0, 1 - exponent)}f}"

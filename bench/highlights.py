@@ -8,16 +8,16 @@ from bench.results import Results, Row
 
 
 class Language(NamedTuple):
-    """The words around the highlights."""
+    """The text that surrounds the highlights, in one language."""
 
     what: str
     no_ratio: str
     readme: str
-    """Its fields are the start time and the memory of Ottla, then those of Apache Kafka."""
+    """A template whose positional fields are Ottla's startup time and memory, followed by Apache Kafka's."""
 
 
 ENGLISH = Language(
-    what="What",
+    what="Measurement",
     no_ratio="A ratio is omitted if Apache Kafka never warmed up, fell behind, or saturated the machine.",
     readme=(
         "An empty node starts in {} and uses {}. Apache Kafka needs {} and {}\n"
@@ -25,7 +25,7 @@ ENGLISH = Language(
     ),
 )
 SPANISH = Language(
-    what="Qué",
+    what="Medición",
     no_ratio="Se omite el cociente si Apache Kafka no llegó a calentarse, se retrasó o saturó la máquina.",
     readme=(
         "Un nodo vacío arranca en {} y usa {}. Apache Kafka necesita {} y {}\n"
@@ -35,7 +35,7 @@ SPANISH = Language(
 
 
 class Highlight(NamedTuple):
-    """A row of the results, with its description."""
+    """A result to highlight, with its label in each language."""
 
     case: str
     figure: Figure
@@ -46,7 +46,7 @@ class Highlight(NamedTuple):
 START = Highlight(
     "start of a formatted node",
     TIME,
-    "time from start to the first acknowledged record",
+    "time from startup to the first acknowledged record",
     "tiempo del arranque al primer registro confirmado",
 )
 MEMORY = Highlight("a node at rest", RESIDENT, "memory of an idle node", "memoria de un nodo en reposo")
@@ -54,7 +54,7 @@ HIGHLIGHTS = [
     Highlight(
         "a hospital of 200 beds, with fsync",
         CPU_OF_NODES,
-        "CPU for a hospital of 200 beds on six nodes, with TLS, ACLs and fsync",
+        "CPU for a 200-bed hospital on six nodes, with TLS, ACLs and fsync",
         "CPU para un hospital de 200 camas en seis nodos, con TLS, ACL y fsync",
     ),
     MEMORY,
@@ -67,14 +67,14 @@ HIGHLIGHTS = [
     Highlight(
         "Streams: group_by and a mean per minute",
         CPU_PER_RECORD,
-        "CPU time per record of a mean per minute in Streams",
-        "tiempo de CPU por registro de una media por minuto en Streams",
+        "CPU time per record to compute one-minute averages in Streams",
+        "tiempo de CPU por registro al calcular medias por minuto en Streams",
     ),
 ]
-"""The rows of the home page: two in which Ottla is usually better, and two in which Apache Kafka is."""
+"""The rows of the home page's table. Ottla usually wins two of them, and Apache Kafka the other two."""
 
 
 def found(results: Results, highlights: Iterable[Highlight]) -> list[tuple[Highlight, Row]]:
-    """Return the highlights for which the results have a row."""
+    """Return each highlight that was measured, together with its row from the results."""
     rows = {(row.case, row.figure): row for row in results.rows}
     return [(each, rows[each[:2]]) for each in highlights if each[:2] in rows]

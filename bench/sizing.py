@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from bench.figures import CPU_PER_COMMIT, CPU_PER_MB, CPU_PER_REQUEST, Figure
+from bench.figures import CPU_PER_COMMIT, CPU_PER_MB, CPU_PER_REQUEST, Figure, rounded
 from bench.results import OURS, Row
 
 _PER_SECOND = {CPU_PER_REQUEST: (1e6, "/s"), CPU_PER_MB: (1e3, "MB/s"), CPU_PER_COMMIT: (1e3, "/s")}
@@ -25,14 +25,14 @@ class _Work(NamedTuple):
 
 _WORK = (
     _Work(
-        "small writes, one record in each request",
+        "small writes, one record per request",
         "produce 100 B, 64 connections, with fsync",
         CPU_PER_REQUEST,
     ),
-    _Work("writes in batches", "librdkafka produces 1 kB, with fsync", CPU_PER_MB),
-    _Work("the same over TLS", "librdkafka produces 1 kB over TLS, with fsync", CPU_PER_MB),
-    _Work("reads in batches", "librdkafka consumes 1 kB", CPU_PER_MB, is_replicated=False),
-    _Work("commits of offsets", "offset commit, 8 connections, with fsync", CPU_PER_REQUEST),
+    _Work("batched writes", "librdkafka produces 1 kB, with fsync", CPU_PER_MB),
+    _Work("batched writes over TLS", "librdkafka produces 1 kB over TLS, with fsync", CPU_PER_MB),
+    _Work("batched reads", "librdkafka consumes 1 kB", CPU_PER_MB, is_replicated=False),
+    _Work("offset commits", "offset commit, 8 connections, with fsync", CPU_PER_REQUEST),
     _Work("transactions", "50 producers commit transactions, with fsync", CPU_PER_COMMIT),
 )
 
@@ -54,4 +54,4 @@ def capacities(rows: Iterable[Row]) -> list[tuple[str, str, str]]:
 def _rate(figure: Figure, cost: float) -> str:
     """Format a rate with two significant digits."""
     second, unit = _PER_SECOND[figure]
-    return f"{float(f'{second / cost:.2g}'):,.0f} {unit}"
+    return f"{rounded(second / cost)} {unit}"

@@ -1,5 +1,6 @@
 """Tests that `make bench ARGS=--docs` reports the measurements without overstating them."""
 
+import re
 import shutil
 from pathlib import Path
 
@@ -14,6 +15,7 @@ from bench.figures import (
     RESIDENT,
     TIME,
     Figure,
+    rounded,
 )
 from bench.results import KAFKA, OURS, QUIX, Results, Row, Summary
 
@@ -21,6 +23,7 @@ from bench import documents
 from tests.support.paths import ROOT
 
 PAGES = ("README.md", "README.es.md", "docs/index.md", "docs/es/index.md", "docs/performance.md")
+GENERATED = re.compile("<!-- make bench -->(.*?)<!-- end -->", re.DOTALL)
 SMALL = "a hospital of 200 beds, with fsync"
 
 
@@ -51,12 +54,14 @@ def written(results: Results, root: Path) -> dict[str, str]:
 
 def test_the_hospital_table_shows_ratios_except_for_idle_time(tmp_path: Path) -> None:
     page = written(results_of(hospital(SMALL, 30, 20)), tmp_path)["docs/performance.md"]
-    assert "| Ottla / Kafka | **1.50** | **1.50** | **1.50** | **1.50** | **1.50** |  |\n" in page
+    assert "| Ottla / Kafka | **1.5** | **1.5** | **1.5** | **1.5** | **1.5** |  |\n" in page
 
 
 def test_the_pages_omit_the_ratio_for_a_lagging_peer_and_explain_why(tmp_path: Path) -> None:
     pages = written(results_of(hospital(SMALL, 30, 20, "it fell behind")), tmp_path)
-    assert not any("1.50" in page or "1,50" in page for page in pages.values())
+    generated = [text for page in pages.values() for text in GENERATED.findall(page)]
+    assert generated
+    assert not any("1.5" in text or "1,5" in text for text in generated)
     assert f"- {SMALL}, Apache Kafka: it fell behind\n" in pages["docs/performance.md"]
     assert "A ratio is omitted if" in pages["docs/index.md"]
 
@@ -65,7 +70,7 @@ def test_hospital_results_show_the_range_across_runs(tmp_path: Path) -> None:
     results = results_of(hospital(SMALL, 30, 20))
     results.rows[0].by.update({OURS: Summary.of([60, 66, 63]), KAFKA: Summary.of([100, 60, 80])})
     pages = written(results, tmp_path)
-    for text in ("60.0\N{EN DASH}66.0 %", "60.0\N{EN DASH}100 %", "| 0.60\N{EN DASH}1.10 |"):
+    for text in ("60\N{EN DASH}66 %", "60\N{EN DASH}100 %", "| 0.60\N{EN DASH}1.1 |"):
         assert text in pages["docs/performance.md"]
         assert text in pages["docs/index.md"]
 
@@ -76,13 +81,13 @@ def test_workload_variants_count_once_using_the_worst_result_for_ottla() -> None
         row("Single requests", commits, CPU_PER_REQUEST, 30, 20),
         row("Single requests", f"{commits}, with fsync", CPU_PER_REQUEST, 10, 20),
     ]
-    assert "better in 2 of 3 workloads, and its peer in 1." in documents.summary(results_of(rows))
+    assert "in 2 of 3 workloads, and worse in 1." in documents.summary(results_of(rows))
 
 
 def test_the_readmes_show_figures_with_the_command_and_date(tmp_path: Path) -> None:
     pages = written(results_of([]), tmp_path)
-    assert "4.00 s and 1,200 MB\n(`make bench`, [2030-01-02]" in pages["README.md"]
-    assert "4,00 s y 1.200 MB\n(`make bench`, [2030-01-02]" in pages["README.es.md"]
+    assert "4.0 s and 1,200 MB\n(`make bench`, [2030-01-02]" in pages["README.md"]
+    assert "4,0 s y 1.200 MB\n(`make bench`, [2030-01-02]" in pages["README.es.md"]
 
 
 def test_the_pages_show_times_as_ranges(tmp_path: Path) -> None:
@@ -90,7 +95,34 @@ def test_the_pages_show_times_as_ranges(tmp_path: Path) -> None:
     results.rows[0].by[OURS] = Summary.of([0.4, 0.3, 0.5])
     pages = written(results, tmp_path)
     for name in ("README.md", "README.es.md", "docs/performance.md"):
-        assert "0.300\N{EN DASH}0.500 s" in pages[name].replace(",", ".")
+        assert "0.30\N{EN DASH}0.50 s" in pages[name].replace(",", ".")
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [
+        (0, "0"),
+        (0.01316, "0.013"),
+        (0.739, "0.74"),
+        (4, "4.0"),
+        (9.96, "10"),
+        (271, "270"),
+        (20_368, "20,000"),
+    ],
+)
+def test_a_published_value_has_two_significant_digits(value: float, text: str) -> None:
+    assert rounded(value) == text
+
+
+def test_the_tables_and_the_chart_round_values_but_calculate_ratios_first(tmp_path: Path) -> None:
+    rows = [row("Single requests", "offset commit, 8 connections", CPU_PER_REQUEST, 274, 106)]
+    assert "| 270 µs | 110 µs | **2.6** |" in written(results_of(rows), tmp_path)["docs/performance.md"]
+    assert ">2.6</text>" in (tmp_path / "docs/images/performance.svg").read_text()
+
+
+def test_a_ratio_that_rounds_to_one_is_not_bold(tmp_path: Path) -> None:
+    page = written(results_of(hospital(SMALL, 104, 100)), tmp_path)["docs/performance.md"]
+    assert "| Ottla / Kafka | 1.0 |" in page
 
 
 def test_the_page_names_a_peer_that_was_skipped(tmp_path: Path) -> None:

@@ -22,7 +22,7 @@ def broken_teardown():
     yield
     raise OSError
 
-def test_passes(record_property): record_property("Start", "3 s")
+def test_passes(record_property): record_property("Start", "3 to 488 s")
 def test_is_affected(): pass
 def test_fails_by_chance(): assert os.path.exists("fix")
 def test_is_skipped(): pytest.skip("no engine")
@@ -77,7 +77,7 @@ def test_a_test_that_has_passed_is_repeated_only_on_request(
     "expected",
     [
         "3 passed, 3 failed, 1 skipped",
-        "Start: 3 s",
+        "Start: 3 to 490 s",
         "test_is_skipped`: no engine",
         "Failed tests\n\n- `tests/test_it.py::test_crashes`\n- `tests/test_it.py::test_fails_by_chance`",
     ],

@@ -6,6 +6,7 @@ last started or continued. `python -m tools.docs.results DIRECTORY` merges the j
 
 import os
 import platform
+import re
 import subprocess
 import sys
 from collections import Counter, defaultdict
@@ -15,6 +16,8 @@ from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
+from bench.figures import rounded
+
 from tools.journal import Result, read_results
 from tools.shards import EVERY_NIGHT
 
@@ -22,38 +25,38 @@ _PAGE = Path(__file__).parents[2] / "docs/test-results.md"
 _FIXES = "Fixes: "
 _SUBJECTS = {
     "tests/backup": "Backups, restores and standby sites",
-    "tests/cli": "Ottla's commands, and Kafka's tools beside the originals",
+    "tests/cli": "Ottla's commands, and its Kafka tools compared with the originals",
     "tests/client": "The Python client, with Ottla and with Apache Kafka",
     "tests/connect": "Connect's tasks, converters, transformations and connectors",
     "tests/docs": "The commands on these pages",
     "tests/docs/test_docker.py": "The image, and the README's cluster in Docker",
-    "tests/docs/test_docker_production.py": "The production set-up for Docker",
+    "tests/docs/test_docker_production.py": "The production setup for Docker",
     "tests/docs/test_kubernetes.py": "The Helm chart on Kubernetes",
     "tests/docs/test_minimal_debian.py": "The README's commands on a minimal Debian",
-    "tests/docs/test_packages.py": "The source archive and the wheel run the README's examples",
+    "tests/docs/test_packages.py": "The README's examples, run from the source archive and the wheel",
     "tests/protocol": "Every message in every version, and record batches",
-    "tests/server": "Logs, replication, the quorum and the coordinators, also in random histories",
+    "tests/server": "Logs, replication, the quorum and the coordinators, including randomized tests",
     "tests/sim": "Simulated clusters with crashes, power cuts, failing disks and broken networks",
-    "tests/sim/test_planted_bugs.py": "The simulation finds bugs that are added on purpose",
-    "tests/streams": "Streams gives the results of Kafka Streams, also with failures",
-    "tests/system/availability": "Clients continue when a real broker loses its power, network or disk",
-    "tests/system/chaos": "Real nodes are killed, paused and disconnected while clients use them",
+    "tests/sim/test_planted_bugs.py": "Deliberately planted bugs, which the simulation must find",
+    "tests/streams": "Streams compared with Kafka Streams, with and without failures",
+    "tests/system/availability": "Client failover when a real broker loses its power, network or disk",
+    "tests/system/chaos": "Real nodes that are killed, paused and disconnected under load",
     "tests/system/clients": "Client libraries in other languages, and frameworks",
-    "tests/system/connect": "Real Connect workers, with failures and beside Java's worker",
+    "tests/system/connect": "Real Connect workers, during failures and alongside Java's worker",
     "tests/system/connectors": "Connectors with PostgreSQL, MariaDB, Mosquitto, HAPI and an S3 server",
     "tests/system/console": "The console in a browser",
-    "tests/system/differential": "Ottla and Apache Kafka give the same responses",
+    "tests/system/differential": "Ottla's responses compared with Apache Kafka's",
     "tests/system/e2e": "Real clusters: failover, exactly-once processing, security and overload",
-    "tests/system/fuzz": "Damaged and extreme requests harm neither nodes nor other clients",
-    "tests/system/hospital": "The hospital survives each of its buttons, and erases a patient",
-    "tests/system/interchange": "Mixed clusters with Apache Kafka, and each other's data directories",
-    "tests/system/monitoring": "Each alert fires in a real Prometheus",
-    "tests/system/ports": "An attack on any kind of port locks out no other client",
-    "tests/system/tiering": "Tiered storage, also in S3 and beside Apache Kafka",
-    "tests/system/windows": "Applications and commands in Windows' Python, under Wine",
+    "tests/system/fuzz": "Malformed and extreme requests, which must not affect other clients",
+    "tests/system/hospital": "The example hospital's failure scenarios and patient erasure",
+    "tests/system/interchange": "Mixed clusters and data directories shared with Apache Kafka",
+    "tests/system/monitoring": "Every alert, triggered in a real Prometheus",
+    "tests/system/ports": "Denial-of-service attacks on every kind of port",
+    "tests/system/tiering": "Tiered storage, including S3 and mixed clusters with Apache Kafka",
+    "tests/system/windows": "Applications and commands on Python for Windows, under Wine",
     "tests": "All other tests",
 }
-"""A test belongs to the longest path that contains it."""
+"""The table's rows, by path. Each test is counted under the most specific path that contains it."""
 
 
 class Change(NamedTuple):
@@ -61,13 +64,13 @@ class Change(NamedTuple):
 
     commit: str
     fixes: Sequence[str]
-    """The ids of tests, from the lines `Fixes: ID` of its message."""
+    """The test ids from the `Fixes: ID` lines in the commit message."""
 
 
 def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
     """Return the page for the results in a journal."""
     final = counted(attempts, changes)
-    figures = [f"{name}: {value}" for result in final for name, value in result.figures.items()]
+    figures = [_measurement(name, value) for result in final for name, value in result.figures.items()]
     failed = [f"`{result.test}`" for result in final if result.outcome == "failed"]
     skipped = [f"`{result.test}`: {result.skip_reason}" for result in final if result.outcome == "skipped"]
     lines = [
@@ -81,7 +84,7 @@ def page(attempts: Sequence[Result], changes: Sequence[Change]) -> str:
 
 
 def counted(attempts: Iterable[Result], changes: Iterable[Change]) -> list[Result]:
-    """Return the last result of each test. A failure stays, unless a change says that it fixes the test."""
+    """Return each test's final result. A failed test remains failed unless a commit says that it fixes it."""
     fixed = {test for change in changes for test in change.fixes}
     final: dict[str, Result] = {}
     for attempt in attempts:
@@ -92,14 +95,21 @@ def counted(attempts: Iterable[Result], changes: Iterable[Change]) -> list[Resul
 
 
 def without_removed(attempts: Sequence[Result], changes: Iterable[Change], start_s: float) -> list[Result]:
-    """Leave out renamed and removed tests: they have neither passed, nor run since the Unix time `start_s`.
+    """Drop the results of tests that were renamed or removed.
 
-    A failure stays until a change fixes it, so that removing a test can't hide it.
+    We assume that a test is gone if it hasn't passed and hasn't run since the Unix time `start_s`. A failed
+    test is kept until a commit fixes it, so that removing the test can't hide the failure.
     """
     fixed = {test for change in changes for test in change.fixes}
     kept = {attempt.test for attempt in attempts if attempt.outcome == "passed" or attempt.ended_s > start_s}
     kept |= {attempt.test for attempt in attempts if attempt.outcome == "failed"} - fixed
     return [attempt for attempt in attempts if attempt.test in kept]
+
+
+def _measurement(name: str, value: str) -> str:
+    """Format a measurement such as "412 to 488 ms", rounding numbers from 100 up to two digits."""
+    text = re.sub(r"(?<![\d.])\d{3,}(\.\d+)?", lambda number: rounded(float(number[0])), value)
+    return f"{name}: {text}"
 
 
 def _summary(attempts: Sequence[Result], final: Sequence[Result]) -> Iterator[str]:
@@ -119,11 +129,11 @@ def _summary(attempts: Sequence[Result], final: Sequence[Result]) -> Iterator[st
     yield f"- **Container images:** {'; '.join(images) or 'none'}"
     yield f"- **Python:** {', '.join(sorted({result.python for result in final}))}"
     yield f"- **Machine:** {platform.system()} on {platform.machine()}, {os.cpu_count()} cores"
-    yield f"- **Duration:** {sum(_minutes_by_path(attempts).values()):.0f} minutes"
+    yield f"- **Duration:** {rounded(sum(_minutes_by_path(attempts).values()), decimals_max=0)} minutes"
 
 
 def _minutes_by_path(attempts: Iterable[Result]) -> dict[str, float]:
-    """Divide the time in which tests ran among their paths. Tests that ran together share that time."""
+    """Return the elapsed minutes for each path. Tests that ran in parallel split that time equally."""
     events: list[tuple[str, float, int, str]] = []
     for result in attempts:
         path = _path_of(result)
@@ -145,17 +155,18 @@ def _path_of(result: Result) -> str:
 
 
 def _table(results: Iterable[Result], minutes: dict[str, float]) -> Iterator[str]:
-    """Yield a row for each subject of which a test has run."""
+    """Yield the table's lines, omitting subjects whose tests were all skipped."""
     outcomes = defaultdict[str, Counter[str]](Counter)
     for result in results:
         outcomes[_path_of(result)][result.outcome] += 1
-    yield "\nTo repeat one row, give its path, as in `make nightly ARGS=tests/system/chaos`."
-    yield "Tests that ran at the same time share their minutes.\n"
+    yield "\nTo rerun the tests in one row, pass its path, as in `make nightly ARGS=tests/system/chaos`."
+    yield "When tests run in parallel, the elapsed time is divided among them.\n"
     yield "| Subject | Path | Passed | Failed | Skipped | Minutes |\n|---|---|--:|--:|--:|--:|"
     for path, subject in _SUBJECTS.items():
         passed, failed, skipped = (outcomes[path][name] for name in ("passed", "failed", "skipped"))
         if passed or failed:
-            yield f"| {subject} | `{path}` | {passed:,} | {failed} | {skipped} | {minutes[path]:.1f} |"
+            duration = rounded(minutes[path], decimals_max=1)
+            yield f"| {subject} | `{path}` | {passed:,} | {failed} | {skipped} | {duration} |"
 
 
 def _section(title: str, items: Sequence[str]) -> Iterator[str]:
@@ -165,7 +176,7 @@ def _section(title: str, items: Sequence[str]) -> Iterator[str]:
 
 
 def changes_since(commit: str, checkout: Path) -> list[Change]:
-    """Return the commits of a checkout after `commit`, oldest first."""
+    """Return the commits that were made in `checkout` after `commit`, oldest first."""
     command = ["git", "log", "-z", "--reverse", "--format=%h%n%b", f"{commit}..HEAD"]
     log = subprocess.run(command, cwd=checkout, capture_output=True, text=True, check=True).stdout
     return [

@@ -177,5 +177,5 @@ def test_the_first_record_is_acknowledged_within_a_second(
         with node(tmp_path, port):
             produce(port)
             took_ms.append(round(1000 * (time.perf_counter() - began)))
-    record_property("From a start to the first acknowledged record", f"{min(took_ms)} to {max(took_ms)} ms")
+    record_property("From startup to the first acknowledged record", f"{min(took_ms)} to {max(took_ms)} ms")
     assert min(took_ms) < 1_000, took_ms
