@@ -14,7 +14,9 @@ def page(name: str) -> str:
     return (ROOT / "docs" / name).read_text(encoding="utf-8")
 
 
-@pytest.mark.parametrize("name", [*FIRST_PAGES, "installation.md", "es/installation.md"])
+@pytest.mark.parametrize(
+    "name", [*FIRST_PAGES, "installation.md", "es/installation.md", "clients/testing.md"]
+)
 def test_only_the_checkout_says_that_nothing_is_published(name: str) -> None:
     assert _UNPUBLISHED.search(page(name))
     assert not _UNPUBLISHED.search(published(name, page(name)))
