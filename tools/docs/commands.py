@@ -7,11 +7,11 @@ from ottla.cli.catalogue import COMMANDS_BY_TASK, TOOL_MODULES, summary
 _HEAD: Final = """\
 # Commands
 
-Run a command as `bin/ottla COMMAND`. `bin/ottla COMMAND --help` shows its options. A command based on one
-of Kafka's tools has the same options, output and exit codes, and is also in `bin/` under Kafka's name.
+Run a command with `bin/ottla COMMAND`, and add `--help` to see its options. The commands that replace Kafka's
+tools use the same options, output and exit codes, and are also available in `bin/` under their Kafka names.
 
-Ottla's own commands exit with 1 after a failure, with 2 if the command line is invalid, and with 3 if they
-ran successfully but found a problem.
+Ottla's own commands exit with status 1 if they fail, 2 if the command line is invalid, and 3 if they ran
+successfully but found a problem.
 """
 
 

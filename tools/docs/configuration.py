@@ -60,7 +60,12 @@ def _kinds() -> tuple[Kind, ...]:
         Kind("Ottla-specific settings", OWN_BROKER, OWN_BROKER.names(), described["own"], {}, {}),
         Kind("Brokers with an authorizer", AUTHORIZER, AUTHORIZER.names(), described["authorizer"], {}, {}),
         Kind(
-            "Brokers, only dynamic", DYNAMIC_BROKER, support.DYNAMIC_SUPPORTED, described["dynamic"], {}, {}
+            "Dynamic-only broker settings",
+            DYNAMIC_BROKER,
+            support.DYNAMIC_SUPPORTED,
+            described["dynamic"],
+            {},
+            {},
         ),
         Kind(
             "Topics",

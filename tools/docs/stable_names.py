@@ -30,48 +30,51 @@ _PAGE: Final = """\
 Scripts, dashboards and alert rules can rely on the names on this page. Later versions may add names, so
 ignore fields that you don't know. Messages, tables and the console's HTML are for people, and may change.
 
-Other pages list the [commands and exit codes](operations/commands.md), the settings of
-[nodes](server/configuration.md) and of [Connect](connect/settings.md), the headers of
-[dead letters](operations/dead-letter-queues.md), and the Python API of the [client](clients/reference.md),
-[Streams](streams/reference.md) and [Connect](connect/reference.md). Names from Apache Kafka follow Kafka.
+Other pages list the [commands and exit codes](operations/commands.md),
+[node settings](server/configuration.md), [Connect settings](connect/settings.md),
+[dead-letter headers](operations/dead-letter-queues.md), and the Python APIs for the
+[client](clients/reference.md), [Streams](streams/reference.md) and [Connect](connect/reference.md). Names
+that come from Apache Kafka only change if Kafka changes them.
 
 ## JSON fields
 
-Each row includes nested fields. Commands print JSON with `--json`. `connect` prints `/ottla/overview`, and
-`schemas` also prints the registry's responses. [Diagnosis](operations/status.md#json) explains `status`.
-The `partitions` of `status topic` have the same fields as in `topics`.
+Pass `--json` to make a command print JSON. Each row lists all the fields in that output, including nested
+ones. `connect` also prints the response from `/ottla/overview`, and `schemas` prints the registry's
+responses. In `status topic`, the `partitions` use the same fields as in `topics`. For details, see
+[the JSON output of `status`](operations/status.md#json).
 
 {fields}
 
 ## JSON values
 
-[Diagnosis](operations/status.md#json) lists each `cause` of an explanation.
+The `cause` values that `status` reports are [listed separately](operations/status.md#json).
 
 {values}
 
 ## Metrics and alerts
 
-[Monitoring](operations/monitoring.md) explains them, and lists labels and the metrics with Kafka's names.
+[Monitoring](operations/monitoring.md) explains these metrics and alerts. It also lists their labels, and the
+metrics that use Kafka's names.
 
 {monitoring}
 
 ## Audit entries
 
-The [console](operations/console.md#authentication-and-audit) and `groups` write actions, and
-[nodes](operations/security.md#audit-log) write events. In Connect and the registry, the action is the HTTP
-method.
+The [console](operations/console.md#authentication-and-audit) and the `groups` command record *actions*, while
+[nodes](operations/security.md#audit-log) record *events*. Connect and the registry record the HTTP method as
+the action.
 
 {audit}
 
 ## URLs
 
-[Connect](connect/rest.md) and the [registry](schemas/registry.md) also have their standard REST APIs.
+[Connect](connect/rest.md) and the [registry](schemas/registry.md) also serve their standard REST APIs.
 
 {urls}
 
 ## Options
 
-Each row includes the options of subcommands.
+Each row lists a command's options, including those of its subcommands.
 
 {options}
 """
@@ -166,7 +169,7 @@ def _values() -> _Rows:
         "`action` in `apply`": _choices(PlannedChange, "action"),
         "`status` of a change": _strings("cli/toolkit/move_command.py", "planned|cancelled|done"),
         "`keyFormat`, `valueFormat`": get_args(Format),
-        "The health of an application": _choices(Health, "status"),
+        "Application health": _choices(Health, "status"),
     }
 
 
@@ -184,9 +187,9 @@ def _audit() -> _Rows:
     of_nodes = "server/requests/audit_log.py"
     return {
         "Actions": _strings(console, _ACTION) | {f"connector.{verb}" for verb in verbs},
-        "Fields of actions": {"sub", *details} | _keys("overview/audit.py cli/toolkit/audit.py web/audit.py"),
+        "Action fields": {"sub", *details} | _keys("overview/audit.py cli/toolkit/audit.py web/audit.py"),
         "Events": _strings(of_nodes, "login|failed login|allowed|denied|changed|omitted"),
-        "Fields of events": _keys(of_nodes) | {*AuditedChange._fields},
+        "Event fields": _keys(of_nodes) | {*AuditedChange._fields},
     }
 
 
