@@ -1,6 +1,11 @@
-"""Kafka clients for Python: producer, consumer and admin client, for asyncio and for plain code.
+"""Kafka clients for Python: a producer, a consumer and an admin client.
 
-They work with Apache Kafka 4.0 and later, and with Ottla.
+The clients work with Ottla, and with Apache Kafka 4.0 and later. The classes in this package use asyncio. For
+synchronous code, use their counterparts in `ottla.client.blocking`.
+
+Start with `Producer` to write records, `Consumer` to read them, and `Admin` to manage a cluster. A `Topic`
+adds key and value types to a topic name, `ShareConsumer` reads a topic as a work queue, and `Supervisor` runs
+several consumers as one service.
 """
 
 from importlib import import_module
@@ -102,9 +107,9 @@ _MODULES = {
     "is_connection_error": "ottla.client.core.outages",
     "nullable": "ottla.client.serdes.serde",
 }
-"""Where each name is defined. Its module is imported when the name is first used."""
+"""Maps each public name to its module, which is imported lazily on first use."""
 
-if not TYPE_CHECKING:  # type checkers would accept any misspelt name
+if not TYPE_CHECKING:  # hidden from type checkers, which would otherwise accept any misspelt name
     __all__ = list(_MODULES)
 
     def __getattr__(name: str) -> object:

@@ -150,7 +150,7 @@ class Admin:
         self._telemetry = Telemetry(self._cluster, "admin.client")
 
     async def start(self) -> None:
-        """Connect to the cluster. Raises ConnectionFailed, with the reason, on failure."""
+        """Connect to the cluster, or raise ConnectionFailed with the reason."""
         await connect(self._cluster)
         self._telemetry.start()
 

@@ -94,6 +94,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._stored_offsets: OffsetLoader | None = None
         self._earlier_letters: EarlierLetters | None = None
         self._uses_transactions = False
+
         self._topics = {} if isinstance(topics, re.Pattern) else by_name(topics)
         self._fetcher = Fetcher(settings, self._cluster.view)
         self._background = Background(self._on_error)
@@ -103,15 +104,18 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._reader = RecordReader[Key, Value](self._stream, self._topics)
         names = topics if isinstance(topics, re.Pattern) else self._topics
         self._subscription = Subscription(names, self._cluster, settings, self._fetcher, self._fetch_sender)
+
         self._membership: Membership | None = None
         self._open_transactions = OpenTransactions(self._cluster, self._fetcher, settings.stall_timeout_ms)
         self._telemetry = Telemetry(self._cluster, "consumer", self._member_id)
         self._port = StatusPort(
             settings.application_server, lambda: self.health, lambda: [(settings.group_id, self.metrics())]
         )
+
         self._starting = asyncio.Lock()
         self._is_started = False
         self._state = ProcessingState(self._cluster, self._topics, settings.stall_timeout_ms)
+
         self._cluster.metrics.watch_total(
             "fetch.manager.records.consumed", lambda: self._stream.loaded_records
         )
@@ -138,8 +142,10 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         async with self._port.starting():
             if wait:
                 await connect(self._cluster)
+
         self._is_started = True
         self._stream.start()
+
         if self._settings.group_id is not None:
             self._membership = self._subscription.membership = Membership(
                 self._cluster,
@@ -153,6 +159,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             if not self._settings.enable_auto_commit:
                 renewal = ManualCommitRenewal(self._cluster, self._membership, self._fetch_sender)
                 self._background.start(renewal.run())
+
         self._background.start(self._subscription.run())
         self._background.start(self._fetch_sender.run())
         self._background.start(self._state.watch_application(self._unhandled_offsets))
@@ -162,7 +169,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             await self._subscription.find_start()
 
     async def close(self, *, leave: bool = True) -> None:
-        """Stop, and leave the group.
+        """Stop consuming, and leave the group.
 
         The last returned record or batch does not count as handled, because its processing may have
         failed. Call `commit` first if processing succeeded. Leaving an `async with` block calls this method.
@@ -171,7 +178,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             leave: If False, just disconnect. The group waits for the consumer until its session times out.
         """
         self._stream.check_not_in_listener()
-        async with self._starting:  # a second call waits for the first one
+        async with self._starting:  # a concurrent call waits until the first has finished
             if not self._cluster.is_closed:
                 await self._close(leave=leave)
 
@@ -179,11 +186,12 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._state.is_closing = True
         self._stream.fail(RuntimeError("The consumer is closed. Create another one."))
         self._reader.close()
+
         async with closing(self._telemetry.close, self._cluster.close, self._port.close) as stack:
             stack.callback(lambda: self._fetch_sender.remove(self.assignment))
             await self._background.stop()
-            self._stream.read_again(self._stream.queue.handled())  # for a listener that calls `commit`
-            with suppress(ClusterRestored):  # the sessions and the membership were those of the lost cluster
+            self._stream.read_again(self._stream.queue.handled())  # in case a listener calls `commit`
+            with suppress(ClusterRestored):  # the sessions and the membership belonged to the lost cluster
                 await self._fetch_sender.close()
                 if self._membership is not None and leave:
                     with raising_exits():
@@ -192,7 +200,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     async def __aenter__(self) -> Self:
         try:
             await self.start()
-        except asyncio.CancelledError:  # the background tasks may be running already
+        except asyncio.CancelledError:  # the background tasks may already be running
             await self.close()
             raise
         return self
@@ -230,7 +238,8 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         in a thread. `process` then handles the records of each partition strictly in order.
 
         Store `cluster_id` with each offset, and return the pair `(offset, cluster_id)`. An offset with a
-        different id raises `ClusterRestored`. After a restore from a backup, so does an offset without an id.
+        different id raises `ClusterRestored`. If the cluster was restored from a backup, an offset without an
+        id raises it too.
         """
         return self._stored_offsets
 
@@ -254,6 +263,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         health = self._state.health(self._stream.failure, is_started=self._is_started)
         if not health:
             return health
+
         if obstacle := self._subscription.obstacle:
             return Health("waiting", obstacle, health.waiting_records)
         return replace(self._open_transactions.health, waiting_records=health.waiting_records)
@@ -265,7 +275,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     async def poll(
         self, *, max_records: int | None = None, timeout_ms: int | None = None
     ) -> list[ConsumerRecord[Key, Value]]:
-        """Return the next records, and mark those from the previous call as handled.
+        """Return the next records, and mark the previous call's records as handled.
 
         Java: `KafkaConsumer.poll`.
 
@@ -287,6 +297,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         """
         if max_records is None:
             max_records = self._settings.max_poll_records
+
         check_ranges(max_records=max_records, timeout_ms=timeout_ms)
         return await self._reader.poll(max_records, None if timeout_ms is None else timeout_ms / 1000)
 
@@ -344,14 +355,16 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         policy = FailurePolicy(retry_delays_ms, outage_errors, permanent_errors)
         ordering_key = by_key if concurrency == 1 else by_key_unless_null
         if self._stored_offsets is not None:
-            ordering_key = by_partition  # a stored offset says that all earlier records are handled
+            ordering_key = by_partition  # a stored offset implies that all earlier records are handled
         elif self._membership is not None and not self._membership.commits_automatically:
             raise ValueError(
                 "With enable_auto_commit=False, `process` would never commit. Remove this setting: only "
                 "handled records are committed. To keep the offsets in your database, set `stored_offsets`."
             )
+
         refuses_replays = self._stored_offsets is not None and not accepts_replays
         timeout_ms = handler_timeout_ms or self._settings.max_poll_interval_ms
+
         with self._state.active(concurrency, timeout_ms), self._stream.processing():
             async with dead_letters_to(dead_letter_topic, self._settings, self._reader_name) as dead_letters:
                 await RecordProcessor(
@@ -423,12 +436,15 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         policy = FailurePolicy(delays_ms, outage_errors, permanent_errors)
         if not producer.has_transactions:
             raise ValueError("The producer requires the transactional_id setting.")
-        membership = self._member()
+
+        membership = self._require_membership()
         self._uses_transactions = True
         membership.commits_in_transactions = True
-        membership.commits_automatically = False  # offsets are committed by the transactions alone
+        membership.commits_automatically = False  # only the transactions commit offsets
         self._fetcher.read_only_committed()
-        self._stream.read_again(self._stream.queue.returned())  # queued records may be aborted ones
+        # The queued records may belong to aborted transactions.
+        self._stream.read_again(self._stream.queue.returned())
+
         letters = (
             None if dead_letter_topic is None else DeadLetters(dead_letter_topic, producer, self._reader_name)
         )
@@ -458,14 +474,14 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         self._state.stopped.set()
 
     def stop_on_signals(self) -> AbstractContextManager[None]:
-        """Return a context manager in which SIGINT and SIGTERM call `stop`. A second signal ends the process.
+        """Return a context manager in which SIGINT and SIGTERM call `stop`. A second signal forces exit.
 
         Use it if the consumer is the process's main job. Do not use it inside a web server, which handles
         these signals itself. It has no effect outside the main thread.
         """
         return stopped_by_signals(self.stop, asyncio.get_running_loop())
 
-    # --- offsets of the group --------------------------------------------------------------------
+    # --- committed offsets -----------------------------------------------------------------------
 
     @checked
     async def commit(self, offsets: Mapping[TopicPartition, int] | None = None) -> None:
@@ -490,6 +506,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
             ```
         """
         self._cluster.check_open()
+
         positions = self._stream.queue.returned()
         if self._state.is_active:
             records = HANDLED_RECORDS.get()
@@ -501,12 +518,14 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
                 await writes.wait()
             positions = self._stream.queue.handled(including=records)
             if records and records[0].is_replay:
-                offsets = None  # the offset of a replayed dead letter would move the group back
+                offsets = None  # committing a replayed dead letter's offset would rewind the group
+
         if offsets is not None:
             check_offsets(offsets)
             positions = {partition: CommittedOffset(offset) for partition, offset in offsets.items()}
-        membership = self._member()
-        self._stream.queue.mark_handled(positions)  # or the next automatic commit would go back
+
+        membership = self._require_membership()
+        self._stream.queue.mark_handled(positions)  # otherwise the next auto-commit would undo this one
         with self._state.committing():
             await membership.commit(positions)
 
@@ -519,8 +538,9 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
         group_id = self._settings.group_id
         if group_id is None:
             raise ValueError("Only consumers with a group_id have committed offsets.")
-        found = await self._cluster.call(fetch_offsets(group_id, list(partitions)))
-        return {partition: committed.offset for partition, committed in found.items()}
+
+        offsets = await self._cluster.call(fetch_offsets(group_id, list(partitions)))
+        return {partition: committed.offset for partition, committed in offsets.items()}
 
     @property
     def group_metadata(self) -> ConsumerGroupMetadata:
@@ -531,11 +551,11 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
         Java: `KafkaConsumer.groupMetadata`.
         """
-        membership = self._member()
+        membership = self._require_membership()
         membership.commits_in_transactions = True
         return membership.identity
 
-    def _member(self) -> Membership:
+    def _require_membership(self) -> Membership:
         if self._membership is None:
             raise ValueError("Only started consumers with a group_id can commit offsets.")
         return self._membership
@@ -543,7 +563,7 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
     # --- background ------------------------------------------------------------------------------
 
     def _unhandled_offsets(self) -> dict[TopicPartition, int]:
-        """Return the first offset of each partition whose records wait for the application."""
+        """Return the first unhandled offset of each partition that is waiting on the application."""
         return {
             partition: position.offset
             for partition, position in self._stream.queue.handled().items()
@@ -559,12 +579,12 @@ class Consumer(AssignedPartitions, Generic[Key, Value]):
 
 
 def group_id_of(consumer: Consumer[Key, Value]) -> str:
-    """Return the consumer's group. Unlike `group_metadata`, this does not end the renewal of its offsets."""
-    return consumer._member().identity.group_id  # noqa: SLF001  # a method would be public
+    """Return the consumer's group id. Unlike `group_metadata`, this doesn't stop offset renewal."""
+    return consumer._require_membership().identity.group_id  # noqa: SLF001  # a method would be public
 
 
 async def commit_with_metadata(
     consumer: Consumer[Key, Value], offsets: Mapping[TopicPartition, CommittedOffset]
 ) -> None:
     """Commit offsets with metadata strings. Use it only for consumers without `enable_auto_commit`."""
-    await consumer._member().commit(dict(offsets))  # noqa: SLF001  # a method would be public
+    await consumer._require_membership().commit(dict(offsets))  # noqa: SLF001  # a method would be public

@@ -70,35 +70,42 @@ class Producer(TransactionMethods):
             settings, cluster.view, current_ports().entropy, transactions=transactions
         )
         self._calls = None if transactions is None else TransactionCalls(cluster, core, transactions)
+
         self._deliveries = Deliveries(remembers_failures=transactions is None)
         partitioners = self._partitioners = Partitioners(settings, cluster, core)
         self._sender = Sender(settings, cluster, core, partitioners, self._deliveries, self._calls)
         self.buffer = RecordBuffer(settings, core, partitioners, self._sender, self._deliveries, transactions)
         self._appender = self.buffer.appender
+
         self._telemetry = Telemetry(cluster, "producer")
         self._watch_metrics(settings)
         self._trace = _producing_spans() if settings.enable_tracing else None
+
         self._starting = asyncio.Lock()
         self._registering = defaultdict[str, asyncio.Lock](asyncio.Lock)
-        """FIFO lock of each topic, so that records keep their order while its schemas are registered."""
+        """One FIFO lock per topic, so that records stay in order while its schemas are being registered."""
         self._registering_calls = 0
-        """Calls that hold or await one of these locks. A later call must not overtake them."""
+        """The number of calls that hold or are waiting for a lock in `_registering`. Later calls must not
+        overtake them."""
 
     async def start(self, *, wait: bool = True) -> None:
-        """Connect. With a `transactional_id`, fence older producers that have the same id.
+        """Connect, and fence any older producers that have the same `transactional_id`.
 
-        Raises ConnectionFailed with the reason, after `socket_connection_setup_timeout_ms`. With
-        `wait=False`, return immediately and connect in the background, for as long as it takes.
+        Raises ConnectionFailed, with the reason, if it can't connect within
+        `socket_connection_setup_timeout_ms`. With `wait=False`, it returns immediately and connects in the
+        background, for as long as it takes.
         """
         async with self._starting:
             self.buffer.check_not_closed()
             if self._sender.is_started:
                 self._sender.check_open()
                 return
+
             if wait:
                 await connect(self._cluster)
             self._sender.start()
             self._telemetry.start()
+
             if self._calls is not None:
                 try:
                     await self._calls.initialize()
@@ -114,7 +121,7 @@ class Producer(TransactionMethods):
         replace the cancellation.
 
         Args:
-            timeout_ms: How long to wait for the brokers. The records that are not written by then fail.
+            timeout_ms: How long to wait for the brokers. Any records that are still unwritten then fail.
                 Default: until each record is written or exceeds `delivery_timeout_ms`.
         """
         check_ranges(timeout_ms=timeout_ms)
@@ -132,6 +139,7 @@ class Producer(TransactionMethods):
         except asyncio.CancelledError:
             self._deliveries.log_failure()
             raise
+
         if is_cancelled:
             self._deliveries.log_failure()
         else:
@@ -223,15 +231,18 @@ class Producer(TransactionMethods):
     ) -> RecordMetadata:
         if (writes := ENQUEUED_WRITES.get()) is not None:
             writes.check_not_fenced(self)
+
         written: asyncio.Future[RecordMetadata] = asyncio.get_running_loop().create_future()
         ticket = partial(settle, written)
         if (batch := self._appender.append(name, value, key, headers, partition, timestamp_ms)) is None:
-            written.add_done_callback(ignore_outcome)  # a cancellation can come after the record is appended
+            # The call may be cancelled after the record is appended.
+            written.add_done_callback(ignore_outcome)
             batch = await self.buffer.wait_and_append(
                 name, value, key, headers, partition, timestamp_ms, ticket
             )
         else:
             batch.tickets.append((batch.count - 1, ticket))
+
         batch.awaited = True
         self._sender.wake()
         return await (written if writes is None else writes.timed(written))
@@ -273,7 +284,7 @@ class Producer(TransactionMethods):
         timestamp_ms: int | None = None,
         on_delivery: DeliveryCallback | None = None,
     ) -> None:
-        """Add a record to the buffer, and wait only if the buffer is full. A background task sends it.
+        """Buffer a record for a background task to send. This waits only if the buffer is full.
 
         Inside a `process` handler, the consumed record counts as handled only after this record is written.
 
@@ -296,15 +307,18 @@ class Producer(TransactionMethods):
         """
         if on_delivery is not None:
             check_callback(on_delivery)
+
         if topic.__class__ is str and value.__class__ is bytes and (key is None or key.__class__ is bytes):
-            name = topic  # the usual case, without a call for each record
+            name = topic  # fast path: avoids a function call per record
         else:
             if isinstance(topic, Topic) and schemas_of(topic).subjects:
                 await self._register(topic)
             name, value, key, headers = serialized(topic, value, key, headers)
+
         if self._trace is not None:
             with self._trace("create", name, headers or ()) as traced:
                 headers = traced
+
         if (writes := ENQUEUED_WRITES.get()) is not None:
             writes.check_not_fenced(self)
             await self._enqueue_in_handler(name, value, key, headers, partition, timestamp_ms, on_delivery)
@@ -323,10 +337,11 @@ class Producer(TransactionMethods):
         timestamp_ms: int | None,
         on_delivery: DeliveryCallback | None = None,
     ) -> None:
-        """Enqueue a record whose result the current handler gets, if there is one."""
-        writes = None if self.has_transactions else writes_of_handler()  # a commit checks its own records
+        """Enqueue a record, and report its outcome to the current `process` handler, if there is one."""
+        writes = None if self.has_transactions else writes_of_handler()  # transactions check at commit
         ticket = on_delivery if writes is None else partial(notify_handler, writes, on_delivery)
         batch = await self.buffer.wait_and_append(name, value, key, headers, partition, timestamp_ms, ticket)
+
         if writes is not None:
             writes.enqueued_count += 1
             batch.awaited = True
@@ -344,6 +359,7 @@ class Producer(TransactionMethods):
         remaining = iter(records)
         partitioners = self._partitioners
         is_in_handler = writes_of_handler() is not None
+
         while waiting := next(remaining, None) if is_in_handler else self._appender.append_all(remaining):
             topic, partition_hash, key, value, timestamp_ms, headers = waiting
             partition = None
@@ -353,6 +369,7 @@ class Producer(TransactionMethods):
                     await partitioners.find(topic)
                     self.buffer.check_open(transaction)
                 partition = partition_hash % len(partitioners[topic].partitions)
+
             await self._enqueue_in_handler(topic, value, key, headers, partition, timestamp_ms)
 
     async def flush(self) -> None:
@@ -391,6 +408,7 @@ class Producer(TransactionMethods):
         metrics = self._cluster.metrics
         deliveries = self._deliveries
         core = self._core
+
         metrics.watch_total("record.send", lambda: deliveries.written_records)
         metrics.watch_total("record.error", lambda: deliveries.failed_records)
         metrics.watch_gauge("buffer.available.bytes", lambda: settings.buffer_memory - core.buffered_bytes)
@@ -398,6 +416,7 @@ class Producer(TransactionMethods):
     async def _register(self, topic: Topic[Any, Any]) -> None:
         if schemas_of(topic).are_registered and not self._registering_calls:
             return
+
         transaction = self.buffer.check_open()
         self._registering_calls += 1
         try:
@@ -405,11 +424,12 @@ class Producer(TransactionMethods):
                 await topic.register()
         finally:
             self._registering_calls -= 1
+
         self.buffer.check_open(transaction)
 
 
 def _producing_spans() -> Callable[[str, str, Headers], AbstractContextManager[Headers]]:
-    from ottla.client.tracing import producing  # it needs an optional package
+    from ottla.client.tracing import producing  # needs an optional dependency
 
     return producing
 

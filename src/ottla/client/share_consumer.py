@@ -1,4 +1,4 @@
-"""The consumer for share groups: work queues on Kafka's topics (KIP-932)."""
+"""The share group consumer, which uses Kafka topics as work queues (KIP-932)."""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -75,18 +75,21 @@ class ShareConsumer(Generic[Key, Value]):
         self._settings = settings
         self._cluster = Cluster(settings.addresses, settings, kind="consumer")
         self._topics = by_name(topics)
+
         self._membership = ShareMembership(self._cluster, settings, list(self._topics))
         self._deliveries = ShareDeliveries(self._cluster, settings, self._membership)
         self._replays = ShareReplays(settings, settings.group_id, self._membership, self._deliveries)
         self._state = ProcessingState(self._cluster, self._topics, settings.stall_timeout_ms)
+
         self._telemetry = Telemetry(self._cluster, "consumer", lambda: self._membership.member_id)
         self._port = StatusPort(
             settings.application_server, lambda: self.health, lambda: [(settings.group_id, self.metrics())]
         )
+
         self._starting = asyncio.Lock()
         self._is_started = False
         self._thread: Thread | None = None
-        """The thread of the event loop."""
+        """The thread that runs the event loop."""
         self._cluster.metrics.watch_total(
             "fetch.manager.records.consumed", lambda: self._deliveries.delivered_records
         )
@@ -102,6 +105,7 @@ class ShareConsumer(Generic[Key, Value]):
             if not self._is_started:
                 async with self._port.starting():
                     await connect(self._cluster)
+
                 self._is_started = True
                 self._thread = current_thread()
                 self._loop = asyncio.get_running_loop()
@@ -115,7 +119,7 @@ class ShareConsumer(Generic[Key, Value]):
         The last returned record or batch is delivered again, because its processing may have failed. Call
         `acknowledge` or `commit` first if processing succeeded. Leaving `async with` calls this method.
         """
-        async with self._starting:  # a second call waits for the first one
+        async with self._starting:  # a concurrent call waits until the first has finished
             if not self._cluster.is_closed:
                 self._state.is_closing = True
                 async with closing(
@@ -192,10 +196,12 @@ class ShareConsumer(Generic[Key, Value]):
             ```
         """
         polled = await self._deliveries.poll(max_records, timeout_ms)
+
         records: list[ConsumerRecord[Key, Value]] = []
         try:
             for record in polled:
-                records.append(await decode(self._topics, record))  # noqa: PERF401  # keeps those before an error
+                # Keep partial results on error.
+                records.append(await decode(self._topics, record))  # noqa: PERF401
         except BaseException as error:
             if self._deliveries.end_decoding(polled, len(records), error):
                 raise
@@ -204,9 +210,10 @@ class ShareConsumer(Generic[Key, Value]):
     def acknowledge(
         self, record: ConsumerRecord[Any, Any], kind: Acknowledgement = Acknowledgement.ACCEPT
     ) -> None:
-        """Accept, release, reject or renew a record. Sent with the next `poll`, `commit` or `close`.
+        """Accept, release, reject or renew a record.
 
-        If you renew a record, `poll` returns it again, and you have more time to process it.
+        The acknowledgement is sent with the next `poll`, `commit` or `close`. If you renew a record, `poll`
+        returns it again, and you have more time to process it.
 
         Java: `KafkaShareConsumer.acknowledge`.
 
@@ -224,7 +231,7 @@ class ShareConsumer(Generic[Key, Value]):
 
         if self._thread in (None, current_thread()):
             self._deliveries.acknowledge(record, kind)
-        else:  # a plain handler of `process`
+        else:  # called from a synchronous `process` handler, which runs in another thread
             asyncio.run_coroutine_threadsafe(acknowledge(), self._loop).result()
 
     async def commit(self) -> None:
@@ -242,10 +249,12 @@ class ShareConsumer(Generic[Key, Value]):
             ApiError: A broker rejected acknowledgements. Their records may be delivered again.
         """
         self._cluster.check_open()
+
         if not self._state.is_active:
             self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
         elif records := HANDLED_RECORDS.get():
             self._deliveries.finish(records[0])
+
         with self._state.committing():
             await self._deliveries.send_acknowledgements()
             self._deliveries.raise_pending()
@@ -297,6 +306,7 @@ class ShareConsumer(Generic[Key, Value]):
             ) as dead_letters:
                 self._replays.use_topic(dead_letter_topic)
                 self._deliveries.acknowledge_all(Acknowledgement.ACCEPT)
+
                 processor = RecordProcessor(
                     self._deliveries,
                     self._state,
@@ -307,6 +317,7 @@ class ShareConsumer(Generic[Key, Value]):
                     dead_letters=dead_letters,
                     replays=self._replays,
                 )
+
                 acknowledging = Background(self._deliveries.fail)
                 acknowledging.start(self._deliveries.acknowledge_regularly(processor.pending_records))
                 saving = dead_letters and LastDeliveries(self._deliveries, dead_letters, self._replays)
@@ -317,7 +328,8 @@ class ShareConsumer(Generic[Key, Value]):
                     self._deliveries.acknowledge_all(Acknowledgement.RELEASE)
                     raise
                 finally:
-                    # A release would end the request for a replay. After a stop, the next member gets it.
+                    # Releasing a replayed record would end its replay request. Put it back instead, so that
+                    # the next member receives it after this one stops.
                     pending = filter(self._deliveries.owns, processor.pending_records())
                     self._deliveries.put_back([record for record in pending if record.is_replay])
                     self._deliveries.acknowledge_all(Acknowledgement.RELEASE)

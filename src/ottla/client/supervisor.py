@@ -84,7 +84,7 @@ class Supervisor:
     async def run(self) -> None:
         """Run the consumers until `stop`, SIGINT or SIGTERM. Raises the first consumer error."""
         with stopped_by_signals(self.stop, asyncio.get_running_loop()):
-            self._exit_on_failure = False  # the raised error ends the process
+            self._exit_on_failure = False  # the error that we raise already ends the process
             async with self:
                 await self._stopped.wait()
 
@@ -97,6 +97,7 @@ class Supervisor:
             raise RuntimeError(
                 "A supervisor can only run once, and needs a consumer. Create a supervisor and call `add`."
             )
+
         try:
             async with self._port.starting():
                 for consumer in self._work:
@@ -104,11 +105,13 @@ class Supervisor:
         except BaseException:
             await asyncio.gather(*(consumer.close() for consumer in self._work))
             raise
+
         self._tasks = [asyncio.create_task(self._supervise(consumer)) for consumer in self._work]
         return self
 
     async def __aexit__(self, *error: object) -> None:
         self.stop()
+
         async with closing(self._port.close):
             await asyncio.gather(*self._tasks)
         if self._failure is not None:
@@ -132,7 +135,7 @@ class Supervisor:
             await call_in_loop(work)
         except Exit as carrier:
             self._fail(carrier.error)
-        except Exception as error:  # noqa: BLE001  # raised at the end of the block
+        except Exception as error:  # noqa: BLE001  # re-raised when the `async with` block exits
             _log.error("A consumer has failed, so all consumers stop: %s", loggable(error))
             self._fail(error)
         self.stop()

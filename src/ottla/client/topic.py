@@ -1,4 +1,4 @@
-"""Topics with the types of their keys and values."""
+"""Typed topics, which know how to encode and decode their keys and values."""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
@@ -16,7 +16,7 @@ from ottla.client.serdes.serde import (
 from ottla.client.serdes.topic_schemas import TopicSchemas
 from ottla.protocol.errors import KafkaError
 
-if TYPE_CHECKING:  # the standard library has defaults for type variables from Python 3.13 on
+if TYPE_CHECKING:  # `typing.TypeVar` only supports defaults in Python 3.13 and later
     from typing_extensions import TypeForm
     from typing_extensions import TypeVar as TypeVarWithDefault
 
@@ -28,9 +28,9 @@ else:
 
 
 class Topic(Generic[Key, Value]):
-    """A topic with the types of its keys and values.
+    """A topic name, together with its key and value types.
 
-    `key` and `value` are types or serdes. The default for both is bytes or None.
+    `key` and `value` can each be a type or a serde. Both default to bytes or None.
 
     Example:
         ```python
@@ -80,7 +80,10 @@ class Topic(Generic[Key, Value]):
         return f"Topic({self.name!r})"
 
     async def register(self) -> None:
-        """Register the serdes' schemas, which you only need to do before you call `serialize` yourself."""
+        """Register the serdes' schemas with the schema registry.
+
+        You only need to do this if you call `serialize` yourself.
+        """
         for subject, serde in self._schemas.subjects:
             await serde.register(subject)
         self._schemas.are_registered = True
@@ -105,40 +108,42 @@ class Topic(Generic[Key, Value]):
         part = "key"
         id_headers = self._schemas.id_headers
         whole = ids_from_headers(record, id_headers) if id_headers and record.headers else record
+
         try:
             key = self.key.deserialize(whole.key)
             part = "value"
             value = self.value.deserialize(whole.value)
         except (TypeError, ValueError) as error:
             raise UndecodableRecord(record, f"The {part} can't be decoded: {describe_error(error)}") from None
-        except (ConnectionError, TimeoutError) as error:  # the record may be valid
+        except (ConnectionError, TimeoutError) as error:  # the record itself may be fine
             raise RegistryError(
                 f"The {part}'s serde can't reach a service: {describe_error(error)}"
             ) from None
+
         fields = *record[:4], key, value, *whole[6:]
         return tuple.__new__(ConsumerRecord, fields)  # faster than the constructor
 
 
 def schemas_of(topic: Topic[Any, Any]) -> TopicSchemas:
-    """Return the registered schemas of a topic."""
+    """Return the object that tracks a topic's registered schemas."""
     return topic._schemas  # noqa: SLF001  # a property would be public
 
 
 def name_of(topic: str | Topic[Any, Any]) -> str:
-    """Return the name of a topic that is given by its name or as a `Topic`."""
+    """Return the topic's name, given either a name or a `Topic`."""
     return topic if isinstance(topic, str) else topic.name
 
 
 RecordDeserializer = Callable[[RawRecord], ConsumerRecord[Key, Value]]
-"""Decodes key and value of a record. Raises UndecodableRecord, SchemaMissing."""
+"""Decodes a record's key and value. Raises UndecodableRecord or SchemaMissing."""
 
 
 class SchemaMissing(Exception):
-    """The schema of a record must be loaded before it can be decoded."""
+    """Raised when a record can't be decoded until its schema has been loaded."""
 
 
 async def load_and_deserialize(topic: Topic[Key, Value], record: RawRecord) -> ConsumerRecord[Key, Value]:
-    """Load the schemas of a record, and decode it. Raises UndecodableRecord, RegistryError."""
+    """Load a record's schemas, then decode it. Raises UndecodableRecord or RegistryError."""
     try:
         await schemas_of(topic).load_for(record)
     except ValueError as error:
@@ -147,7 +152,7 @@ async def load_and_deserialize(topic: Topic[Key, Value], record: RawRecord) -> C
 
 
 class UndecodableRecord(KafkaError):
-    """The key or value of a record can't be decoded. To skip the record, continue with the next one.
+    """A record's key or value can't be decoded. To skip the record, just keep reading.
 
     Java: `RecordDeserializationException`.
     """
@@ -155,4 +160,4 @@ class UndecodableRecord(KafkaError):
     def __init__(self, record: RawRecord, reason: str) -> None:
         super().__init__(f"{record.topic}-{record.partition} at offset {record.offset}: {reason}")
         self.record = record
-        """The record, with key and value as bytes."""
+        """The raw record, with its key and value still as bytes."""

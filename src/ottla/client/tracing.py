@@ -1,6 +1,6 @@
-"""Tracing with OpenTelemetry. The headers of a record carry the context from producer to consumer.
+"""OpenTelemetry tracing. Record headers carry the trace context from producer to consumer.
 
-Spans follow OpenTelemetry's conventions for messaging. They contain no keys, values or error messages.
+Spans follow OpenTelemetry's messaging conventions, and never contain keys, values or error messages.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -25,7 +25,7 @@ _tracer = trace.get_tracer("ottla.client")
 
 
 def processing(record: ConsumerRecord[Any, Any]) -> AbstractContextManager[object]:
-    """Return a span for processing a record. It continues the trace of the record's producer.
+    """Return a span that covers processing a record, and continues the producer's trace.
 
     Example:
         ```
@@ -35,11 +35,11 @@ def processing(record: ConsumerRecord[Any, Any]) -> AbstractContextManager[objec
         ```
     """
     carrier = {name: value.decode(errors="replace") for name, value in record.headers if value is not None}
-    place = {
+    position = {
         "messaging.destination.partition.id": str(record.partition),
         "messaging.kafka.offset": record.offset,
     }
-    return _span("process", record.topic, trace.SpanKind.CONSUMER, propagate.extract(carrier), place)
+    return _span("process", record.topic, trace.SpanKind.CONSUMER, propagate.extract(carrier), position)
 
 
 def traced(handler: Handler) -> Handler:
@@ -65,9 +65,9 @@ def traced(handler: Handler) -> Handler:
 
 @contextmanager
 def producing(operation: str, topic: str, headers: Headers) -> Iterator[Sequence[Header]]:
-    """Open a span for `send` or `create`.
+    """Open a producer span for a `send` or `create` operation.
 
-    Yields the headers with the span's trace context, which replaces any earlier context.
+    Yields the headers with the span's trace context added, replacing any earlier context.
     """
     headers = as_headers(headers)
     with _span(operation, topic, trace.SpanKind.PRODUCER, None, {}):

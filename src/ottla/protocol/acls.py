@@ -1,4 +1,4 @@
-"""Access control lists (KIP-11), with Kafka's numbers and names."""
+"""Access control lists (KIP-11), using the same codes and names as Kafka."""
 
 from enum import IntEnum
 from typing import Final, NamedTuple
@@ -14,7 +14,7 @@ WILDCARD: Final = "*"
 
 
 class PatternType(IntEnum):
-    """How an ACL's resource name is compared with the name of a resource. Java: `PatternType`."""
+    """How an ACL's resource name is matched against actual resources. Java: `PatternType`."""
 
     LITERAL = 3
     PREFIXED = 4
@@ -25,7 +25,7 @@ MATCH: Final = 2
 
 
 class PermissionType(IntEnum):
-    """Whether an ACL allows or denies. Java: `AclPermissionType`."""
+    """Whether an ACL allows or denies access. Java: `AclPermissionType`."""
 
     DENY = 2
     ALLOW = 3
@@ -53,11 +53,11 @@ SUPPORTED_OPERATIONS: Final = {
     ResourceType.DELEGATION_TOKEN: {Operation.DESCRIBE},
     ResourceType.USER: {Operation.CREATE_TOKENS, Operation.DESCRIBE_TOKENS},
 }
-"""Operations that exist for each type of resource."""
+"""The operations that each resource type supports."""
 
 
 class Acl(NamedTuple):
-    """An ACL: allows or denies a principal one operation on a resource.
+    """An ACL, which allows or denies a principal one operation on a resource.
 
     The numeric values come from `ResourceType`, `PatternType`, `Operation` and `PermissionType`. The
     operation can also be `ALL_OPERATIONS`.

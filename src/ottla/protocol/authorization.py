@@ -1,4 +1,4 @@
-"""Principals, resources and operations for authorization (KIP-11), with Kafka's numbers."""
+"""Principals, resources and operations for authorization (KIP-11), using Kafka's codes."""
 
 from collections.abc import Callable
 from enum import IntEnum
@@ -35,7 +35,7 @@ class ResourceType(IntEnum):
 
     @property
     def title(self) -> str:
-        """The name in logs, such as `TransactionalId`."""
+        """The name as it appears in logs, such as `TransactionalId`."""
         return self.name.title().replace("_", "")
 
 
@@ -70,7 +70,7 @@ ANONYMOUS = Principal("User", "ANONYMOUS")
 
 
 class Session(NamedTuple):
-    """The authenticated client of a request. A forwarded request has the session of the original client."""
+    """The authenticated client behind a request. A forwarded request keeps the original session."""
 
     principal: Principal
     client_host: str

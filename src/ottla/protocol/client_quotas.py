@@ -1,4 +1,4 @@
-"""Types of client quotas, and of the entities that have them (KIP-546)."""
+"""The kinds of client quota, and the entity types that they apply to (KIP-546)."""
 
 from typing import Final
 
@@ -12,6 +12,7 @@ CLIENT_QUOTAS: Final = {
     "request_percentage": None,
     "controller_mutation_rate": None,
 }
-"""Quotas of users and client ids. Integer quotas map to their type and maximum."""
+"""The quotas that can be set for users and client ids. Each integer quota maps to its type and maximum
+value."""
 IP_QUOTAS: Final = {"connection_creation_rate": ("INT", 2**31 - 1)}
-"""Quotas of IP addresses."""
+"""The quotas that can be set for IP addresses."""

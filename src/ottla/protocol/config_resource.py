@@ -1,11 +1,11 @@
-"""Resources that have configurations (`ConfigResource`)."""
+"""Resources that can be configured, such as topics and brokers (`ConfigResource`)."""
 
 from enum import IntEnum
 from typing import NamedTuple
 
 
 class ConfigResourceType(IntEnum):
-    """Types of configured resources. Java: `ConfigResource.Type`."""
+    """The types of configurable resource. Java: `ConfigResource.Type`."""
 
     UNKNOWN = 0
     TOPIC = 2

@@ -1,12 +1,13 @@
-"""The kinds of leader elections that administrators can start (`ElectionType`)."""
+"""The kinds of leader election that an administrator can trigger (`ElectionType`)."""
 
 from enum import IntEnum
 
 
 class ElectionType(IntEnum):
-    """Which replicas can be elected, numbered as in ElectLeaders. Java: `ElectionType`."""
+    """Which replicas may be elected, using the codes from ElectLeaders. Java: `ElectionType`."""
 
     PREFERRED = 0
-    """The first replica of the assignment, if it is in sync."""
+    """Elect the first replica in the assignment, provided that it is in sync."""
     UNCLEAN = 1
-    """Any running replica, if the partition has no leader. Records that it does not have are lost."""
+    """Elect any live replica if the partition has no leader. Any records that this replica is missing are
+    lost."""

@@ -1,4 +1,4 @@
-"""Kafka's default message for each error code, by the name of the code (`Errors`)."""
+"""Kafka's default message for each error code, keyed by the code's name (`Errors`)."""
 
 TEXTS = {
     "UNKNOWN_SERVER_ERROR": "The server experienced an unexpected error when processing the request.",

@@ -1,4 +1,4 @@
-"""The error codes of Apache Kafka 4.4 (`Errors`), and the exceptions for them."""
+"""Apache Kafka 4.4's error codes (`Errors`), and the exceptions that represent them."""
 
 from enum import IntEnum
 from typing import Any
@@ -173,7 +173,8 @@ class ErrorCode(IntEnum):
 
 
 NO_ERROR = ErrorCode.NONE
-"""A fast alias for code that runs for each partition. Reading an enum member costs as much as a call."""
+"""A fast alias for per-partition code paths, where looking up an enum member costs as much as a function
+call."""
 
 
 class KafkaError(Exception):
@@ -212,7 +213,7 @@ class ApiError(KafkaError):
     def __init__(self, code: ErrorCode, message: str | None = None) -> None:
         self.args = (code.text if message is None else message,)
         self.code = code
-        """The ErrorCode of the response."""
+        """The error code from the response."""
         self.message = message
 
     def __init_subclass__(cls, codes: str = "") -> None:
@@ -250,7 +251,7 @@ class AuthorizationFailed(
 
 
 class TopicAlreadyExists(ApiError, codes="TOPIC_ALREADY_EXISTS"):
-    """A topic with this name exists. Java: `TopicExistsException`."""
+    """A topic with this name already exists. Java: `TopicExistsException`."""
 
 
 class UnknownTopicOrPartition(ApiError, codes="UNKNOWN_TOPIC_OR_PARTITION UNKNOWN_TOPIC_ID"):
@@ -313,7 +314,7 @@ class GroupNotFound(ApiError, codes="GROUP_ID_NOT_FOUND"):
 
 
 class GroupNotEmpty(ApiError, codes="NON_EMPTY_GROUP GROUP_SUBSCRIBED_TO_TOPIC"):
-    """The group has members, which must stop first. Java: `GroupNotEmptyException`."""
+    """The group still has members, which must be stopped first. Java: `GroupNotEmptyException`."""
 
 
 _RETRIABLE = frozenset(

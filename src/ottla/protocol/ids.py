@@ -1,4 +1,4 @@
-"""Identifiers that all layers use. They are distinct types for the type checker only."""
+"""Identifiers used by every layer. The integer types are only distinct to the type checker."""
 
 from typing import Final, NamedTuple, NewType
 
@@ -9,11 +9,12 @@ ProducerId = NewType("ProducerId", int)
 Ticket = NewType("Ticket", int)
 """Identifies a waiting request within its list."""
 EPOCHS_PER_RESTORE: Final = 1_000_000
-"""A restore raises all leader epochs to the next multiple of this number, above those of the lost cluster."""
+"""Restoring a backup raises every leader epoch to the next multiple of this number, so that they exceed the
+lost cluster's epochs."""
 
 
 class ProducerIdAndEpoch(NamedTuple):
-    """A producer id and its epoch. A producer with a higher epoch replaces one with the same id.
+    """A producer id and its epoch. A higher epoch fences older producers with the same id.
 
     Java: `ProducerIdAndEpoch`.
     """
@@ -44,12 +45,12 @@ class TopicPartition(NamedTuple):
 
 
 class TopicIdPartition(NamedTuple):
-    """A partition by topic id and number. A topic that is deleted and created again has another id."""
+    """A partition identified by topic id and number. A recreated topic gets a new id."""
 
     topic_id: bytes
     partition: int
 
 
 def epoch_of_restore(leader_epoch: int) -> int:
-    """Return the leader epoch at which the last restore before `leader_epoch` has continued, or 0."""
+    """Return the first leader epoch after the latest restore that precedes `leader_epoch`, or 0."""
     return max(leader_epoch, 0) // EPOCHS_PER_RESTORE * EPOCHS_PER_RESTORE

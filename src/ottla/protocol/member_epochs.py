@@ -1,13 +1,13 @@
-"""The member epochs with a special meaning in consumer, share and streams groups (KIP-848)."""
+"""Member epochs that have a special meaning in consumer, share and streams groups (KIP-848)."""
 
 from typing import Final
 
 JOINING: Final = 0
-"""The member epoch in the first heartbeat."""
+"""The epoch that a member sends in its first heartbeat, to join the group."""
 LEAVING: Final = -1
-"""The member epoch in the last heartbeat."""
+"""The epoch that a member sends in its last heartbeat, to leave the group."""
 LEAVING_FOR_RESTART: Final = -2
-"""The member epoch in the last heartbeat of a static member that will return.
+"""The epoch that a static member sends in its last heartbeat if it intends to return.
 
-The group keeps the member with this epoch, and its assignment, until it returns or its session expires.
+The group keeps such a member, and its assignment, until it returns or its session expires.
 """

@@ -1,4 +1,4 @@
-"""The hash that assigns keys to partitions, as in Kafka's clients."""
+"""The murmur2 hash, which assigns keys to partitions in the same way as Kafka's clients."""
 
 from __future__ import annotations
 
@@ -18,22 +18,24 @@ def murmur2(data: bytes) -> i64:
     size: i64 = len(data)
     value = _SEED ^ size
     whole = size & ~3
-    for at in range(0, whole, 4):
-        mixed = _mixed(_little_endian(data, at, at + 4))
+
+    for index in range(0, whole, 4):
+        mixed = _mixed(_little_endian(data, index, index + 4))
         value = _mixed(value) ^ _mixed(mixed ^ mixed >> 24)
     if size > whole:
         value = _mixed(value ^ _little_endian(data, whole, size))
+
     value = _mixed(value ^ value >> 13)
     return value ^ value >> 15
 
 
 def partition_for_key(key: bytes, partitions: int) -> int:
-    """Return the partition of records with this key, in a topic with this number of partitions."""
+    """Return the partition that a key maps to, in a topic with this many partitions."""
     return key_hash(key) % partitions
 
 
 def key_hash(key: bytes) -> int:
-    """Return the hash of a key. The key's partition is this hash modulo the number of partitions."""
+    """Return a key's non-negative hash. Its partition is this hash modulo the partition count."""
     return murmur2(key) & _POSITIVE
 
 
@@ -43,7 +45,7 @@ def _mixed(value: i64) -> i64:
 
 def _little_endian(data: bytes, start: i64, end: i64) -> i64:
     word: i64 = 0
-    for at in range(start, end):
-        byte: i64 = data[at]
-        word |= byte << 8 * (at - start)
+    for index in range(start, end):
+        byte: i64 = data[index]
+        word |= byte << 8 * (index - start)
     return word

@@ -1,4 +1,4 @@
-"""The keys of SCRAM (RFC 5802 §3), which clients, nodes and tools derive from a password."""
+"""SCRAM key derivation (RFC 5802 §3), shared by clients, nodes and tools."""
 
 import hashlib
 import hmac
@@ -12,9 +12,9 @@ _SALT_DIGITS: Final = "0123456789abcdefghijklmnopqrstuvwxyz"
 
 
 def scram_salt(random: bytes) -> bytes:
-    """Return a salt from 17 or more random bytes. It is a number in base 36, like the salts of Kafka's tools.
+    """Make a salt from 17 or more random bytes. As in Kafka's tools, it is a base-36 number.
 
-    All salts look alike, also those that nodes invent for unknown users.
+    This way all salts look alike, including the ones that nodes invent for unknown users.
     """
     number = int.from_bytes(random, "big") % (1 << _SALT_BITS)
     salt = ""
@@ -48,4 +48,4 @@ class ScramHash:
 
 
 SCRAM_HASHES = {"SCRAM-SHA-256": ScramHash("sha256"), "SCRAM-SHA-512": ScramHash("sha512")}
-"""The SCRAM key derivations, by the name of the SASL mechanism."""
+"""The key derivation functions for each SCRAM mechanism, by SASL mechanism name."""

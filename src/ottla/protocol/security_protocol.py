@@ -1,14 +1,15 @@
-"""Security protocols of listeners (`SecurityProtocol`)."""
+"""The security protocols that a listener can use (`SecurityProtocol`)."""
 
 from enum import IntEnum
 from typing import Final
 
 GSSAPI_NO_PROTECTION: Final = b"\x01\0\0\0"
-"""Selects no GSSAPI security layer after authentication (RFC 4752). TLS protects the messages instead."""
+"""Tells GSSAPI not to add a security layer after authentication (RFC 4752). TLS protects the messages
+instead."""
 
 
 class SecurityProtocol(IntEnum):
-    """The values of `listener.security.protocol.map`, with their numbers in registrations."""
+    """The values of `listener.security.protocol.map`, numbered as they are in node registrations."""
 
     PLAINTEXT = 0
     SSL = 1

@@ -10,16 +10,16 @@ from ottla.protocol.streams_topology import InternalTopic, Topology
 
 _SHOWN_TOPICS: Final = 3
 _EXTRA_TASKS_MAX: Final = 5_000
-"""A topology may have at most this many more tasks than it has source partitions.
+"""The maximum number of tasks that a topology may have beyond one per source partition.
 
-Kafka Streams needs no additional tasks, because it reads each topic once.
+Kafka Streams never needs extra tasks, because it reads each topic only once.
 """
 PartitionCounter = Callable[[str], int | None]
-"""Returns the number of partitions of an existing topic."""
+"""Returns a topic's partition count, or None if the topic doesn't exist."""
 
 
 class StreamsStatusCode(IntEnum):
-    """Problems of an application, with the numbers in Kafka's responses."""
+    """The problems that an application can have, using the status codes from Kafka's responses."""
 
     STALE_TOPOLOGY = 0
     MISSING_SOURCE_TOPICS = 1
@@ -31,7 +31,7 @@ class StreamsStatusCode(IntEnum):
 
 
 class Problem(NamedTuple):
-    """Why the application can't work yet."""
+    """The reason why the application can't run yet."""
 
     status: StreamsStatusCode
     detail: str
@@ -41,11 +41,12 @@ class TopicPlan(NamedTuple):
     """The tasks and internal topics that a topology needs."""
 
     task_counts: Mapping[str, int]
-    """Number of tasks by subtopology id, sorted. Empty if there is a problem with existing topics."""
+    """The number of tasks for each subtopology, sorted by id. Empty if there is a problem with the existing
+    topics."""
     missing: tuple[InternalTopic, ...] = ()
-    """Topics to create, with their numbers of partitions."""
-    partition_counts: Mapping[str, int] = {}  # a Mapping is not changed
-    """Numbers of partitions of the internal topics, if all of them exist."""
+    """The topics that must be created, with their partition counts."""
+    partition_counts: Mapping[str, int] = {}  # a shared default is safe, as a Mapping is read-only
+    """The partition count of each internal topic. Empty unless all of them exist."""
     problem: Problem | None = None
 
 
@@ -73,11 +74,12 @@ def _plan(topology: Topology, existing: PartitionCounter) -> TopicPlan:
         raise _IncompatibleTopics(
             StreamsStatusCode.MISSING_SOURCE_TOPICS, f"Source topics {_names(absent)} are missing."
         )
+
     decided = _repartition_counts(topology, existing)
 
     def count(name: str) -> int:
-        found = existing(name)
-        return decided[name] if found is None else found
+        existing_count = existing(name)
+        return decided[name] if existing_count is None else existing_count
 
     repartitioned = [
         topic for subtopology in topology.subtopologies for topic in subtopology.repartition_source_topics
@@ -87,6 +89,7 @@ def _plan(topology: Topology, existing: PartitionCounter) -> TopicPlan:
     for subtopology in topology.subtopologies:
         for topics in subtopology.copartitioned():
             decided |= _copartitioned(topics, topics & fixed, topics & flexible, count)
+
     task_counts = {
         subtopology.id: max(map(count, subtopology.sources)) for subtopology in topology.subtopologies
     }
@@ -102,11 +105,13 @@ def _plan(topology: Topology, existing: PartitionCounter) -> TopicPlan:
         )
         for topic in topics
     }
-    missing = _missing(needed.values(), existing)
+
+    missing = _find_missing(needed.values(), existing)
     if missing:
         names = _names(topic.name for topic in missing)
         problem = Problem(StreamsStatusCode.MISSING_INTERNAL_TOPICS, f"Internal topics are missing: {names}")
         return TopicPlan(task_counts, missing, problem=problem)
+
     partitions = sum(
         map(count, {name for subtopology in topology.subtopologies for name in subtopology.sources})
     )
@@ -133,29 +138,35 @@ def _check_structure(topology: Topology) -> None:
 
 
 def _repartition_counts(topology: Topology, existing: PartitionCounter) -> dict[str, int]:
-    """Return the number of partitions of each repartition topic.
+    """Return the partition count of each repartition topic.
 
-    By default, this is the largest number among the sources of the subtopology that writes the topic.
+    By default, this is the largest partition count among the sources of the subtopology that writes the
+    topic.
     """
     repartitioned = [
         topic for subtopology in topology.subtopologies for topic in subtopology.repartition_source_topics
     ]
     counts = {topic.name: topic.partitions for topic in repartitioned if topic.partitions}
+
     readers: dict[str, list[int]] = defaultdict(list)
-    for at, subtopology in enumerate(topology.subtopologies):
+    for index, subtopology in enumerate(topology.subtopologies):
         for name in subtopology.sources:
-            readers[name].append(at)
+            readers[name].append(index)
+
     waiting = dict(enumerate(topology.subtopologies))
     candidates = set(waiting)
-    while candidates:  # later rounds check only the readers of topics that just got their count
-        found: dict[str, int] = {}
-        for at in sorted(candidates):
-            known = [counts[name] if name in counts else existing(name) for name in waiting[at].sources]
-            if numbers := [number for number in known if number is not None]:
-                sinks = [sink for sink in waiting.pop(at).repartition_sink_topics if sink not in counts]
-                found |= dict.fromkeys(sinks, max(numbers))
-        counts |= found
-        candidates = {at for name in found for at in readers[name] if at in waiting}
+    while candidates:  # later rounds only revisit readers of newly resolved topics
+        resolved: dict[str, int] = {}
+        for index in sorted(candidates):
+            source_counts = [
+                counts[name] if name in counts else existing(name) for name in waiting[index].sources
+            ]
+            if numbers := [number for number in source_counts if number is not None]:
+                sinks = [sink for sink in waiting.pop(index).repartition_sink_topics if sink not in counts]
+                resolved |= dict.fromkeys(sinks, max(numbers))
+        counts |= resolved
+        candidates = {index for name in resolved for index in readers[name] if index in waiting}
+
     if any(
         sink not in counts for subtopology in waiting.values() for sink in subtopology.repartition_sink_topics
     ):
@@ -174,16 +185,17 @@ def _repartition_counts(topology: Topology, existing: PartitionCounter) -> dict[
 def _copartitioned(
     topics: set[str], fixed: set[str], flexible: set[str], count: Callable[[str], int]
 ) -> dict[str, int]:
-    """Return the common number of partitions for the repartition topics, which are `fixed` or `flexible`."""
+    """Return the partition count that the `fixed` and `flexible` repartition topics must share."""
     others = {name: count(name) for name in sorted(topics - fixed - flexible)}
-    given = others or {name: count(name) for name in sorted(fixed)}
-    if len(set(given.values())) > 1:
-        listed = ", ".join(f"{name}={number}" for name, number in given.items())
+    required = others or {name: count(name) for name in sorted(fixed)}
+    if len(set(required.values())) > 1:
+        listed = ", ".join(f"{name}={number}" for name, number in required.items())
         raise _IncompatibleTopics(
             StreamsStatusCode.INCORRECTLY_PARTITIONED_TOPICS,
             f"Following topics do not have the same number of partitions: [{{{listed}}}]",
         )
-    common = max(given.values() or map(count, flexible))
+
+    common = max(required.values() or map(count, flexible))
     for name in sorted(fixed):
         if count(name) != common:
             raise _IncompatibleTopics(
@@ -194,17 +206,17 @@ def _copartitioned(
     return dict.fromkeys(fixed | flexible, common)
 
 
-def _missing(needed: Iterable[InternalTopic], existing: PartitionCounter) -> tuple[InternalTopic, ...]:
+def _find_missing(needed: Iterable[InternalTopic], existing: PartitionCounter) -> tuple[InternalTopic, ...]:
     missing = []
     for topic in needed:
-        found = existing(topic.name)
-        if found is None:
+        actual = existing(topic.name)
+        if actual is None:
             missing.append(topic)
-        elif found != topic.partitions:
+        elif actual != topic.partitions:
             raise _IncompatibleTopics(
                 StreamsStatusCode.INCORRECTLY_PARTITIONED_TOPICS,
                 f"Existing topic {topic.name} has different number of partitions: expected "
-                f"{topic.partitions}, found {found}",
+                f"{topic.partitions}, found {actual}",
             )
     return tuple(sorted(missing))
 

@@ -16,7 +16,7 @@ class InternalTopic(NamedTuple):
 
 
 class CopartitionGroup(NamedTuple):
-    """Topics that must have the same number of partitions, as positions in the lists of source topics."""
+    """Topics that must have the same partition count, given as indexes into the source topic lists."""
 
     source_topics: tuple[int, ...]
     source_topic_regex: tuple[int, ...]
@@ -43,22 +43,22 @@ class Subtopology(NamedTuple):
     def has_valid_positions(self) -> bool:
         """Whether every index in the copartition groups refers to an entry in the topic lists."""
         return all(
-            0 <= at < len(topics)
+            0 <= index < len(topics)
             for group in self.copartition_groups
             for positions, topics in (
                 (group.source_topics, self.source_topics),
                 (group.repartition_source_topics, self.repartition_source_topics),
             )
-            for at in positions
+            for index in positions
         )
 
     def copartitioned(self) -> Iterator[set[str]]:
         """Yield sets of topics that must have the same number of partitions."""
         for group in self.copartition_groups:
             repartitioned = {
-                self.repartition_source_topics[at].name for at in group.repartition_source_topics
+                self.repartition_source_topics[index].name for index in group.repartition_source_topics
             }
-            yield repartitioned | {self.source_topics[at] for at in group.source_topics}
+            yield repartitioned | {self.source_topics[index] for index in group.source_topics}
 
 
 class Topology(NamedTuple):
@@ -69,7 +69,7 @@ class Topology(NamedTuple):
 
     @property
     def stateful(self) -> frozenset[str]:
-        """Ids of the subtopologies with state."""
+        """The ids of the stateful subtopologies."""
         return frozenset(
             [subtopology.id for subtopology in self.subtopologies if subtopology.state_changelog_topics]
         )
@@ -88,12 +88,12 @@ class Topology(NamedTuple):
 
     @property
     def used_topics(self) -> set[str]:
-        """`topics`, and the repartition topics that the application only writes."""
+        """All of `topics`, plus the repartition topics that the application only writes to."""
         return self.topics.union(*(subtopology.repartition_sink_topics for subtopology in self.subtopologies))
 
 
 def topology_of(message: Any) -> Topology:
-    """Read the topology in a request or record. Both have the same fields."""
+    """Read the topology from a request or a record, which both have the same fields."""
     subtopologies = [_subtopology(subtopology) for subtopology in message.subtopologies]
     return Topology(message.epoch, tuple(sorted(subtopologies)))
 

@@ -11,7 +11,7 @@ _LEGAL = frozenset("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ01234567
 
 
 def is_internal(topic: str) -> bool:
-    """Return whether the topic belongs to a coordinator, so that clients must not write to it."""
+    """Return whether the topic belongs to a coordinator, in which case clients must not write to it."""
     return topic in _INTERNAL
 
 
@@ -36,5 +36,5 @@ def topic_name_error(topic: str) -> str | None:
 
 
 def collision_key(topic: str) -> str:
-    """Return a key that is equal for names that collide in metrics, where `.` and `_` are the same."""
+    """Return a key shared by topic names that collide in metrics, which treat `.` and `_` alike."""
     return topic.replace(".", "_")

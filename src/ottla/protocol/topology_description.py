@@ -1,10 +1,10 @@
-"""Numeric codes in topology descriptions, which brokers store for tools (KIP-1331)."""
+"""The numeric codes used in topology descriptions, which brokers store for tools (KIP-1331)."""
 
 from enum import IntEnum
 
 
 class NodeType(IntEnum):
-    """Kinds of nodes in a topology."""
+    """The kinds of node in a Streams topology."""
 
     SOURCE = 1
     PROCESSOR = 2

@@ -1,10 +1,11 @@
-"""Levels of the feature `transaction.version` (KIP-890), with Kafka's names."""
+"""The levels of the `transaction.version` feature (KIP-890), named as in Kafka."""
 
 from typing import Final
 
 TV_UNKNOWN: Final = -1
-"""The level of data batches, and of markers that a follower replicates."""
+"""The level used for data batches, and for markers that a follower replicates."""
 TV_0: Final = 0
-"""A producer keeps its epoch from one transaction to the next, and adds partitions itself."""
+"""The producer keeps its epoch from one transaction to the next, and adds partitions to each transaction
+itself."""
 TV_2: Final = 2
-"""Each transaction has a producer epoch of its own, and brokers add its partitions."""
+"""Every transaction uses a new producer epoch, and the brokers add partitions to the transaction."""

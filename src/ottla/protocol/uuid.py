@@ -1,6 +1,7 @@
-"""Kafka's 16-byte ids of topics, directories, incarnations and clusters (`org.apache.kafka.common.Uuid`).
+"""Kafka's 16-byte ids (`org.apache.kafka.common.Uuid`).
 
-As strings they have 22 characters: base64url without padding.
+They identify topics, directories, incarnations and clusters. Their string form is 22 characters of unpadded
+base64url.
 """
 
 from base64 import urlsafe_b64decode, urlsafe_b64encode
@@ -12,14 +13,14 @@ ZERO = Uuid(bytes(16))
 """The null id. As a directory id, it means that the broker does not report directories yet."""
 METADATA_TOPIC_ID = Uuid(bytes(15) + b"\x01")
 UNASSIGNED_DIRECTORY = Uuid(bytes(15) + b"\x01")
-"""The directory id if the broker has not chosen a directory for the replica yet."""
+"""The directory id of a replica that the broker hasn't placed in a directory yet."""
 LOST_DIRECTORY = Uuid(bytes(15) + b"\x02")
 """The directory id of a replica whose directory has failed."""
 RESTORED_ID_PREFIX = "restored"
 
 
 def uuid_text(uuid: bytes) -> str:
-    """Return an id as a string."""
+    """Format an id as a 22-character string."""
     assert len(uuid) == 16, "an id has 16 bytes"
     return urlsafe_b64encode(uuid)[:22].decode()
 

@@ -1,4 +1,4 @@
-"""Compares recursive schemas: a pair that is being compared is assumed to be compatible (coinduction)."""
+"""Compares recursive schemas by assuming that a pair under comparison is compatible (coinduction)."""
 
 from collections.abc import Callable, Hashable, Iterable
 from itertools import islice
@@ -10,7 +10,7 @@ CONFLICTS_MAX: Final = 10
 
 
 class ComparisonCache:
-    """Remembers the result for each pair, so that shared parts are compared once."""
+    """Caches the result for each pair of schemas, so that shared parts are only compared once."""
 
     def __init__(self, budget: Budget) -> None:
         self._budget = budget
@@ -19,15 +19,16 @@ class ComparisonCache:
         self._conflicts: dict[Hashable, list[Conflict]] = {}
 
     def conflicts(self, pair: Hashable, compare: Callable[[], Iterable[Conflict]]) -> list[Conflict]:
-        """Return the first conflicts of a pair. Raises InvalidSchema if the budget is spent."""
+        """Return the first few conflicts in a pair. Raises InvalidSchema if the budget runs out."""
         self._budget.spend()
         if pair in self._compatible or pair in self._conflicts:
             return self._conflicts.get(pair, [])
+
         count = len(self._compatible)
         self._compatible[pair] = None
-        found = list(dict.fromkeys(islice(compare(), CONFLICTS_MAX)))
-        if found:
-            self._conflicts[pair] = found
-            while len(self._compatible) > count:  # later results may rest on the wrong assumption
+        conflicts = list(dict.fromkeys(islice(compare(), CONFLICTS_MAX)))
+        if conflicts:
+            self._conflicts[pair] = conflicts
+            while len(self._compatible) > count:  # later results may rest on that false assumption
                 self._compatible.popitem()
-        return found
+        return conflicts

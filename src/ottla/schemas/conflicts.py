@@ -1,4 +1,4 @@
-"""Why a reader's schema can't read the data of a writer's schema, and how to change a schema safely."""
+"""Describes why a reader schema can't read a writer schema's data, and how to change it safely."""
 
 from typing import Final, NamedTuple
 
@@ -7,13 +7,14 @@ from ottla.schemas.errors import InvalidSchema, shown
 _STEPS_MAX: Final = 300_000
 """The maximum number of comparison steps per request. That many steps take about two seconds."""
 PATH_LENGTH_MAX: Final = 250
-"""Maximum length of a path, more than a message shows. A recursive schema could give very long paths."""
+"""The maximum length of a path, which is more than a message shows. Without a limit, a recursive schema could
+produce very long paths."""
 
 
 class Rule(NamedTuple):
-    """A rule of compatibility.
+    """A compatibility rule, with the messages to show when it is violated.
 
-    Its messages can contain `{reader}`, `{writer}` and the details of a conflict.
+    The messages can use `{reader}`, `{writer}` and the conflict's details as placeholders.
     """
 
     name: str
@@ -28,14 +29,14 @@ class Rule(NamedTuple):
 
 
 class Conflict(NamedTuple):
-    """A violation of a rule, at one path of a schema."""
+    """A rule violation at a particular path in a schema."""
 
     rule: Rule
     path: str
     details: tuple[tuple[str, str], ...]
 
     def describe(self, old: str, *, is_reader_new: bool) -> str:
-        """Return the path, the rule and the advice. `old` names the other schema, such as `version 2`."""
+        """Format the path, rule and advice. `old` names the other schema, such as `version 2`."""
         reader, writer = ("the new schema", old) if is_reader_new else (old, "the new schema")
         advice = self.rule.if_reader_is_new if is_reader_new else self.rule.if_writer_is_new
         text = f"{self.rule.problem} {advice}".format(reader=reader, writer=writer, **dict(self.details))
@@ -43,7 +44,7 @@ class Conflict(NamedTuple):
 
 
 class Budget:
-    """Bounds the work of one request. Small schemas can need exponentially many steps."""
+    """Limits the work per request, since even small schemas can need exponentially many steps."""
 
     def __init__(self, steps: int = _STEPS_MAX) -> None:
         self._steps = steps

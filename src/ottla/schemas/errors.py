@@ -1,4 +1,4 @@
-"""The refusals of a registry, with the error codes of Confluent's REST interface."""
+"""Schema registry errors, using the error codes from Confluent's REST API."""
 
 from enum import IntEnum
 from typing import Final
@@ -7,7 +7,7 @@ _SHOWN_MAX: Final = 200
 
 
 class Code(IntEnum):
-    """An error code of the REST interface. The first three digits are the HTTP status."""
+    """A REST API error code. The first three digits are the HTTP status."""
 
     INCOMPATIBLE = 409
     FORBIDDEN = 40301
@@ -37,7 +37,7 @@ class Code(IntEnum):
 
 
 class Refusal(Exception):
-    """The registry refuses a request. The message says why, and what to do."""
+    """The registry rejected a request. The message says why, and what to do about it."""
 
     def __init__(self, code: Code, text: str) -> None:
         super().__init__(text)
@@ -45,13 +45,13 @@ class Refusal(Exception):
 
 
 class InvalidSchema(Refusal):
-    """A schema is not valid in its format."""
+    """A schema isn't valid according to its format."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(Code.INVALID_SCHEMA, f"Invalid schema: {reason}")
 
 
 def shown(value: object) -> str:
-    """Return a part of a schema, shortened for an error message."""
+    """Quote part of a schema for an error message, truncating it if necessary."""
     text = str(value)
     return f"`{text}`" if len(text) <= _SHOWN_MAX else f"`{text[:_SHOWN_MAX]}…`"

@@ -8,9 +8,9 @@ from ottla.schemas.errors import InvalidSchema
 from ottla.schemas.parsed import Dependencies, Kind, Parsed
 
 FOLDERS: Final[dict[Kind, str]] = {"JSON": "json_schema", "PROTOBUF": "protobuf", "AVRO": "avro"}
-"""The package of each format, with `parse.parse` and `compare.compare`.
+"""The package that implements each format. It must provide `parse.parse` and `compare.compare`.
 
-A package is imported on first use, because Protobuf needs optional dependencies.
+The packages are imported on first use, because Protobuf needs optional dependencies.
 """
 _OTHER_FORMAT: Final = Rule(
     "SCHEMA_TYPE_CHANGED",
@@ -31,12 +31,14 @@ def parse(kind: Kind, text: str, dependencies: Dependencies = ()) -> Parsed:
 
 
 def compare(reader: Parsed, writer: Parsed, budget: Budget, *, is_lenient: bool = False) -> list[Conflict]:
-    """Return the first reasons why `reader` can't read all data of `writer`. Raises InvalidSchema.
+    """Return the first few reasons why `reader` can't read `writer`'s data. Raises InvalidSchema.
 
-    `is_lenient` is for JSON Schemas: it assumes that writers only write the properties that they declare.
+    `is_lenient` only applies to JSON Schemas. It assumes that writers only write the properties that they
+    declare.
     """
     if reader.kind != writer.kind:
         return [_OTHER_FORMAT.at("schemaType", ours=reader.kind, theirs=writer.kind)]
+
     options = {"is_lenient": is_lenient} if reader.kind == "JSON" else {}
     module = import_module(f"ottla.schemas.{FOLDERS[reader.kind]}.compare")
     try:

@@ -39,7 +39,7 @@ def parse_iso_time(text: str) -> time:
     """Parse a time of day with an optional offset, such as `21:30` or `21:30:15.25Z`. Raises ValueError."""
     if not (found := _TIME_FORM.fullmatch(text)):
         raise ValueError("Expected an ISO 8601 time, such as 21:30:15")
-    return _time_of(found)
+    return _time_from_match(found)
 
 
 def parse_iso_timestamp(text: str) -> datetime:
@@ -50,9 +50,11 @@ def parse_iso_timestamp(text: str) -> datetime:
     """
     if not (found := _TIMESTAMP_FORM.fullmatch(text)):
         raise ValueError("Expected an ISO 8601 timestamp, such as 2026-02-11T21:30:15Z")
-    return datetime.combine(date.fromisoformat(found["date"]), _time_of(found) if found["time"] else time())
+    return datetime.combine(
+        date.fromisoformat(found["date"]), _time_from_match(found) if found["time"] else time()
+    )
 
 
-def _time_of(found: re.Match[str]) -> time:
+def _time_from_match(found: re.Match[str]) -> time:
     offset = (found["offset"] or "").upper().replace("UTC", "Z")
     return time.fromisoformat(found["time"] + offset)

@@ -1,4 +1,4 @@
-"""Reads and writes the JSON in which Avro schemas and JSON Schemas are written."""
+"""Reads and writes the JSON text of Avro schemas and JSON Schemas."""
 
 from typing import Any, Final
 
@@ -10,7 +10,7 @@ _DEPTH_MAX: Final = 128
 
 
 def read_json(text: str) -> Any:
-    """Parse JSON of limited depth. Raises InvalidSchema."""
+    """Parse JSON, rejecting excessive nesting. Raises InvalidSchema."""
     too_deep = InvalidSchema(f"it has more than {_DEPTH_MAX} levels.")
     try:
         value = json.decode(text)
@@ -18,6 +18,7 @@ def read_json(text: str) -> Any:
         raise too_deep from None
     except (MsgspecError, UnicodeError) as error:
         raise InvalidSchema(f"{error}.") from None
+
     level = [value]
     for _ in range(_DEPTH_MAX):
         level = [inner for parent in level for inner in _children(parent)]

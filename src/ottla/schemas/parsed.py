@@ -5,22 +5,22 @@ from typing import Any, Literal, NamedTuple
 
 Kind = Literal["AVRO", "JSON", "PROTOBUF"]
 Dependencies = Sequence[tuple[str, str]]
-"""Name and text of all direct and indirect references of a schema, in dependency order."""
+"""The name and text of each of a schema's direct and indirect references, in dependency order."""
 
 
 class Parsed(NamedTuple):
-    """A valid schema."""
+    """A schema that has been parsed and found valid."""
 
     kind: Kind
     text: str
     """The text that the registry stores."""
     normalized_text: str
-    """The text that the registry stores with `normalize`."""
+    """The text that the registry stores if `normalize` is set."""
     identity: str
-    """A canonical form, which is equal for all spellings of the same schema."""
+    """A canonical form, which is identical for all spellings of the same schema."""
     normalized_identity: str
-    """Like `identity`, but it also ignores the order of parts whose order does not matter."""
+    """Like `identity`, but also ignoring order wherever it doesn't matter."""
     name: str | None
     """The full name of the Avro record or of the first Protobuf message, or the title of the JSON Schema."""
     model: Any
-    """The input of this format's `compare` function."""
+    """The format-specific representation, which this format's `compare` function takes."""

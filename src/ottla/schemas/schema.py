@@ -1,4 +1,4 @@
-"""A schema as a registry exchanges and stores it, with the field names of Confluent's JSON."""
+"""Schemas as a registry exchanges and stores them, using the field names from Confluent's JSON."""
 
 from hashlib import md5
 from typing import Any, Final
@@ -12,11 +12,11 @@ from ottla.schemas.parsed import Kind
 LATEST: Final = -1
 """The version number that stands for the latest version."""
 NUMBER_MAX: Final = 2**31 - 1
-"""The highest id, and the highest version."""
+"""The highest allowed schema id or version number."""
 
 
 class Reference(Struct, frozen=True, order=True):
-    """Another schema that a schema needs."""
+    """A reference to another schema that a schema depends on."""
 
     name: str
     """A type's full name in Avro, a `$ref` in JSON Schema, or an imported file in Protobuf."""
@@ -25,13 +25,13 @@ class Reference(Struct, frozen=True, order=True):
 
 
 class SchemaDefinition(Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """The text of a schema, with its format, references, metadata and rules."""
+    """A schema's text, together with its format, references, metadata and rules."""
 
     kind: Kind = field(name="schemaType", default="AVRO")
     references: tuple[Reference, ...] = ()
     metadata: dict[str, Any] | None = None
     rule_set: dict[str, Any] | None = field(name="ruleSet", default=None)
-    """Rules that clients apply. The registry only keeps them."""
+    """Rules for clients to apply. The registry only stores them."""
     text: str = field(name="schema")
 
     def guid_for(self, identity: str) -> str:
@@ -46,17 +46,17 @@ class SchemaDefinition(Struct, frozen=True, kw_only=True, omit_defaults=True):
         return str(UUID(bytes=digest.digest()))
 
     def property_of(self, key: str) -> Any:
-        """Return a property of the metadata, or None."""
+        """Return a metadata property, or None if it isn't set."""
         properties = (self.metadata or {}).get("properties")
         return properties.get(key) if isinstance(properties, dict) else None
 
 
 class Version(SchemaDefinition, frozen=True, kw_only=True, omit_defaults=True):
-    """A schema in a subject."""
+    """A schema that is registered as one version of a subject."""
 
     subject: str
     version: int
     id: int
     guid: str = ""
     is_deleted: bool = field(name="deleted", default=False)
-    """Whether the version is soft deleted. It can still be found by its id."""
+    """Whether the version is soft-deleted, in which case it can still be found by its id."""

@@ -1,1 +1,1 @@
-"""The admin's methods that need several nodes or several requests."""
+"""Implementations of the `Admin` methods that involve several nodes or several requests."""

@@ -1,4 +1,4 @@
-"""Describes and changes the configurations of topics, brokers and groups."""
+"""Describes and alters topic, broker and group configurations."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
@@ -30,15 +30,17 @@ async def describe_configs(
         values = {entry.name: entry.value for entry in entries}
         ```
     """
-    wanted = {resource: _resource(resource) for resource in resources}
+    wanted = {resource: _as_config_resource(resource) for resource in resources}
     by_node = dict[object, list[ConfigResource]]()
     for resource in dict.fromkeys(wanted.values()):
         by_node.setdefault(calls.node_of(resource), []).append(resource)
+
     parts = await cluster.call_all(
-        calls.describe_configs(of_node, synonyms=synonyms) for of_node in by_node.values()
+        calls.describe_configs(node_resources, synonyms=synonyms) for node_resources in by_node.values()
     )
-    found = {resource: entries for part in parts for resource, entries in part.items()}
-    return {given: found[resource] for given, resource in wanted.items()}
+
+    entries_by_resource = {resource: entries for part in parts for resource, entries in part.items()}
+    return {given: entries_by_resource[resource] for given, resource in wanted.items()}
 
 
 async def alter_configs(
@@ -59,17 +61,19 @@ async def alter_configs(
         await admin.alter_configs("vitals", {"retention.ms": 3_600_000}, deleted=["segment.ms"])
         ```
     """
-    await cluster.call(calls.alter_configs(_resource(resource), config_strings(added or {}), deleted))
+    await cluster.call(
+        calls.alter_configs(_as_config_resource(resource), config_strings(added or {}), deleted)
+    )
 
 
 def config_strings(configs: Mapping[str, ConfigValue]) -> dict[str, str]:
-    """Return the values as brokers expect them, such as `true` for True."""
+    """Convert the values to the strings that brokers expect, such as `true` for True."""
     return {
         name: str(value).lower() if isinstance(value, bool) else str(value) for name, value in configs.items()
     }
 
 
-def _resource(given: ConfigResource | Topic[Any, Any] | str) -> ConfigResource:
+def _as_config_resource(given: ConfigResource | Topic[Any, Any] | str) -> ConfigResource:
     return (
         given
         if isinstance(given, ConfigResource)

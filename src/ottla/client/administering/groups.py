@@ -1,4 +1,4 @@
-"""Admin operations on groups that need several nodes or several attempts."""
+"""Admin operations on groups that involve several nodes or several attempts."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -23,7 +23,7 @@ from ottla.protocol.wire.primitives import UnsupportedVersion
 
 
 class NodesUnknown(KafkaError):
-    """The nodes of the cluster could not be listed."""
+    """The cluster's nodes could not be listed."""
 
 
 async def all_groups(
@@ -40,12 +40,14 @@ async def all_groups(
     """
     states = tuple(states)
     types = tuple(types)
+
     try:
         await cluster.refresh([], name="findAllBrokers")
     except CallTimedOut as error:
         raise NodesUnknown("Failed to find brokers to send ListGroups") from error
+
     listed = await call_every_node(cluster, lambda node: list_groups(node, states, types), timeout_ms)
-    return [group for of_node in listed for group in of_node]
+    return [group for node_groups in listed for group in node_groups]
 
 
 async def described_group(cluster: Cluster, group: str, timeout_ms: int | None = None) -> DescribedGroup:
@@ -67,8 +69,9 @@ async def described_group(cluster: Cluster, group: str, timeout_ms: int | None =
     except ApiError as error:
         if error.code not in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
             raise
-        # This message has more details than that of DescribeGroups.
+        # Keep this message, because it is more detailed than the one that DescribeGroups returns.
         message = error.message
+
     try:
         return await cluster.call(describe_classic_group(group), timeout_ms)
     except ApiError as error:
@@ -93,10 +96,12 @@ async def alter_offsets(
         ```
     """
     check_offsets(offsets)
+
     wanted = {
-        place: CommittedOffset(offset) if isinstance(offset, int) else offset
-        for place, offset in offsets.items()
+        partition: CommittedOffset(offset) if isinstance(offset, int) else offset
+        for partition, offset in offsets.items()
     }
+
     codes = await cluster.call(committed_offsets.commit_offsets(group, wanted))
     if ErrorCode.UNKNOWN_MEMBER_ID in codes.values():
         raise ApiError(ErrorCode.NON_EMPTY_GROUP, f"The group {group} still has members. Stop them first.")
@@ -104,12 +109,12 @@ async def alter_offsets(
 
 
 async def delete_offsets(cluster: Cluster, group: str, partitions: Sequence[TopicPartition]) -> None:
-    """Delete the committed offsets of a group.
+    """Delete a group's committed offsets.
 
     Java: `Admin.deleteConsumerGroupOffsets`.
 
     Raises:
-        GroupNotEmpty: A member of the group reads one of the topics.
+        GroupNotEmpty: A group member is still reading one of the topics.
     """
     codes = await cluster.call(committed_offsets.delete_offsets(group, partitions))
     _raise_first_error(codes)

@@ -21,7 +21,7 @@ def from_call(create_call: Callable[P, Call[Result]]) -> Method[P, Result]:
     """Return a method that builds a `Call` with `create_call`, sends it, and returns its result."""
     original = signature(create_call)
     (result,) = get_args(original.return_annotation)
-    return _method(
+    return _make_method(
         lambda cluster, /, *args, **kwargs: cluster.call(create_call(*args, **kwargs)),
         original.replace(return_annotation=None if result is NoneType else result),
         create_call.__doc__,
@@ -31,13 +31,13 @@ def from_call(create_call: Callable[P, Call[Result]]) -> Method[P, Result]:
 def from_function(function: Callable[Concatenate[Cluster, P], Awaitable[Result]]) -> Method[P, Result]:
     """Return a method that calls `function` with the client's cluster."""
     original = signature(function)
-    return _method(
+    return _make_method(
         function, original.replace(parameters=[*original.parameters.values()][1:]), function.__doc__
     )
 
 
 def with_named_methods(class_: Class) -> Class:
-    """Give each method the name that it has in the class, for `help()` and tracebacks."""
+    """Name each method after its class attribute, so that it shows correctly in `help()` and tracebacks."""
     for name, member in vars(class_).items():
         if isfunction(member):
             member.__name__ = name
@@ -45,7 +45,7 @@ def with_named_methods(class_: Class) -> Class:
     return class_
 
 
-def _method(
+def _make_method(
     function: Callable[..., Awaitable[Any]], public: Signature, docstring: str | None
 ) -> Method[..., Any]:
     async def method(self: HasCluster, /, *args: Any, **kwargs: Any) -> Any:

@@ -1,4 +1,4 @@
-"""Sets and deletes the passwords of users that authenticate with SCRAM."""
+"""Sets and deletes users' SCRAM passwords."""
 
 from typing import Literal
 

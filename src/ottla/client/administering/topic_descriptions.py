@@ -1,4 +1,4 @@
-"""Describes topics whose partitions may not fit into one response (KIP-966)."""
+"""Describes topics page by page, since their partitions may not fit in one response (KIP-966)."""
 
 from collections.abc import Sequence
 
@@ -11,16 +11,18 @@ PARTITIONS_PER_RESPONSE = 2_000
 async def described_topics(
     cluster: Cluster, names: Sequence[str], limit: int = PARTITIONS_PER_RESPONSE
 ) -> list[DescribedTopic]:
-    """Describe topics in the order of `names`, with one or several requests."""
+    """Describe topics in the order of `names`, sending as many requests as it takes."""
     if not names:
         return []  # an empty request would return all topics
-    found: dict[str, DescribedTopic] = {}
+
+    topics_by_name: dict[str, DescribedTopic] = {}
     cursor: tuple[str, int] | None = None
+
     while True:
         page = await cluster.call(describe_topics(names, limit, cursor))
         for topic in page.topics:
-            known = found.setdefault(topic.name, DescribedTopic(topic.name, topic.id, []))
-            known.partitions.extend(topic.partitions)
+            merged = topics_by_name.setdefault(topic.name, DescribedTopic(topic.name, topic.id, []))
+            merged.partitions.extend(topic.partitions)
         if page.cursor is None:
-            return [found[name] for name in dict.fromkeys(names)]
+            return [topics_by_name[name] for name in dict.fromkeys(names)]
         cursor = page.cursor

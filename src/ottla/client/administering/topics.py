@@ -1,4 +1,4 @@
-"""Creates, changes and describes topics, given by name or as a `Topic`."""
+"""Creates, alters and describes topics, which may be passed by name or as a `Topic`."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
@@ -47,10 +47,11 @@ async def create_topic(
     """
     if assignment and (partitions, replication_factor) != (CLUSTER_DEFAULT, CLUSTER_DEFAULT):
         raise ValueError("Omit partitions and replication_factor when you pass an assignment.")
-    texts = config_strings(configs or {})
+
+    config_values = config_strings(configs or {})
     try:
         await cluster.call(
-            calls.create_topic(name_of(topic), partitions, replication_factor, assignment, texts)
+            calls.create_topic(name_of(topic), partitions, replication_factor, assignment, config_values)
         )
     except TopicAlreadyExists:
         if not exist_ok:
@@ -58,12 +59,14 @@ async def create_topic(
 
 
 async def capped_replication_factor(cluster: Cluster, topic: str, wanted: int) -> int:
-    """Return the factor for a new topic: `wanted`, or the number of brokers if that is lower.
+    """Return the replication factor for a new topic: `wanted`, capped at the number of brokers.
 
-    Stopped brokers count too. The metadata omits them, so the controller validates each higher factor.
-    Raises AuthorizationFailed if that validation is not allowed, and CallTimedOut.
+    Stopped brokers count too. Because the metadata omits them, we ask the controller to validate each factor
+    that exceeds the number of running brokers. Raises AuthorizationFailed if that validation isn't allowed,
+    or CallTimedOut.
     """
     running = len((await cluster.refresh([])).nodes)
+
     for factor in range(wanted, running, -1):
         try:
             await cluster.call(calls.create_topic(topic, 1, factor, validate_only=True))
@@ -78,7 +81,7 @@ async def capped_replication_factor(cluster: Cluster, topic: str, wanted: int) -
 
 
 async def delete_topics(cluster: Cluster, topics: Sequence[str | Topic[Any, Any]]) -> None:
-    """Delete topics with all their records.
+    """Delete topics, along with all their records.
 
     Java: `Admin.deleteTopics`.
 
@@ -90,7 +93,7 @@ async def delete_topics(cluster: Cluster, topics: Sequence[str | Topic[Any, Any]
         await admin.delete_topics(["vitals"])
         ```
     """
-    await cluster.call(calls.delete_topics(_names(topics)))
+    await cluster.call(calls.delete_topics(_unique_names(topics)))
 
 
 async def create_partitions(
@@ -133,9 +136,9 @@ async def describe_topics(cluster: Cluster, topics: Sequence[str | Topic[Any, An
         leaders = [partition.leader for partition in topic.partitions]
         ```
     """
-    found = {topic.name: topic for topic in await described_topics(cluster, _names(topics))}
+    found = {topic.name: topic for topic in await described_topics(cluster, _unique_names(topics))}
     return [found[name_of(topic)] for topic in topics]
 
 
-def _names(topics: Sequence[str | Topic[Any, Any]]) -> list[str]:
+def _unique_names(topics: Sequence[str | Topic[Any, Any]]) -> list[str]:
     return list(dict.fromkeys(map(name_of, topics)))

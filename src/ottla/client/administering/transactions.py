@@ -1,4 +1,4 @@
-"""Calls about transactions that need responses of several nodes."""
+"""Transaction queries that combine responses from several nodes."""
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
@@ -36,13 +36,13 @@ async def all_transactions(
             id_pattern=id_pattern,
         ),
     )
-    return [transaction for of_node in listed for transaction in of_node]
+    return [transaction for node_transactions in listed for transaction in node_transactions]
 
 
 async def producers_of(
     cluster: Cluster, partitions: Collection[TopicPartition], broker: int | None = None
 ) -> Mapping[TopicPartition, Sequence[ActiveProducer]]:
-    """Return the active producers of partitions, from their leaders or from the replicas on `broker`.
+    """Return each partition's active producers, as seen by its leader or by the replica on `broker`.
 
     Raises ApiError if a partition can't be described.
 
@@ -55,10 +55,11 @@ async def producers_of(
             by_node[view.leader(partition)].append(partition)
     else:
         by_node[broker] = list(partitions)
-    found: dict[TopicPartition, Sequence[ActiveProducer]] = {}
+
+    producers_by_partition: dict[TopicPartition, Sequence[ActiveProducer]] = {}
     for described in await cluster.call_all(describe_producers(*entry) for entry in by_node.items()):
         for partition, producers in described.items():
             if isinstance(producers, ApiError):
                 raise producers
-            found[partition] = producers
-    return found
+            producers_by_partition[partition] = producers
+    return producers_by_partition

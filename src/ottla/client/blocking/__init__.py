@@ -1,7 +1,10 @@
-"""The same clients for code without an event loop.
+"""Blocking versions of the clients, for code that doesn't run an event loop.
 
-Methods have the names, arguments and results of those in `ottla.client`, and return when their work is done.
-One background thread serves all connections of a process.
+`Producer`, `Consumer`, `ShareConsumer` and `Admin` mirror the classes in `ottla.client`. Their methods have
+the same names, arguments and results, but block until the work is done.
+
+Each class wraps its asyncio counterpart, and a single background thread serves all the connections in a
+process. To see how calls cross between the threads, start with `loop_bridge` and `callbacks`.
 """
 
 from importlib import import_module
@@ -19,10 +22,10 @@ if TYPE_CHECKING:
 __all__ = ["Admin", "Consumer", "Producer", "RebalanceListener", "ShareConsumer", "read_topic"]
 
 _MODULES = {"Admin": "admin", "ShareConsumer": "share_consumer", "read_topic": "rows"}
-"""Names that few applications need. Each is imported when it is first used."""
+"""Names that few applications need, and that are therefore imported on first use."""
 
 
-if not TYPE_CHECKING:  # type checkers would accept any misspelt name
+if not TYPE_CHECKING:  # hidden from type checkers, which would otherwise accept any misspelt name
 
     def __getattr__(name: str) -> object:
         if name not in _MODULES:

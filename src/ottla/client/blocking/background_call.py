@@ -1,4 +1,4 @@
-"""One call that another thread makes in the event loop."""
+"""A call that runs in the event loop on behalf of another thread."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -10,14 +10,14 @@ Result = TypeVar("Result")
 
 
 class BackgroundCall(Generic[Result]):
-    """Like the future of `asyncio.run_coroutine_threadsafe`, but without a lock.
+    """Like the future that `asyncio.run_coroutine_threadsafe` returns, but lock-free.
 
     A signal handler can interrupt the calling thread at any moment, and then call a client. If the event loop
     then waited for a lock that the interrupted thread holds, both would deadlock.
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop, wake_ups: SimpleQueue[Any]) -> None:
-        """When the call is done, None is put into the queue `wake_ups` to wake the calling thread."""
+        """Create a call that wakes the calling thread on completion, by putting None in `wake_ups`."""
         self._loop = loop
         self._wake_ups = wake_ups
         self.is_done = False
@@ -32,13 +32,13 @@ class BackgroundCall(Generic[Result]):
         self._loop.call_soon_threadsafe(self._cancel)
 
     def result(self) -> Result:
-        """Return the result of a call that is done, or raise its error."""
+        """Return the finished call's result, or raise its error."""
         if self._error is None:
             return self._result
         try:
             raise self._error
         finally:
-            self._error = None  # its traceback refers to this object
+            self._error = None  # break the reference cycle through the traceback
 
     async def until_ended(self) -> None:
         if self._task is not None:
@@ -49,14 +49,15 @@ class BackgroundCall(Generic[Result]):
             return await work()
 
         self._task = self._loop.create_task(run())
-        self._task.add_done_callback(self._end)
+        self._task.add_done_callback(self._on_done)
 
     def _cancel(self) -> None:
         if self._task is not None:
             self._task.cancel()
 
-    def _end(self, task: "asyncio.Task[Result]") -> None:
-        self._task = None  # Python ignores a KeyboardInterrupt that arrives while a thread frees a task
+    def _on_done(self, task: "asyncio.Task[Result]") -> None:
+        # Free the task here: a thread that is freeing one would swallow a KeyboardInterrupt.
+        self._task = None
         self._error = CancelledError() if task.cancelled() else task.exception()
         if self._error is None:
             self._result = task.result()

@@ -1,4 +1,4 @@
-"""Runs the callbacks of a blocking consumer in the application's thread, as Java's consumers do."""
+"""Runs a blocking consumer's callbacks in the application's thread, as the Java consumers do."""
 
 import asyncio
 import threading
@@ -19,35 +19,36 @@ from ottla.protocol.ids import TopicPartition
 
 Result = TypeVar("Result")
 _CHECK_INTERVAL_S = 1
-"""The longest wait before a thread checks its call again.
+"""How long a thread waits before it checks again whether its call has finished.
 
-The check is needed because a closing thread can consume the wake-up meant for a reading thread.
+Polling is needed because a thread that is closing the consumer can steal the wake-up meant for a reading
+thread.
 """
 
 
 class Callbacks(Executor):
-    """Callbacks from the background thread. They run while the application's thread waits in `run`."""
+    """Runs callbacks from the background thread in the application's thread, while it waits in `run`."""
 
     _due = LazyQueue[Callable[[], None] | None]()
-    """Pending callbacks. None only wakes the waiting thread."""
+    """The pending callbacks. A None entry just wakes the waiting thread."""
 
     def __init__(self, caller: Caller) -> None:
         self._caller = caller
         self._callback_thread: int | None = None
-        """The thread that is in a callback."""
+        """The id of the thread that is currently running a callback, if any."""
         self._handler_calls = deque[Callable[[], None]]()
-        """Pending calls of a handler. Unlike callbacks, they run only in the thread that called `process`."""
+        """The pending handler calls. Unlike callbacks, they only run in the thread that called `process`."""
 
     def run(self, work: Callable[[], Awaitable[Result]]) -> Result:
-        """Run `work` in the background thread. Until `work` is done, run its callbacks in this thread."""
+        """Run `work` in the background thread, and run its callbacks in this thread until it is done."""
         return self._run(work, deque())
 
     def run_with_handlers(self, work: Callable[[], Awaitable[Result]]) -> Result:
-        """Like `run`, but also make the calls of `submit` in this thread."""
+        """Like `run`, but also execute the handler calls that `submit` schedules."""
         return self._run(work, self._handler_calls)
 
     def submit(self, function: Callable[..., Result], /, *args: Any, **kwargs: Any) -> Future[Result]:
-        """Schedule the call of a handler for `run_with_handlers`."""
+        """Schedule a handler call, which `run_with_handlers` will execute."""
         outcome = Future[Result]()
         self._handler_calls.append(partial(_settle, outcome, partial(function, *args, **kwargs)))
         self._due.put(None)
@@ -57,6 +58,7 @@ class Callbacks(Executor):
         self._caller.check_may_wait()
         if self._callback_thread == threading.get_ident():
             raise RuntimeError("A callback can't read from its consumer, or close it.")
+
         call = BackgroundCall[Result](self._caller.loop, self._due)
         try:
             call.start(partial(call_in_loop, work))
@@ -67,10 +69,11 @@ class Callbacks(Executor):
                     handler_calls.popleft()()
         except BaseException:  # such as KeyboardInterrupt
             call.cancel()
-            self._caller.run(call.until_ended)  # so that the next call does not overlap it
+            self._caller.run(call.until_ended)  # so that the next call can't overlap with this one
             raise
         finally:
             self._due.put(None)  # a signal handler's call may have consumed the outer call's wake-up
+
         with raising_exits():
             return call.result()
 
@@ -82,7 +85,7 @@ class Callbacks(Executor):
         self._due.put(partial(callback, argument))
 
     async def call(self, callback: Callable[[Any], Result], argument: Any) -> Result:
-        """Call `callback` in the current or the next `run`, and wait for it. Raises its error."""
+        """Run `callback` in the current or next `run`, and return its result or raise its error."""
         outcome = Future[Result]()
         self._due.put(partial(_settle, outcome, partial(call_plain, callback, argument)))
         return await asyncio.wrap_future(outcome)
@@ -101,17 +104,17 @@ def _settle(outcome: Future[Result], function: Callable[[], Result]) -> None:
     if outcome.set_running_or_notify_cancel():
         try:
             outcome.set_result(function())
-        except BaseException as error:  # raised in the background thread
-            if outcome.done():  # a KeyboardInterrupt after the call
+        except BaseException as error:  # re-raised in the background thread
+            if outcome.done():  # a KeyboardInterrupt arrived after the call had finished
                 raise
             outcome.set_exception(Exit(error) if isinstance(error, KeyboardInterrupt | SystemExit) else error)
 
 
 class RebalanceListener:
-    """Callbacks for changes of a blocking consumer's partitions. Override the methods that you need.
+    """Callbacks for changes to a blocking consumer's assignment. Override the methods that you need.
 
-    A method runs in the thread that reads, while that thread is in `poll`, `next`, `process` or `close`.
-    Otherwise it works like a method of `ottla.client.RebalanceListener`.
+    The methods run in the reading thread, while it is inside `poll`, `next`, `process` or `close`. In every
+    other respect, this class works like `ottla.client.RebalanceListener`.
 
     Example:
         ```python
@@ -119,13 +122,12 @@ class RebalanceListener:
             def on_partitions_revoked(self, partitions):
                 consumer.commit()
 
-
         consumer.rebalance_listener = Committing()
         ```
     """
 
     def on_partitions_assigned(self, partitions: Sequence[TopicPartition]) -> None:
-        """Called with new partitions before their first record."""
+        """Called with newly assigned partitions, before any of their records are returned."""
 
     def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
         """Called before the group revokes these partitions, and by `close`. You can still commit."""
@@ -135,7 +137,7 @@ class RebalanceListener:
 
 
 class ForwardingListener(rebalance_listener.RebalanceListener):
-    """Passes the calls of the background thread to a blocking listener."""
+    """Forwards rebalance callbacks from the background thread to a blocking listener."""
 
     def __init__(self, listener: RebalanceListener, callbacks: Callbacks) -> None:
         if not isinstance(listener, RebalanceListener):

@@ -29,17 +29,17 @@ from ottla.client.topic import Key, Value
 from ottla.protocol.ids import TopicPartition
 
 _READ_AHEAD = 4_000
-"""The number of records to queue ahead of an iteration.
+"""How many records to prefetch while the application iterates over the consumer.
 
-It is large, because each wait for the background thread takes as long as reading 50 records.
+The number is large because each round trip to the background thread costs as much as reading 50 records.
 """
 
 
 class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value]):
     """Reads records from topics. Use it with `with` and `for`.
 
-    It works like `ottla.client.Consumer`. Deserializers and the rebalance listener run in the thread that
-    reads, and heartbeats are sent by a background thread.
+    It works like `ottla.client.Consumer`. Deserializers and the rebalance listener run in the reading thread,
+    while a background thread sends the heartbeats.
 
     Java: `KafkaConsumer`.
 
@@ -102,9 +102,11 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
     ) -> list[ConsumerRecord[Key, Value]]:
         """Return the next records, or [] after `timeout_ms`. See `ottla.client.Consumer.poll`."""
         check_ranges(max_records=max_records, timeout_ms=timeout_ms)
+
         deadline_s = None if timeout_ms is None else self._caller.loop.time() + timeout_ms / 1000
         max_records = self._max_poll_records if max_records is None else max_records
         self._caller.check_process()
+
         is_ready = len(self._queue) >= max_records
         while is_ready or self._callbacks.run(partial(self._stream.wait, max_records, deadline_s)):
             if records := self._queue.pop_many(self._deserialize, max_records):
@@ -113,7 +115,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         return []
 
     def close(self, *, leave: bool = True) -> None:
-        """Stop, and leave the group. See `ottla.client.Consumer.close`.
+        """Stop consuming, and leave the group. See `ottla.client.Consumer.close`.
 
         The last returned record or batch does not count as handled, unless you call `commit` first.
         """
@@ -140,7 +142,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
 
     @property
     def stored_offsets(self) -> Callable[[Sequence[TopicPartition]], Offsets] | None:
-        """Like `ottla.client.Consumer.stored_offsets`, but the function runs in the thread that reads."""
+        """Like `ottla.client.Consumer.stored_offsets`, but the function runs in the reading thread."""
         return self._stored_offsets
 
     @stored_offsets.setter
@@ -166,8 +168,8 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
     ) -> None:
         """Call `handler` for each record or batch, until `stop` is called.
 
-        The handler runs in this thread, or in a pool of threads if `concurrency` is above 1.
-        `ottla.client.Consumer.process` explains the arguments.
+        The handler runs in this thread, or in a thread pool if `concurrency` is greater than 1. See
+        `ottla.client.Consumer.process` for the arguments.
         """
         self._callbacks.run_with_handlers(
             lambda: self._client.process(
@@ -199,7 +201,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
         """Call `handler` for each record in this thread, until `stop` is called.
 
         One transaction commits the consumed offsets and the records that `handler` writes with `producer`.
-        `ottla.client.Consumer.process_in_transactions` explains the arguments.
+        See `ottla.client.Consumer.process_in_transactions` for the arguments.
         """
         self._callbacks.run_with_handlers(
             lambda: self._client.process_in_transactions(

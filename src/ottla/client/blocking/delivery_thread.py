@@ -1,4 +1,4 @@
-"""Runs the `on_delivery` callbacks of a blocking producer."""
+"""Runs a blocking producer's `on_delivery` callbacks."""
 
 import logging
 import queue
@@ -11,19 +11,19 @@ from ottla.client.producing.deliveries import DeliveryCallback, RecordMetadata, 
 from ottla.protocol.errors import ApiError
 
 _BACKLOG_MAX = 100_000
-"""`enqueue` waits while more callbacks than this are due, so that memory stays bounded."""
+"""`enqueue` blocks while more than this many callbacks are pending, which keeps memory use bounded."""
 _NAME = "ottla.client.on_delivery"
 _log = logging.getLogger("ottla.client")
 
 
 class DeliveryThread:
-    """A thread that calls callbacks in order.
+    """A dedicated thread that runs delivery callbacks in order.
 
     The callbacks run outside the event loop, so they may block and may call any client.
     """
 
     _due = LazyQueue[tuple[Any, Any] | None]()
-    """Callbacks with their arguments. None ends the thread."""
+    """The pending callbacks, each paired with its argument. None tells the thread to exit."""
 
     def __init__(self) -> None:
         self._thread: threading.Thread | None = None
@@ -37,7 +37,7 @@ class DeliveryThread:
         """
 
     def prepare(self) -> None:
-        """Called before a record with a callback is enqueued. Waits if too many callbacks are due."""
+        """Get ready to enqueue a record with a callback, blocking if too many callbacks are pending."""
         if self._started.acquire(blocking=False):
             self._thread = threading.Thread(target=self._run, name=_NAME, daemon=True)
             self._thread.start()
@@ -48,18 +48,18 @@ class DeliveryThread:
         self._due.put((on_delivery, result))
 
     def wait(self) -> None:
-        """Wait for the callbacks that are due. In a callback, return at once, which avoids a deadlock."""
+        """Wait for the pending callbacks. Inside a callback, return immediately to avoid a deadlock."""
         if self._thread and self._thread.ident is not None and threading.current_thread().name != _NAME:
-            # An Event has a lock, which a signal handler could wait for.
+            # Use a queue rather than an Event, whose internal lock could deadlock a signal handler.
             reached: queue.SimpleQueue[None] = queue.SimpleQueue()
             self._due.put((reached.put, None))
-            while not self._has_ended:  # `close` can end the thread
+            while not self._has_ended:  # `close` may stop the thread first
                 with suppress(queue.Empty):
                     return reached.get(timeout=1)
         return None
 
     def close(self) -> None:
-        """Wait for the callbacks that are due, and end the thread."""
+        """Wait for the pending callbacks, and then stop the thread."""
         self._due.put(None)
         if self._thread and self._thread.is_alive() and threading.current_thread().name != _NAME:
             self._thread.join()

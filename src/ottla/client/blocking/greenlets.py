@@ -1,10 +1,12 @@
 """Makes the blocking clients work under gevent and eventlet.
 
-These libraries turn the loop's thread into a greenlet, but asyncio knows one running loop per OS thread.
-All other greenlets would seem to run inside our loop, and Django would refuse their database calls.
+These libraries turn the loop's thread into a greenlet, but asyncio tracks only one running loop per OS
+thread. Every other greenlet would then appear to be running inside our loop, and Django would reject its
+database calls.
 
-With `gunicorn --preload`, the standard library is patched after a client is created. A queue of the original
-class would block all greenlets. So the clients look up the classes of queues and threads on first use.
+With `gunicorn --preload`, the standard library is monkey-patched after the client is created. Because an
+unpatched queue would block all greenlets, the clients don't look up the queue and thread classes until first
+use.
 """
 
 import asyncio
@@ -16,14 +18,14 @@ T = TypeVar("T")
 
 
 class LazyQueue(Generic[T]):
-    """An attribute whose queue is created on first use. Unlike `cached_property`, it is safe for threads."""
+    """A descriptor that creates a queue on first use. Unlike `cached_property`, it is thread-safe."""
 
     def __set_name__(self, owner: type, name: str) -> None:
         self._name = name
 
     def __get__(self, instance: object, owner: type) -> "queue.SimpleQueue[T]":
         created: queue.SimpleQueue[T] = queue.SimpleQueue()
-        if instance is not None:  # `inspect` also reads the attribute of the class
+        if instance is not None:  # `inspect` also reads the attribute on the class itself
             created = vars(instance).setdefault(self._name, created)
         return created
 
@@ -33,9 +35,10 @@ def confine_to_greenlet(loop: asyncio.AbstractEventLoop) -> None:
     greenlet = sys.modules.get("greenlet")
     if greenlet is None or (own := greenlet.getcurrent()).parent is None:
         return
-    # asyncio exports these two functions for implementations of event loops.
+    # Despite the underscores, asyncio exports these two functions for event loop implementations.
     get_running = asyncio._get_running_loop  # noqa: SLF001
     set_running = asyncio._set_running_loop  # noqa: SLF001
+
     application_loop = get_running()
     set_running(None)
 

@@ -1,4 +1,4 @@
-"""Calls the methods of asynchronous clients from other threads."""
+"""Lets other threads call the methods of an asyncio client."""
 
 import asyncio
 import os
@@ -24,9 +24,9 @@ _loops: dict[int, asyncio.AbstractEventLoop] = {}
 
 @cache
 def background_loop() -> asyncio.AbstractEventLoop:
-    """Return the event loop of all blocking clients. Its thread ends with the process."""
+    """Return the event loop that all blocking clients share. Its thread runs until the process exits."""
     created = new_background_loop()
-    loop = _loops.setdefault(os.getpid(), created)  # `cache` lets several threads make the first call
+    loop = _loops.setdefault(os.getpid(), created)  # `cache` doesn't stop threads from racing here
     if loop is created:
         threading.Thread(target=_run, args=(loop,), name=_THREAD_NAME, daemon=True).start()
     else:
@@ -39,20 +39,20 @@ def _run(loop: asyncio.AbstractEventLoop) -> None:
     loop.run_forever()
 
 
-after_fork(background_loop.cache_clear)  # a new process does not have the thread
+after_fork(background_loop.cache_clear)  # the thread doesn't survive a fork
 after_fork(_loops.clear)
 
 
 class Caller:
-    """Calls the methods of one client in the background thread."""
+    """Runs one client's method calls in the background thread."""
 
     @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
-        """The event loop of the process that has first used the client."""
+        """The background loop of the process that first used the client."""
         return background_loop()
 
     def check_process(self) -> None:
-        """Raise RuntimeError if this process has inherited an already used client through a fork."""
+        """Raise RuntimeError if the client was used before a fork, and this process is the child."""
         if self.loop is not background_loop():
             raise RuntimeError(
                 "This client belongs to the process that started it, and can't be used after a fork. Create "
@@ -60,7 +60,7 @@ class Caller:
             )
 
     def check_may_wait(self) -> None:
-        """Raise RuntimeError after a fork, and in the background thread, which would wait for itself."""
+        """Raise RuntimeError after a fork, or if the background thread would be waiting for itself."""
         self.check_process()
         if threading.current_thread().name == _THREAD_NAME:
             raise RuntimeError("A blocking client can't be called from the clients' background thread.")
@@ -68,8 +68,8 @@ class Caller:
     def end_block(self, close: Callable[[], None]) -> None:
         """Close a client at the end of its `with` block.
 
-        The garbage collector can end the block of an abandoned generator in the background thread. That
-        thread can't wait, so another one closes the client.
+        The garbage collector may finalize an abandoned generator, and so exit its `with` block, in the
+        background thread. Since that thread must not block, a new thread closes the client in that case.
         """
         if threading.current_thread().name == _THREAD_NAME:
             self.loop.call_soon_threadsafe(threading.Thread(target=close).start)
@@ -79,6 +79,7 @@ class Caller:
     def run(self, work: Callable[[], Awaitable[Result]]) -> Result:
         """Run `work` in the background thread and return its result. Raises RuntimeError after a fork."""
         self.check_may_wait()
+
         wake_ups: queue.SimpleQueue[None] = queue.SimpleQueue()
         call = BackgroundCall[Result](self.loop, wake_ups)
         try:
@@ -91,7 +92,7 @@ class Caller:
 
 
 class BlockingClient(Generic[Client_co]):
-    """A client whose coroutine methods are called from other threads."""
+    """The base class for blocking wrappers around an asyncio client."""
 
     def __init__(self, client: Client_co) -> None:
         self._client = client
@@ -101,7 +102,7 @@ class BlockingClient(Generic[Client_co]):
 def waiting(
     method: Callable[Concatenate[Client, P], Awaitable[Result]],
 ) -> Callable[Concatenate[BlockingClient[Client], P], Result]:
-    """Convert a coroutine method into one that waits for the result."""
+    """Wrap a coroutine method in a blocking method that waits for its result."""
 
     @wraps(method)
     def call(self: BlockingClient[Client], /, *args: P.args, **kwargs: P.kwargs) -> Result:
@@ -113,7 +114,7 @@ def waiting(
 def plain(
     method: Callable[Concatenate[Client, P], Result],
 ) -> Callable[Concatenate[BlockingClient[Client], P], Result]:
-    """Convert a plain method into one that can be called from any thread."""
+    """Wrap a synchronous method so that it can be called safely from any thread."""
 
     @wraps(method)
     def call(self: BlockingClient[Client], /, *args: P.args, **kwargs: P.kwargs) -> Result:

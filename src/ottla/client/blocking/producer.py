@@ -27,11 +27,11 @@ P = ParamSpec("P")
 Result = TypeVar("Result")
 _log = logging.getLogger("ottla.client")
 _open_producers: "set[Producer]" = set()
-"""The producers that this process has started and not closed."""
+"""The producers that this process has started but not yet closed."""
 
 
 def _with_callbacks(method: Callable[[producer.Producer], Awaitable[None]]) -> Callable[["Producer"], None]:
-    """Like `waiting`, but also wait for the callbacks of the records that `method` completes."""
+    """Like `waiting`, but also wait for the delivery callbacks that `method` triggers."""
 
     @wraps(method)
     def call(self: "Producer") -> None:
@@ -41,7 +41,7 @@ def _with_callbacks(method: Callable[[producer.Producer], Awaitable[None]]) -> C
 
 
 class Producer(BlockingClient[producer.Producer]):
-    """Writes records to topics. Use it with `with`, or call `start` and `close`. Threads can share it.
+    """Writes records to topics, from any thread. Use it with `with`, or call `start` and `close`.
 
     Java: `KafkaProducer`.
 
@@ -79,7 +79,7 @@ class Producer(BlockingClient[producer.Producer]):
         return self._client.health
 
     def start(self, *, wait: bool = True) -> None:
-        """Connect, like `ottla.client.Producer.start`. The producer is closed at exit, at the latest."""
+        """Connect, like `ottla.client.Producer.start`. If still open, the producer is closed at exit."""
         self._caller.run(partial(self._client.start, wait=wait))
         _open_producers.add(self)
 
@@ -126,7 +126,7 @@ class Producer(BlockingClient[producer.Producer]):
         timestamp_ms: int | None = None,
     ) -> RecordMetadata:
         """Write a record, and return its partition and offset. See `ottla.client.Producer.send`."""
-        name, value, key, headers = _serialized(topic, value, key, headers)
+        name, value, key, headers = _register_and_serialize(topic, value, key, headers)
         send = partial(
             self._client.send,
             name,
@@ -177,14 +177,16 @@ class Producer(BlockingClient[producer.Producer]):
     ) -> None:
         """Add a record to the buffer. See `ottla.client.Producer.enqueue`.
 
-        `on_delivery` runs in a thread of this producer. It may block, and may call any client.
+        `on_delivery` runs in a dedicated thread, so it may block and may call any client.
         """
         self._caller.check_process()
-        name, value, key, headers = _serialized(topic, value, key, headers)
+        name, value, key, headers = _register_and_serialize(topic, value, key, headers)
+
         if on_delivery is not None:
             check_callback(on_delivery)
             self._callbacks.prepare()
             on_delivery = partial(self._callbacks.post, on_delivery)
+
         needs_event_loop = self._is_traced or ENQUEUED_WRITES.get() is not None
         if needs_event_loop or not self._client.buffer.offer(
             name, value, key, headers, partition, timestamp_ms, on_delivery
@@ -203,7 +205,7 @@ class Producer(BlockingClient[producer.Producer]):
 
     @property
     def client(self) -> producer.Producer:
-        """The client that the background thread uses."""
+        """The underlying asyncio producer, which runs in the background thread."""
         return self._client
 
     @property
@@ -213,10 +215,10 @@ class Producer(BlockingClient[producer.Producer]):
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
-        """Write all records of the `with` block or none. An exception aborts the transaction."""
+        """Write the records sent in the `with` block atomically. An exception aborts the transaction."""
         has_begun = False
 
-        async def begin() -> None:  # KeyboardInterrupt can hide from this thread that the call succeeded
+        async def begin() -> None:  # a KeyboardInterrupt can hide the call's success from the caller
             nonlocal has_begun
             await self._client._begin_block()  # noqa: SLF001  both classes are one producer
             has_begun = True
@@ -234,7 +236,7 @@ class Producer(BlockingClient[producer.Producer]):
         self._callbacks.wait()
 
     def _complete(self, work: Callable[[], Awaitable[Result]]) -> Result:
-        """Run `work`, and wait for the callbacks of the records that it has written or failed."""
+        """Run `work`, then wait for the delivery callbacks of the records that it wrote or failed."""
         try:
             result = self._caller.run(work)
         except KafkaError:
@@ -244,7 +246,7 @@ class Producer(BlockingClient[producer.Producer]):
         return result
 
 
-def _serialized(
+def _register_and_serialize(
     topic: str | Topic[Any, Any], value: Any, key: Any, headers: Headers
 ) -> tuple[str, bytes | None, bytes | None, Headers]:
     if isinstance(topic, Topic) and not schemas_of(topic).are_registered:
@@ -255,14 +257,14 @@ def _serialized(
 class _InlineExecutor(ThreadPoolExecutor):
     """An executor that runs functions in the calling thread.
 
-    Thread pools refuse work at interpreter exit, but the last flush still needs DNS lookups and compression.
+    Thread pools reject work at interpreter exit, but the final flush still needs DNS lookups and compression.
     """
 
     def submit(self, fn: Callable[P, Result], /, *args: P.args, **kwargs: P.kwargs) -> Future[Result]:
         future = Future[Result]()
         try:
             future.set_result(fn(*args, **kwargs))
-        except Exception as error:  # noqa: BLE001  # raised by the future
+        except Exception as error:  # noqa: BLE001  # re-raised by the future
             future.set_exception(error)
         return future
 
@@ -277,14 +279,14 @@ def _finish_open_producers(finish: Callable[[Producer], None]) -> None:
 
 
 def _flush_at_end_of_child(_: object = None) -> None:
-    """Arrange a flush when a child of `multiprocessing` exits, because it does not run `atexit`.
+    """Arrange to flush when a `multiprocessing` child exits, since it won't run `atexit` hooks.
 
-    The producers stay open, because other threads of the child may still use them.
+    The producers are left open, because the child's other threads may still be using them.
     """
     Finalize(None, _finish_open_producers, (Producer.flush,), exitpriority=0)
 
 
 atexit.register(_finish_open_producers, Producer.close)
 _flush_at_end_of_child()
-register_after_fork(Producer, _flush_at_end_of_child)  # a new child forgets the earlier registration
+register_after_fork(Producer, _flush_at_end_of_child)  # a new child discards inherited finalizers
 after_fork(_open_producers.clear)

@@ -1,4 +1,4 @@
-"""Reads a topic to its present end, as the rows of a data frame."""
+"""Reads a topic up to its current end, as rows for a data frame."""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -61,22 +61,24 @@ def read_topic(
         frame = pd.DataFrame(read_topic("vitals", since=timedelta(hours=1), bootstrap_servers=servers))
         ```
     """
-    since_ms = None if since is None else _milliseconds(since)
+    since_ms = None if since is None else _to_timestamp_ms(since)
     if isinstance(registry, str):
         from ottla.client.schemas import SchemaRegistry
 
         registry = SchemaRegistry(registry)
+
     with Admin(**settings) as admin:
         try:
             [described] = admin.describe_topics([topic])
         except UnknownTopicOrPartition as error:
             raise ApiError(error.code, f"The topic {name_of(topic)} does not exist.") from None
-    partitions = [TopicPartition(name_of(topic), found.partition) for found in described.partitions]
+
+    partitions = [TopicPartition(name_of(topic), partition.partition) for partition in described.partitions]
     records = _read(partitions, since_ms, offset or 0, settings)
-    return (_row(record, topic, registry) for record in records)
+    return (_to_row(record, topic, registry) for record in records)
 
 
-def _milliseconds(since: datetime | timedelta) -> int:
+def _to_timestamp_ms(since: datetime | timedelta) -> int:
     if isinstance(since, timedelta):
         return max(0, wall_ms() - since // _MILLISECOND)
     if not isinstance(since, datetime) or since.tzinfo is None:
@@ -87,53 +89,62 @@ def _milliseconds(since: datetime | timedelta) -> int:
 def _read(
     partitions: list[TopicPartition], since_ms: int | None, offset: int, settings: Mapping[str, Any]
 ) -> Iterator[RawRecord]:
-    own: dict[str, Any] = {
+    reader_settings: dict[str, Any] = {
         "group_id": None,
         "isolation_level": "read_committed",
         "auto_offset_reset": "earliest",
     }
     timeout_ms = settings.get("default_api_timeout_ms", ClientSettings.default_api_timeout_ms)
-    with Consumer[bytes | None, bytes | None]((), **settings, **own) as consumer:
+
+    with Consumer[bytes | None, bytes | None]((), **settings, **reader_settings) as consumer:
         ends = consumer.end_offsets(partitions)
-        found = (
+        first_offsets = (
             consumer.offsets_for_times(dict.fromkeys(partitions, since_ms))
             if since_ms
             else consumer.beginning_offsets(partitions)
         )
-        starts = {partition: max(start, offset) for partition, start in found.items() if start is not None}
+        starts = {
+            partition: max(start, offset) for partition, start in first_offsets.items() if start is not None
+        }
         positions = {partition: start for partition, start in starts.items() if start < ends[partition]}
+
         consumer.assign(positions)
         for partition, start in positions.items():
             consumer.seek(partition, start)
+
         waited_ms = 0
         while positions:
             for record in consumer.poll(timeout_ms=_POLL_MS):
                 is_before_end = record.offset < ends[TopicPartition(record.topic, record.partition)]
                 if is_before_end and (since_ms is None or record.timestamp >= since_ms):
                     yield record
-            now = {partition: consumer.position(partition) or 0 for partition in positions}
-            waited_ms = waited_ms + _POLL_MS if now == positions else 0
+
+            new_positions = {partition: consumer.position(partition) or 0 for partition in positions}
+            waited_ms = waited_ms + _POLL_MS if new_positions == positions else 0
             if waited_ms > timeout_ms:
                 raise CallTimedOut(f"No records arrived from {min(positions)} within {timeout_ms} ms.")
             positions = {
-                partition: position for partition, position in now.items() if position < ends[partition]
+                partition: position
+                for partition, position in new_positions.items()
+                if position < ends[partition]
             }
-            consumer.pause(now.keys() - positions.keys())
+            consumer.pause(new_positions.keys() - positions.keys())
 
 
-def _row(
+def _to_row(
     record: RawRecord, topic: str | Topic[Any, Any], registry: "SchemaRegistry | None"
 ) -> dict[str, Any]:
     if isinstance(topic, Topic):
         key, value = topic.deserialize(record)[4:6]
     else:
         try:
-            key = _decoded(record, record.key, KEY_HEADER, registry)
-            value = _decoded(record, record.value, VALUE_HEADER, registry)
+            key = _decode_field(record, record.key, KEY_HEADER, registry)
+            value = _decode_field(record, record.value, VALUE_HEADER, registry)
         except (ValueError, OverflowError, RecursionError) as error:
             raise UndecodableRecord(record, f"It can't be decoded: {describe_error(error)}") from None
+
     return {
-        **_columns(value),
+        **_to_columns(value),
         "_key": key,
         "_timestamp": _EPOCH + record.timestamp * _MILLISECOND if record.timestamp >= 0 else None,
         "_partition": record.partition,
@@ -141,7 +152,7 @@ def _row(
     }
 
 
-def _columns(value: Any) -> dict[str, Any]:
+def _to_columns(value: Any) -> dict[str, Any]:
     if isinstance(value, dict) or hasattr(type(value), "model_fields"):  # a pydantic model yields its items
         return dict(value)
     if (names := field_names(value)) is not None:
@@ -149,19 +160,23 @@ def _columns(value: Any) -> dict[str, Any]:
     return {} if value is None else {"value": value}
 
 
-def _decoded(record: RawRecord, data: bytes | None, header: str, registry: "SchemaRegistry | None") -> Any:
+def _decode_field(
+    record: RawRecord, data: bytes | None, header: str, registry: "SchemaRegistry | None"
+) -> Any:
     if data is None:
         return None
+
     id_, start = schema_id_of(data, record.headers, header)
     if id_ is not None:
         if registry is None:
             raise InvalidData("it appears to use a schema. Pass `registry`, or a typed `Topic`")
-        from ottla.client.schemas.as_objects import to_objects  # its packages are an extra
+        from ottla.client.schemas.as_objects import to_objects  # needs optional dependencies
 
         return to_objects(registry.find_blocking(id_), data[start:])
+
     if data.lstrip().startswith((b"{", b"[")):
         with suppress(ValueError):
             return json.loads(data)
     with suppress(UnicodeError):
-        return data if b"\0" in data else data.decode()  # an encoded number is valid UTF-8, but no text
+        return data if b"\0" in data else data.decode()  # a binary number can be valid UTF-8 too
     return data

@@ -1,4 +1,4 @@
-"""The consumer for share groups, for code without an event loop."""
+"""The share group consumer for code without an event loop."""
 
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
@@ -28,7 +28,7 @@ from ottla.protocol.ids import TopicPartition
 class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Generic[Key, Value]):
     """A consumer in a share group, where each record is locked to one member at a time.
 
-    Use it with `with` and `for`. `ottla.client.ShareConsumer` explains when a record counts as accepted.
+    Use it with `with` and `for`. See `ottla.client.ShareConsumer` for when a record counts as accepted.
 
     Java: `KafkaShareConsumer` (KIP-932).
 
@@ -74,7 +74,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
         polled: list[RawRecord] = []
         records: list[ConsumerRecord[Key, Value]] = []
 
-        async def fetch() -> None:  # KeyboardInterrupt can follow a fetch whose result this thread never gets
+        async def fetch() -> None:  # fills `polled` in case a KeyboardInterrupt discards the return value
             polled.extend(await self._deliveries.poll(max_records, timeout_ms))
 
         async def end_decoding(error: BaseException) -> bool:
@@ -90,7 +90,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
         return records
 
     def commit(self) -> None:
-        """Accept the records of the last poll, and send all acknowledgements. Raises ApiError."""
+        """Accept the records from the last poll, and send all acknowledgements. Raises ApiError."""
         self._callbacks.run(self._client.commit)
 
     def close(self) -> None:
@@ -110,8 +110,8 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
     ) -> None:
         """Call `handler` for each record until `stop` is called.
 
-        The handler runs in this thread, or in a pool of threads if `concurrency` is above 1.
-        `ottla.client.ShareConsumer.process` explains the arguments.
+        The handler runs in this thread, or in a thread pool if `concurrency` is greater than 1. See
+        `ottla.client.ShareConsumer.process` for the arguments.
         """
         self._callbacks.run_with_handlers(
             lambda: self._client.process(
@@ -141,7 +141,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
 
     @property
     def on_acknowledged(self) -> AcknowledgementCallback | None:
-        """Called with the outcome of acknowledgements, in `poll`, `commit`, `process` or `close`."""
+        """A callback for acknowledgement results, run inside `poll`, `commit`, `process` or `close`."""
         return self._on_acknowledged
 
     @on_acknowledged.setter

@@ -1,4 +1,4 @@
-"""Creates a dead-letter topic, which keeps its records for longer than other topics."""
+"""Creates dead-letter topics, with a longer retention period than other topics."""
 
 from contextlib import suppress
 from typing import Final
@@ -13,9 +13,10 @@ DEAD_LETTER_CONFIGS: Final = {"retention.ms": str(30 * 86_400_000)}
 
 
 async def create_dead_letter_topic(cluster: Cluster, topic: str) -> None:
-    """Create the topic if it is missing. Call it before a producer uses the topic. Raises CallTimedOut.
+    """Create the topic if it is missing. Call this before producing to it. Raises CallTimedOut.
 
-    A refusal is not raised: the brokers may still create the topic, or the producer reports it as missing.
+    A rejection is ignored, because the brokers may still auto-create the topic. If they don't, the producer
+    reports it as missing.
     """
     with suppress(ApiError):
         if not (cluster.view.partitions_of(topic) or await find_topic(cluster, topic)):

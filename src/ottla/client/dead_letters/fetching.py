@@ -19,7 +19,7 @@ from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequ
 from ottla.protocol.wire.messages.fetch_response import PartitionData
 
 _BY_NAME_MAX: Final = 12
-"""The last version of Fetch with topic names instead of ids."""
+"""The last Fetch version that identifies topics by name rather than by id."""
 _FETCH_BYTES: Final = 2**18
 _DECODED_BYTES_MAX: Final = 2**22
 _HEADERS_MAX: Final = 2**19
@@ -27,7 +27,7 @@ _ATTEMPTS: Final = 5
 
 
 class Fetched(NamedTuple):
-    """Some records of a partition, and the partition's offsets."""
+    """The records from one fetch, along with the partition's current offsets."""
 
     records: list[RawRecord]
     next_offset: int
@@ -37,7 +37,7 @@ class Fetched(NamedTuple):
 
 
 async def find_topic(cluster: Cluster, name: str) -> TopicView | None:
-    """Return the current metadata of a topic, or None if it does not exist."""
+    """Return a topic's current metadata, or None if the topic doesn't exist."""
     topic = (await cluster.refresh([name])).topics.get(name)
     if topic is None or topic.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
         cluster.view.topics.pop(name, None)
@@ -50,7 +50,7 @@ async def find_topic(cluster: Cluster, name: str) -> TopicView | None:
 
 
 async def fetch(cluster: Cluster, partition: TopicPartition, offset: int, wait_ms: int = 0) -> Fetched:
-    """Return the next records from `offset` on. If it is out of range, begin at the start of the log."""
+    """Fetch records starting at `offset`, or at the start of the log if `offset` is out of range."""
     for failures in range(1, _ATTEMPTS + 1):
         data = await _request(cluster, partition, offset, wait_ms)
         if data is None:
@@ -61,13 +61,17 @@ async def fetch(cluster: Cluster, partition: TopicPartition, offset: int, wait_m
         else:
             raise_error(data.error_code)
             return _decode(partition, data, offset)
+
     raise ApiError(ErrorCode.LEADER_NOT_AVAILABLE, f"The partition {partition} is unavailable.")
 
 
 async def fetch_letters(
     cluster: Cluster, topic: str, ids: Iterable[LetterId]
 ) -> AsyncIterator[tuple[LetterId, DeadLetter | None]]:
-    """Yield each id with its dead letter, or with None if it is deleted. Ascending ids share fetches."""
+    """Yield each id with its dead letter, or with None if the dead letter has been deleted.
+
+    Pass the ids in ascending order, so that one fetch can serve several of them.
+    """
     cached: dict[tuple[int, int], RawRecord] = {}
     for id_ in ids:
         if id_ not in cached and id_.partition in cluster.view.partitions_of(topic):
@@ -79,7 +83,7 @@ async def fetch_letters(
 async def _request(
     cluster: Cluster, partition: TopicPartition, offset: int, wait_ms: int
 ) -> PartitionData | None:
-    """Send one fetch to the leader. Returns None after a temporary error."""
+    """Send one fetch request to the leader. Returns None after a retriable error."""
     wanted = FetchPartition(
         partition=partition.partition, fetch_offset=offset, partition_max_bytes=_FETCH_BYTES
     )
@@ -89,6 +93,7 @@ async def _request(
         isolation_level=1,
         topics=[FetchTopic(topic=partition.topic, partitions=[wanted])],
     )
+
     try:
         channel = await cluster.channel(Node(cluster.view.leader(partition)))
         response = await cluster.send(
@@ -99,6 +104,7 @@ async def _request(
         )
     except Disconnected:
         return None
+
     data: PartitionData | None = next(
         (data for topic in response.responses for data in topic.partitions), None
     )
@@ -111,6 +117,7 @@ def _decode(partition: TopicPartition, data: PartitionData, offset: int) -> Fetc
     )
     records: list[RawRecord] = []
     size = 0
+
     try:
         while size < _DECODED_BYTES_MAX and (more := batches.next_records()):
             records += more
@@ -118,6 +125,7 @@ def _decode(partition: TopicPartition, data: PartitionData, offset: int) -> Fetc
     except (CorruptBatch, InvalidRecord, UnsupportedCompression) as error:
         text = f"The records in {partition} at offset {batches.position} can't be read."
         raise ApiError(ErrorCode.CORRUPT_MESSAGE, text) from error
+
     return Fetched(
         records=records,
         next_offset=batches.position,
@@ -128,6 +136,6 @@ def _decode(partition: TopicPartition, data: PartitionData, offset: int) -> Fetc
 
 
 def size_of(record: RawRecord) -> int:
-    """Estimate the memory of a record in bytes."""
+    """Estimate how much memory a record uses, in bytes."""
     parts = (record.key, record.value, *(value for _, value in record.headers))
     return sum(100 + len(part or b"") for part in parts)

@@ -1,4 +1,4 @@
-"""A set of dead letters that needs about one bit for each of them."""
+"""A compact set of dead-letter ids, which uses about one bit per id."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -9,11 +9,11 @@ _BLOCK: Final = 1_024
 
 
 class IdSet:
-    """The ids of dead letters, in ascending order. A wrong converter can cause millions of them."""
+    """A sorted set of dead-letter ids, kept compact because a bad converter can produce millions."""
 
     def __init__(self) -> None:
         self.blocks: dict[tuple[int, int], int] = {}
-        """A bitmap for each partition and block of offsets."""
+        """Bitmaps of offsets, keyed by partition and block number."""
 
     def add(self, id_: LetterId) -> None:
         block, bit = _locate(id_)
@@ -25,7 +25,7 @@ class IdSet:
             self.blocks[block] = rest
 
     def discard_before(self, start: LetterId) -> None:
-        """Remove the lower offsets of one partition."""
+        """Remove the ids that precede `start` in its partition."""
         first, bit = _locate(start)
         self.blocks = {
             block: bits & ~(bit - 1) if block == first else bits

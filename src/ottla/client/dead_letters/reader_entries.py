@@ -1,6 +1,6 @@
-"""The entries of a state topic that concern readers: where they wait, and what operators request of them.
+"""State topic entries about readers: where they are blocked, and what operators ask of them.
 
-A later entry replaces an earlier entry with the same class and key. No entry has the content of a record.
+A later entry replaces an earlier one with the same class and key. Entries never contain a record's content.
 """
 
 from collections.abc import Iterator
@@ -13,12 +13,12 @@ from ottla.protocol.ids import TopicPartition
 
 REPORT_LIFETIME_MS: Final = 60_000
 RESEND_WINDOW: Final = 100
-"""A reader gets a record again only when it has finished all records that are this many offsets before it."""
+"""A record is only resent once the reader has finished every record at least this many offsets before it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Registration:
-    """Says that a reader takes requests from this state topic. Each process writes it at its start."""
+    """Announces that a reader accepts requests from this state topic. Written on process startup."""
 
     reader: str
     at_ms: int
@@ -30,7 +30,10 @@ class Registration:
 
 @dataclass(frozen=True, slots=True)
 class WaitReport:
-    """Says where a reader waits. The reader renews it, so the report of a killed process expires."""
+    """Reports the record that a reader is blocked on.
+
+    The reader keeps renewing the report, so it expires if the process is killed.
+    """
 
     reader: str
     record: WaitingRecord
@@ -41,21 +44,21 @@ class WaitReport:
         return f"{self.record.partition}@{self.record.offset} {self.reader}"
 
     def has_expired(self, now_ms: int) -> bool:
-        """Return whether the report is too old. Impossible times also count, so that they do not last."""
+        """Return whether the report is too old, or has impossible times that would keep it alive."""
         return abs(now_ms - self.at_ms) > REPORT_LIFETIME_MS or not 0 <= self.record.since_ms <= self.at_ms
 
 
 @dataclass(frozen=True, slots=True)
 class SkipRequest:
-    """An operator's request to give up a record. It holds in all processes, also after a restart."""
+    """An operator's request to skip a record. It applies to all processes, and survives restarts."""
 
     reader: str
     partition: TopicPartition
     offset: int
     at_ms: int
-    """The time of the report that the operator saw, or else of the request."""
+    """The time of the wait report that the operator saw or, if there was none, the time of the request."""
     replays: tuple[str, ...] = ()
-    """The ids of the record's open replays. The skip does not apply to a later replay."""
+    """The ids of the record's open replays. The skip doesn't apply to replays that are requested later."""
 
     @property
     def key(self) -> str:
@@ -68,7 +71,7 @@ class SkipRequest:
 
 @dataclass(frozen=True, slots=True)
 class Resend:
-    """An operator's request to give the offsets from `start` to before `end` to one reader again."""
+    """An operator's request to redeliver offsets `start` to `end` (exclusive) to one reader."""
 
     id: str
     reader: str
@@ -84,16 +87,17 @@ class Resend:
 
     @property
     def offsets(self) -> str:
-        """The range as people write it: `17`, or `17-20` with both ends included."""
+        """The range formatted for display: `17`, or `17-20` with both ends included."""
         return str(self.start) if self.end == self.start + 1 else f"{self.start}-{self.end - 1}"
 
 
 @dataclass(frozen=True, slots=True)
 class ResendReceipt:
-    """Says that the reader has finished one record of a `Resend`.
+    """Confirms that the reader has finished one of a `Resend`'s records.
 
-    The keys repeat after RESEND_WINDOW offsets, so a range of any size needs few entries. For example, the
-    receipt of offset 250 replaces that of 150, and proves that all offsets up to 150 are finished.
+    The keys repeat every RESEND_WINDOW offsets, so even a huge range needs only a few entries. For example,
+    the receipt for offset 250 replaces the receipt for 150, and proves that all offsets up to 150 are
+    finished.
     """
 
     id: str
@@ -106,7 +110,7 @@ class ResendReceipt:
 
 @dataclass(frozen=True, slots=True)
 class ResendEnd:
-    """Closes a `Resend`. It is complete, unless it is cancelled or has an obstacle."""
+    """Closes a `Resend`, which completed unless it was cancelled or hit an obstacle."""
 
     id: str
     is_cancelled: bool = False
@@ -126,31 +130,31 @@ KINDS: Final[dict[type[Entry], str]] = {
     ResendReceipt: "resend-receipt",
     ResendEnd: "resend-end",
 }
-"""The first word of the key in the state topic."""
+"""The prefix that identifies each entry class in the state topic's keys."""
 _Entry = TypeVar("_Entry", bound=Entry)
 
 
 class ReaderEntries:
-    """The current entries of one state topic."""
+    """The latest reader entries in one state topic."""
 
     def __init__(self) -> None:
         self._by_class: dict[type, dict[str, Any]] = {class_: {} for class_ in KINDS}
 
     def of(self, class_: type[_Entry]) -> dict[str, _Entry]:
-        """Return the entries of one class by key."""
+        """Return the entries of the given class, indexed by key."""
         return self._by_class[class_]
 
     def open_resends(self, reader: str) -> list[Resend]:
-        """Return the unfinished requests to a reader, oldest first."""
+        """Return a reader's unfinished resend requests, oldest first."""
         ended = self.of(ResendEnd)
-        found = [entry for entry in self.of(Resend).values() if entry.reader == reader]
-        return [resend for resend in found if resend.id not in ended]
+        resends = [entry for entry in self.of(Resend).values() if entry.reader == reader]
+        return [resend for resend in resends if resend.id not in ended]
 
     def skips(self, reader: str) -> list[SkipRequest]:
         return [request for request in self.of(SkipRequest).values() if request.reader == reader]
 
     def is_resending(self, id_: str, offset: int) -> bool:
-        """Return whether an open `Resend` has this offset, and no receipt for it."""
+        """Return whether an open `Resend` covers this offset, and is still waiting for its receipt."""
         resend = self.of(Resend).get(id_)
         if resend is None or id_ in self.of(ResendEnd) or not resend.start <= offset < resend.end:
             return False
@@ -158,13 +162,13 @@ class ReaderEntries:
         return receipt is None or receipt.offset < offset
 
     def receipts(self, resend: Resend) -> Iterator[ResendReceipt]:
-        """Iterate over the receipts of the latest records of a request."""
+        """Iterate over the receipts for a request's most recently finished records."""
         receipts = self.of(ResendReceipt)
         keys = (ResendReceipt(resend.id, offset).key for offset in range(RESEND_WINDOW))
         return (receipts[key] for key in keys if key in receipts)
 
     def progress(self, resend: Resend) -> tuple[int, set[int]]:
-        """Return the offset before which all records are finished, and the later offsets with a receipt."""
+        """Return the first unfinished offset, and the offsets that currently have a receipt."""
         finished = {receipt.offset for receipt in self.receipts(resend)}
         position = max(resend.start, max(finished, default=0) - RESEND_WINDOW + 1)
         while position in finished:

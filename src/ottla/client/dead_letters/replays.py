@@ -1,4 +1,4 @@
-"""Passes the requests of operators to a reader: replays of dead letters, records sent again, and skips."""
+"""Delivers operator requests to a reader: dead-letter replays, resends and skips."""
 
 import asyncio
 import logging
@@ -30,7 +30,7 @@ _BATCH_MAX: Final = 100
 _BATCH_BYTES_MAX: Final = 2**22
 _UNFINISHED_MAX: Final = 2_000
 _UNFINISHED_BYTES_MAX: Final = 2**25
-"""With so many replays that wait in a process, or with so many bytes, further requests wait too."""
+"""A process stops loading replays while its unfinished ones reach this size, or the count above."""
 _SKIPS_CHECK_S: Final = 2
 _IDLE_MS: Final = 10_000
 _RECHECK_MS: Final = 500
@@ -46,57 +46,59 @@ _log = logging.getLogger("ottla.client")
 
 
 class ReplayTarget(Protocol):
-    """One process of a reader."""
+    """The interface that each reader process implements to receive operator requests."""
 
     requests: OperatorRequests
 
     async def owned(self, origins: set[TopicPartition]) -> Container[TopicPartition]:
-        """Return the partitions whose replays this process handles. Each has one owner at a time."""
+        """Return the partitions whose replays this process handles. Each has only one owner at a time."""
         ...
 
     def obstacle(self, letter: DeadLetter) -> ReplayObstacle | None:
-        """Return why this reader refuses to replay a dead letter, or None."""
+        """Return the reason why this reader can't replay a dead letter, or None if it can."""
         return None
 
     def waiting_records(self) -> Sequence[WaitingRecord]:
-        """Return where this process waits, as in its `Health`."""
+        """Return the records that this process is blocked on, as reported in its `Health`."""
         return ()
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
-        """Cancel the call or end the delay of a skipped record, so that it becomes a dead letter soon.
+        """Cancel a skipped record's handler call or retry delay, so that it is dead-lettered promptly.
 
-        Repeated calls, and calls for records that the reader has not begun, have no effect.
+        Repeated calls have no effect, and neither do calls for records that the reader hasn't started.
         """
         return
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Handle records in order, and write their receipts. Return when each is finished or waits.
+        """Handle records in order and write their receipts, returning once each is done or waiting.
 
-        A replay without a receipt is passed again, unless it is among `waiting_replays`. While there are
-        any, this method is called regularly, also without new replays.
+        A replay without a receipt is delivered again, unless it is listed in `waiting_replays`. As long as
+        any replays are waiting, this method is called regularly, even if there are no new ones.
         """
         ...
 
     def waiting_replays(self) -> Iterable[RawRecord]:
-        """Return the records of the replays that this process will try again."""
+        """Return the replayed records that this process is waiting to retry."""
         return ()
 
 
 async def follow_requests(settings: ClientSettings, topic: str, reader: str, target: ReplayTarget) -> None:
-    """Pass the requests in the state topic of `topic` to `target`, and report its waits, until cancelled.
+    """Deliver operator requests to `target`, and report where it is blocked, until cancelled.
 
-    Raises only the errors of `target`. Trouble with the requests must not stop the reader's other work.
+    The requests come from the state topic that belongs to `topic`. Only errors from `target` are raised,
+    because a problem with the requests must not stop the reader's other work.
     """
     cluster, for_changes = (Cluster(settings.addresses, settings, lambda _: None) for _ in range(2))
     failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
     background = Background(lambda error: None if failure.done() else failure.set_exception(error))
+
     async with closing(background.stop, cluster.close, for_changes.close):
         _Loops(cluster, for_changes, topic, reader, target).start(background)
         await failure
 
 
 class _Loops:
-    """The tasks of `follow_requests`. They are separate, because each can block: a replay even hangs."""
+    """The tasks behind `follow_requests`, kept separate because each can block and a replay can hang."""
 
     def __init__(
         self, cluster: Cluster, for_changes: Cluster, topic: str, reader: str, target: ReplayTarget
@@ -106,7 +108,7 @@ class _Loops:
         self._reader = reader
         self._target = target
         self._states = states = StateTopic(cluster, topic)
-        self._follower = _ReplayFinder(cluster, states, reader, target)
+        self._finder = _ReplayFinder(cluster, states, reader, target)
         self._reporter = WaitReporter(states, reader, target.skip)
         self._skips = Skips(cluster, states, reader, target.requests)
         self._first_read = target.requests.first_reads[topic]
@@ -115,13 +117,13 @@ class _Loops:
     def start(self, background: Background) -> None:
         for work in (self._read_changes, self._report_waits, self._deliver_skips, self._remove_skips):
             background.start(self._repeat(work))
-        background.start(self._pass_replays())
+        background.start(self._deliver_replays())
 
     async def _repeat(self, work: Callable[[], Awaitable[None]]) -> None:
         while True:
-            await self._outlast_errors(work)
+            await self._retry_until_success(work)
 
-    async def _outlast_errors(self, work: Callable[[], Awaitable[_Result]]) -> _Result:
+    async def _retry_until_success(self, work: Callable[[], Awaitable[_Result]]) -> _Result:
         while True:
             try:
                 return await work()
@@ -139,13 +141,14 @@ class _Loops:
         try:
             await states.read_to_end()
             self._skips.update()
-            if not (self._first_read.is_set() or self._follower.is_known):
-                await self._follower.register()  # lets an operator skip a first record that crashes
+            if not (self._first_read.is_set() or self._finder.is_known):
+                await self._finder.register()  # so that a crashing first record can be skipped
         finally:
             self._first_read.set()
-        self._follower.has_news.set()
-        await self._cluster.back_off(1)  # receipts can change the topic all the time
-        self._skips.update()  # what other tasks have read meanwhile does not end the wait below
+        self._finder.has_news.set()
+
+        await self._cluster.back_off(1)  # don't spin while receipts keep arriving
+        self._skips.update()  # changes that other tasks read in the meantime won't end the wait below
         if states.exists:
             await states.wait_for_change(self._for_changes, _IDLE_MS)
         else:
@@ -165,15 +168,15 @@ class _Loops:
         if self._skips.known:
             await self._skips.remove_finished()
 
-    async def _pass_replays(self) -> None:
+    async def _deliver_replays(self) -> None:
         await self._first_read.wait()
         while True:
-            await self._target.replay(await self._outlast_errors(self._follower.next_replays))
-            await self._cluster.back_off(1)  # the target may have postponed them all
+            await self._target.replay(await self._retry_until_success(self._finder.next_replays))
+            await self._cluster.back_off(1)  # don't spin if the target postponed them all
 
 
 class _ReplayFinder:
-    """Finds the replays for one process."""
+    """Finds the requested replays that one process is responsible for."""
 
     def __init__(self, cluster: Cluster, states: StateTopic, reader: str, target: ReplayTarget) -> None:
         self._cluster = cluster
@@ -186,14 +189,16 @@ class _ReplayFinder:
         self._passed: dict[Place, Replay] = {}
 
     async def next_replays(self) -> list[Replay]:
-        """Wait for requests, and return the next replays. While other replays wait, there may be none."""
+        """Wait for requests and return the next replays. May return [] while earlier ones are waiting."""
         self._forget_finished()
         while not ((replays := await self._new_replays()) or self._passed):
             await self._pause(_RECHECK_MS if self._origins() or not self._has_registered else _IDLE_MS)
+
         for replay in replays:
             place = place_of(replay.record)
             self._passed[place] = replay
             self._target.requests.replays[place] = replay
+
         if not replays:
             await self._pause(_RECHECK_MS)
         return replays
@@ -213,6 +218,7 @@ class _ReplayFinder:
         self.has_news.clear()
         if not states.exists:
             await states.read_to_end()
+
         size = sum(size_of(replay.record) for replay in self._passed.values())
         if not states.exists:
             await states.create()
@@ -229,11 +235,11 @@ class _ReplayFinder:
 
     @property
     def is_known(self) -> bool:
-        """Whether operators find the reader in the state topic."""
+        """Whether the reader is registered in the state topic, where operators can see it."""
         return self._reader in self.states.entries.of(Registration)
 
     async def register(self) -> None:
-        """Tell operators that the reader takes requests."""
+        """Register the reader in the state topic, so that operators know it accepts requests."""
         await self.states.write([self.states.entry(Registration(self._reader, wall_ms()))])
         self._has_registered = True
 
@@ -249,20 +255,27 @@ class _ReplayFinder:
         }
 
     async def _own_replays(self, owned: Container[TopicPartition]) -> list[Replay]:
-        """Return the next replays of these partitions, if any. Dead letters come first."""
-        await self.states.read_to_end(awaits_transactions=True)  # for the receipts of the previous owner
+        """Return the next replays for the `owned` partitions, preferring dead letters to resends."""
+        await self.states.read_to_end(awaits_transactions=True)  # catch up on the previous owner's receipts
+
         passed = {replay.id for replay in self._passed.values()}
         ids = sorted(id_ for id_, origin in self._requests().items() if origin in owned)
         ids = list(islice((id_ for id_ in ids if str(id_) not in passed), _BATCH_MAX))
-        if replays := self._without_passed(await self._start(ids)):
+        if replays := self._drop_duplicates(await self._start(ids)):
             return replays
+
         for resend in self.states.entries.open_resends(self._reader):
-            if resend.partition in owned and (replays := self._without_passed(await self._continue(resend))):
+            if resend.partition in owned and (
+                replays := self._drop_duplicates(await self._continue_resend(resend))
+            ):
                 return replays
         return []
 
-    def _without_passed(self, replays: list[Replay]) -> list[Replay]:
-        """Return one replay of each record that the reader does not have yet. A source's has no offset."""
+    def _drop_duplicates(self, replays: list[Replay]) -> list[Replay]:
+        """Keep at most one replay per record, dropping those that the reader already has.
+
+        Source records are exempt, because they have no offset.
+        """
         places = set(self._target.requests.replays)
         new = []
         for replay in replays:
@@ -271,14 +284,15 @@ class _ReplayFinder:
                 new.append(replay)
         return new
 
-    async def _continue(self, resend: Resend) -> list[Replay]:
-        """Return the next records that are sent again, or close the request."""
+    async def _continue_resend(self, resend: Resend) -> list[Replay]:
+        """Return a resend's next records as replays, or close the request if it can't continue."""
         states = self.states
         records = await next_records(self._cluster, resend, states.entries)
         if isinstance(records, ReplayObstacle):
             return await self._close(resend, records)
         if not records:
             return await self._close(resend, None)
+
         rejection = states.entry(ResendEnd(resend.id, obstacle=ReplayObstacle.NOT_ACCEPTED))
         replays = [
             Replay(
@@ -291,6 +305,7 @@ class _ReplayFinder:
             )
             for record in records
         ]
+
         if obstacle := self._target.obstacle(replays[0].letter):
             return await self._close(resend, obstacle)
         return replays
@@ -300,15 +315,17 @@ class _ReplayFinder:
         return []
 
     async def _start(self, ids: list[LetterId]) -> list[Replay]:
-        """Load records, and mark their replays as started or refused.
+        """Load the failed records, and mark each replay as started or rejected.
 
-        This write also proves that the reader may write receipts. Otherwise it would replay without end.
+        This write also proves that the reader is allowed to write receipts, without which it would replay the
+        same records forever.
         """
         states = self.states
         replays = []
         changes = []
         size = 0
-        statuses = {id_: states.unclosed[id_] for id_ in ids}  # other tasks read the state topic meanwhile
+        statuses = {id_: states.unclosed[id_] for id_ in ids}  # a snapshot, as other tasks update `unclosed`
+
         async for id_, letter in fetch_letters(self._cluster, self._topic, ids):
             if letter is None:
                 changes += states.tombstones(id_)
@@ -327,34 +344,43 @@ class _ReplayFinder:
                 replays.append(Replay(str(id_), letter, record, receipt, rejection, states))
                 if (size := size + size_of(record)) > _BATCH_BYTES_MAX:
                     break
+
         if changes:
             await states.write(changes)
         return replays
 
     async def _restore(self, letter: DeadLetter, status: DeadLetterStatus) -> RawRecord | ReplayObstacle:
-        """Return the failed record. Brokers copy no headers, so the original is better than their copy."""
+        """Return the failed record, or the reason why it can't be replayed.
+
+        Brokers don't copy headers to their dead letters, so in that case we prefer the original record.
+        """
         if (letter.reader, letter.origin) != (self._reader, status.origin):
             return ReplayObstacle.NO_READER
         if obstacle := letter.obstacle or self._target.obstacle(letter):
             return obstacle
-        if (letter.is_from_broker or not letter.has_content) and (original := await self._original(letter)):
+
+        if (letter.is_from_broker or not letter.has_content) and (
+            original := await self._fetch_original(letter)
+        ):
             return original
         return letter.copied_record() if letter.has_content else ReplayObstacle.ORIGINAL_GONE
 
-    async def _original(self, letter: DeadLetter) -> RawRecord | None:
-        """Read the failed record from its own topic. Returns None if it is deleted."""
+    async def _fetch_original(self, letter: DeadLetter) -> RawRecord | None:
+        """Read the failed record from its source topic. Returns None if it has been deleted."""
         copy = letter.copied_record()
         topic = await find_topic(self._cluster, copy.topic)
         if topic is None or copy.partition not in topic.partitions:
             return None
+
         records = (await fetch(self._cluster, letter.origin, copy.offset)).records
-        if not records or (found := records[0]).offset != copy.offset:
+        if not records or (record := records[0]).offset != copy.offset:
             return None
-        # If the topic was created again, another record has this offset.
+
+        # If the topic was recreated, this offset may now belong to a different record.
         if letter.has_content:
-            is_same = (found.key, found.value) == (copy.key, copy.value)
+            is_same = (record.key, record.value) == (copy.key, copy.value)
         elif letter.is_from_broker:
-            is_same = found.timestamp <= letter.failed_at_ms + _CLOCK_SKEW_MS
+            is_same = record.timestamp <= letter.failed_at_ms + _CLOCK_SKEW_MS
         else:
-            is_same = found.timestamp == copy.timestamp
-        return found if is_same else None
+            is_same = record.timestamp == copy.timestamp
+        return record if is_same else None

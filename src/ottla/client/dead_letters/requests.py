@@ -1,4 +1,4 @@
-"""The open requests of operators to one reader, which the reader looks at before each attempt."""
+"""Pending operator requests, which a reader checks before each attempt."""
 
 import asyncio
 from collections import defaultdict
@@ -20,27 +20,29 @@ _READING_S: Final = 5
 
 
 class Replay(NamedTuple):
-    """A record that its reader gets again."""
+    """A record to redeliver to its reader."""
 
     id: str
-    """The id of its dead letter, or of the request to send it again."""
+    """The id of the dead letter or the resend request."""
     letter: DeadLetter
-    """Its dead letter. For a record that is sent again, it exists only in memory."""
+    """The record's dead letter. For a resent record, this is a stand-in that exists only in memory."""
     record: RawRecord
     """The record with its original topic, partition and offset."""
     receipt: StateRecord
-    """Closes the dead letter. The reader writes it when the record is handled or is a new dead letter."""
+    """The state record that closes the dead letter. The reader writes it once the record has been handled or
+    dead-lettered again."""
     rejection: StateRecord
-    """Opens the dead letter again. For a reader that has failed, and writes no dead letters itself."""
+    """The state record that reopens the dead letter, for a reader that fails but doesn't write dead letters
+    itself."""
     states: StateTopic
 
     @property
     def is_open(self) -> bool:
-        """Whether no operator has discarded or cancelled it, and no other process has finished it."""
+        """Whether the replay is still wanted: not discarded, cancelled or finished by another process."""
         return self.states.is_requested(self.id, self.record.offset)
 
     async def read_state(self) -> bool:
-        """Bring `is_open` up to date. Returns False if that is not possible now: make no attempt then."""
+        """Refresh `is_open`. Returns False on failure, in which case don't attempt the replay yet."""
         with suppress(KafkaError, TimeoutError):  # `follow_requests` reports the error
             async with asyncio.timeout(_READING_S):
                 await self.states.read_records()
@@ -49,22 +51,23 @@ class Replay(NamedTuple):
 
 
 class OperatorRequests:
-    """What one process knows of the requests to its reader. `follow_requests` keeps it up to date."""
+    """One process's view of its reader's requests, which `follow_requests` keeps up to date."""
 
     def __init__(self) -> None:
         self.skips: dict[Place, SkipRequest] = {}
         self.replays: dict[Place, Replay] = {}
-        """The replays that the reader has got. It gets only one at a time for each record."""
+        """The replays in progress. There is at most one per record at a time."""
         self.first_reads = defaultdict[str, asyncio.Event](asyncio.Event)
-        """By dead-letter topic. A reader waits for this event, because its first record may be skipped."""
+        """Set once the requests for each dead-letter topic have first been read. The reader waits for this,
+        because its very first record may have to be skipped."""
 
     def is_skipped(self, record: RawRecord) -> bool:
-        """Return whether the reader must give up a record with SkippedByOperator, without another call."""
+        """Return whether to fail a record with SkippedByOperator instead of calling the handler again."""
         if not self.skips or (request := self.skips.get(place_of(record))) is None:
             return False
         return not record.is_replay or self.applies_to_replay(request)
 
     def applies_to_replay(self, request: SkipRequest) -> bool:
-        """Return False if the reader has a replay of the record that was requested after the skip."""
+        """Return whether a skip applies. It doesn't if the record's replay was requested after it."""
         replay = self.replays.get(request.place)
         return replay is None or replay.id in request.replays or not replay.is_open

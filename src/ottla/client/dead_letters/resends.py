@@ -1,4 +1,4 @@
-"""Reads the records that an operator sends again to one reader."""
+"""Reads the records that an operator has asked to resend to one reader."""
 
 from typing import Final
 
@@ -11,13 +11,13 @@ from ottla.client.dead_letters.reader_entries import RESEND_WINDOW, ReaderEntrie
 from ottla.protocol.errors import ApiError
 
 _WAIT_MS: Final = 500
-"""A new leader may need a moment until its high watermark has reached the range."""
+"""A new leader's high watermark may take a moment to reach the requested range."""
 
 
 async def next_records(
     cluster: Cluster, resend: Resend, entries: ReaderEntries
 ) -> list[RawRecord] | ReplayObstacle:
-    """Return the next records without a receipt, or none if the request is complete. Raises KafkaError."""
+    """Return the next records without a receipt, or [] if the request is complete. Raises KafkaError."""
     position, finished = entries.progress(resend)
     try:
         topic = await find_topic(cluster, resend.partition.topic)
@@ -39,7 +39,7 @@ async def next_records(
 
 
 def reference_to(record: RawRecord, resend: Resend) -> DeadLetter:
-    """Return a dead letter without content, so that readers handle the record like any other replay."""
+    """Return an empty stand-in dead letter, so that readers can treat the record like any other replay."""
     headers = letter_headers(
         None,
         CONNECT,

@@ -1,4 +1,4 @@
-"""Keeps the stored skips of a reader up to date, and removes those that have served their purpose."""
+"""Tracks a reader's stored skip requests, and removes those that have served their purpose."""
 
 from contextlib import suppress
 from sys import maxsize
@@ -17,9 +17,10 @@ from ottla.protocol.ids import TopicPartition
 
 
 class Skips:
-    """The skips in one state topic.
+    """A reader's skip requests in one state topic.
 
-    A skip lasts until the group has committed its record. Before that, a restart reads the record again.
+    A skip must last until the group has committed its record, because until then a restart would read the
+    record again.
     """
 
     def __init__(self, cluster: Cluster, states: StateTopic, reader: str, requests: OperatorRequests) -> None:
@@ -30,18 +31,20 @@ class Skips:
         self.known: dict[Place, SkipRequest] = {}
 
     def update(self) -> None:
-        """Pass the skips to the reader's `OperatorRequests`, after the state topic was read."""
+        """Copy the skips to the reader's `OperatorRequests`. Call this after reading the state topic."""
         for place in self.known:
             self._requests.skips.pop(place, None)
+
         stored = self._states.entries.skips(self._reader)
         self.known = {request.place: request for request in stored if request.offset != NO_OFFSET}
         self._requests.skips |= self.known
 
     async def remove_finished(self) -> None:
-        """Remove the skips of committed records that have no open replay. Raises KafkaError."""
+        """Remove the skips whose records are committed and have no open replay. Raises KafkaError."""
         states = self._states
         committed = await self._committed_offsets()
         reports = states.entries.of(WaitReport)
+
         finished: list[Entry] = []
         for request in states.entries.skips(self._reader):
             report = reports.get(request.key)
@@ -49,19 +52,21 @@ class Skips:
             has_replay = any(states.is_requested(id_, request.offset) for id_ in request.replays)
             if 0 <= request.offset < committed.get(request.partition, 0) and not (is_waiting or has_replay):
                 finished += [request] if report is None else [request, report]
+
         if finished:
             await states.write(map(states.removal, finished))
 
     async def _committed_offsets(self) -> dict[TopicPartition, int]:
         group = group_of(self._reader)
-        with suppress(ApiError):  # without Describe on the group, a skip lasts until an operator cancels it
+        with suppress(ApiError):  # without Describe on the group, skips last until they are cancelled
             if self._reader == reader_name("share-group", group):
                 starts = await self._cluster.call(fetch_share_offsets(group))
-                return {  # the stored start offset can stay behind until further records are acknowledged
+                return {  # the stored start offset can trail until more records are acknowledged
                     partition: maxsize if start.lag == 0 else start.start_offset
                     for partition, start in starts.items()
                     if start
                 }
+
             offsets = await self._cluster.call(fetch_offsets(group))
             return {partition: committed.offset for partition, committed in offsets.items()}
         return {}

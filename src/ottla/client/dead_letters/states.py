@@ -1,11 +1,12 @@
-"""The state topic of a dead-letter topic, which says what has become of each dead letter.
+"""The state topic, which tracks what has happened to each record in a dead-letter topic.
 
     open -> requested -> started -> replayed
       ^                     |
       +------ refused ------+            Any dead letter that is not replayed can become discarded.
 
 Operators write `requested` and `discarded`, and the reader that failed writes the other states. The topic is
-compacted, has one partition, and holds no content of records. It also has the `reader_entries`.
+compacted, has a single partition, and never contains record content. It also stores the entries that are
+defined in `reader_entries`.
 """
 
 from collections.abc import Iterable
@@ -37,7 +38,7 @@ _CLASSES: Final[dict[str, type]] = {kind: class_ for class_, kind in KINDS.items
 
 
 class State(StrEnum):
-    """What has become of a dead letter."""
+    """The stage that a dead letter has reached in its life cycle."""
 
     OPEN = "open"
     REQUESTED = "requested"
@@ -48,14 +49,15 @@ class State(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class DeadLetterStatus:
-    """The value of a record in the state topic."""
+    """A dead letter's status, stored as a record value in the state topic."""
 
     state: State
     reader: str = ""
     origin: TopicPartition = TopicPartition("", -1)  # noqa: RUF009  it is immutable
-    """With `reader`, this selects the process that gets a requested replay."""
+    """The record's source partition. Together with `reader`, it determines which process handles a requested
+    replay."""
     obstacle: ReplayObstacle | None = None
-    """Why the reader has refused a replay."""
+    """Why the reader rejected the replay, if it did."""
 
     @property
     def is_waiting(self) -> bool:
@@ -69,14 +71,15 @@ class DeadLetterStatus:
 @dataclass(slots=True)
 class _Key:
     topic_id: str
-    """The id of the dead-letter topic, because offsets repeat if the topic is created again."""
+    """The dead-letter topic's id, which is needed because offsets are reused if the topic is recreated."""
     letter: LetterId
     is_closed: bool
-    """Closing has a key of its own, so that a late request can't reopen a dead letter after compaction."""
+    """Closed states use a separate key, so that a late request can't reopen a dead letter after
+    compaction."""
 
 
 class StateRecord(NamedTuple):
-    """A record for a state topic."""
+    """An encoded record, ready to be written to a state topic."""
 
     topic: str
     key: bytes
@@ -87,7 +90,7 @@ class StateRecord(NamedTuple):
 
 
 class StateTopic:
-    """The states of the dead letters in one topic, as far as they are read. Methods raise KafkaError."""
+    """A local view of one dead-letter topic's state topic. Its methods may raise KafkaError."""
 
     def __init__(self, cluster: Cluster, dead_letter_topic: str) -> None:
         self._cluster = cluster
@@ -97,12 +100,12 @@ class StateTopic:
 
     def _reset(self, letters_id: bytes, own_id: bytes) -> None:
         self.letters_id = letters_id
-        """The id of the dead-letter topic. Empty if that topic does not exist."""
+        """The dead-letter topic's id, or empty if that topic doesn't exist."""
         self._own_id = own_id
         self._offset = 0
         self.closed = IdSet()
         self.unclosed: dict[LetterId, DeadLetterStatus] = {}
-        """The dead letters whose replay is requested, started or refused."""
+        """The dead letters whose replay has been requested, started or rejected."""
         self.entries = ReaderEntries()
 
     @property
@@ -118,47 +121,50 @@ class StateTopic:
         )
 
     async def read_to_end(self, *, awaits_transactions: bool = False) -> None:
-        """Apply the new records, up to the last stable offset or else up to the high watermark."""
+        """Apply new records up to the last stable offset (with `awaits_transactions`, the high watermark)."""
         letters = await find_topic(self._cluster, self.dead_letter_topic)
         own = await find_topic(self._cluster, self.topic)
         ids = (letters.id if letters else b"", own.id if own else b"")
         if ids != (self.letters_id, self._own_id):
             self._reset(*ids)
+
         await self.read_records(awaits_transactions=awaits_transactions)
 
     async def read_records(self, *, awaits_transactions: bool = False) -> None:
-        """Like `read_to_end`, but assume that no topic was deleted. Several tasks may read at a time."""
+        """Like `read_to_end`, but don't check for deleted topics. Safe to call concurrently."""
         end = None
         own_id = self._own_id
         while own_id and (end is None or self._offset < end):
             start = self._offset
             fetched = await self._fetch(self._cluster, 0 if end is None else _TRANSACTION_WAIT_MS)
-            if own_id != self._own_id or start > self._offset:  # another task has begun anew
+            if own_id != self._own_id or start > self._offset:  # another task has reset the view
                 return
+
             applied_end = self._offset if start < self._offset else 0
             for record in fetched.records:
-                with suppress(InvalidData):  # another program has written the record
+                with suppress(InvalidData):  # ignore records that other programs wrote
                     if record.offset >= applied_end:
                         self._apply(record)
             self._offset = max(fetched.next_offset, applied_end)
+
             latest = fetched.high_watermark if awaits_transactions else fetched.last_stable_offset
             end = latest if end is None else min(end, latest)
 
     async def wait_for_change(self, cluster: Cluster, timeout_ms: int) -> None:
-        """Wait for a new record. This blocks a connection, so `cluster` must be another one."""
+        """Wait for a new record. This ties up a connection, so pass a dedicated `cluster`."""
         await self._fetch(cluster, timeout_ms)
 
     async def _fetch(self, cluster: Cluster, wait_ms: int) -> Fetched:
         return await fetch(cluster, TopicPartition(self.topic, 0), self._offset, wait_ms)
 
     def is_requested(self, replay_id: str, offset: int) -> bool:
-        """Return whether a `Replay` is open. `offset` is that of its original record."""
+        """Return whether a `Replay` is still open. `offset` is the original record's offset."""
         if (letter := LetterId.parse(replay_id)) is None:
             return self.entries.is_resending(replay_id, offset)
         return letter in self.unclosed and self.unclosed[letter].is_waiting
 
     async def write(self, records: Iterable[StateRecord]) -> None:
-        """Write records durably, and create the state topic if it did not exist at the last read."""
+        """Write records durably, first creating the state topic if the last read found it missing."""
         if not self.exists:
             await self.create()
         await write_states(self._cluster, self.topic, records)
@@ -176,6 +182,7 @@ class StateTopic:
         key = _serde(_Key).deserialize(record.key)
         if key.topic_id != self.letters_id.hex():
             return
+
         status = None if record.value is None else _serde(DeadLetterStatus).deserialize(record.value)
         self.unclosed.pop(key.letter, None)
         if status is None:
@@ -186,13 +193,13 @@ class StateTopic:
             self.unclosed[key.letter] = status
 
     def record(self, letter: LetterId, status: DeadLetterStatus) -> StateRecord:
-        """Return the record that sets the status of a dead letter."""
+        """Return the record that sets a dead letter's status."""
         return StateRecord(
             self.topic, self._key(letter, status.is_closed), _serde(DeadLetterStatus).serialize(status)
         )
 
     def tombstones(self, letter: LetterId) -> list[StateRecord]:
-        """Return the records that remove the status of a dead letter that no longer exists."""
+        """Return the tombstones that clear the status of a dead letter that no longer exists."""
         return [StateRecord(self.topic, self._key(letter, is_closed), None) for is_closed in (False, True)]
 
     def entry(self, entry: Entry) -> StateRecord:
@@ -201,7 +208,7 @@ class StateTopic:
         return self.removal(entry)._replace(value=_serde(class_).serialize(entry))
 
     def removal(self, entry: Entry) -> StateRecord:
-        """Return the tombstone of an entry."""
+        """Return the tombstone that deletes an entry."""
         return StateRecord(self.topic, f"{KINDS[type(entry)]} {entry.key}".encode(), None)
 
     def _key(self, letter: LetterId, is_closed: bool) -> bytes:
@@ -212,15 +219,16 @@ async def write_states(cluster: Cluster, topic: str, records: Iterable[StateReco
     """Write records to a state topic durably. Raises KafkaError."""
     producer = Producer(**_connection_settings(cluster))
     cluster_of(producer).never_created = {topic}
+
     try:
         await producer.start()
         for _, key, value in records:
             await producer.enqueue(topic, value, key=key, partition=0)
         await producer.flush()
-    except EarlierRecordFailed as error:  # callers need the class of the cause, such as AuthorizationFailed
+    except EarlierRecordFailed as error:  # callers need the underlying type, such as AuthorizationFailed
         raise ApiError(error.code, error.message) from error
     finally:
-        with suppress(KafkaError):  # a failed call neither waits for its records, nor raises their loss
+        with suppress(KafkaError):  # after a failure, don't wait for the remaining records or report them
             await producer.close(timeout_ms=0)
 
 
@@ -232,5 +240,5 @@ def _connection_settings(cluster: Cluster) -> dict[str, Any]:
 
 @cache
 def _serde(class_: type) -> Json[Any]:
-    """Return a serde that is created on first use, so that importing the client does not import msgspec."""
+    """Return a cached serde, created lazily so that importing the client doesn't import msgspec."""
     return Json(class_)

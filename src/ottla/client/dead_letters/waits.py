@@ -1,4 +1,4 @@
-"""Publishes where a reader waits."""
+"""Publishes the records that a reader is blocked on."""
 
 from collections.abc import Callable, Sequence
 from typing import Final
@@ -13,7 +13,7 @@ _RENEWAL_MS: Final = REPORT_LIFETIME_MS // 4
 
 
 class WaitReporter:
-    """The reports of one process. While no record waits, it sends no requests."""
+    """Publishes one process's wait reports. It doesn't contact the cluster unless a record is waiting."""
 
     def __init__(self, states: StateTopic, reader: str, skip: Callable[[TopicPartition, int], None]) -> None:
         self._states = states
@@ -22,19 +22,23 @@ class WaitReporter:
         self._published: dict[str, WaitReport] = {}
 
     async def update(self, waiting: Sequence[WaitingRecord]) -> None:
-        """Publish what has changed, and deliver the skips that are bound to a report. Raises KafkaError."""
+        """Publish any changed reports, and deliver the skips that refer to a report. Raises KafkaError."""
         if not (waiting or self._published):
             return
+
         states = self._states
         await states.read_to_end()
         now_ms = wall_ms()
         reports = (WaitReport(self._reader, record, now_ms) for record in waiting)
         current = {report.key: report for report in reports}
+
         for key, report in current.items():
-            # Such a position has no record, so a skip is for the wait that the operator saw.
+            # A position without an offset doesn't identify a record, so the skip only applies to the
+            # particular wait that the operator saw.
             request = states.entries.of(SkipRequest).get(key) if report.record.offset == NO_OFFSET else None
             if request and report.record.since_ms <= request.at_ms:
                 self._skip(report.record.partition, report.record.offset)
+
         changes = [states.entry(report) for report in current.values() if self._has_changed(report)]
         changes += self._withdrawals(current, now_ms)
         self._published |= current  # a write that fails may still take effect
@@ -43,20 +47,21 @@ class WaitReporter:
         self._published = current
 
     def _has_changed(self, report: WaitReport) -> bool:
-        known = self._states.entries.of(WaitReport).get(report.key)
-        if known is None or report.at_ms - known.at_ms >= _RENEWAL_MS:
+        stored = self._states.entries.of(WaitReport).get(report.key)
+        if stored is None or report.at_ms - stored.at_ms >= _RENEWAL_MS:
             return True
-        # The start of a wait is computed from two clocks, so it varies a little.
-        return known.record != report.record._replace(since_ms=known.record.since_ms)
+        # Ignore `since_ms`, which is computed from two clocks and so jitters slightly.
+        return stored.record != report.record._replace(since_ms=stored.record.since_ms)
 
     def _withdrawals(self, current: dict[str, WaitReport], now_ms: int) -> list[StateRecord]:
-        """Remove the reports that have ended, and the reports that stopped processes have left behind."""
+        """Return tombstones for finished reports, and for reports that stopped processes left behind."""
         stored = self._states.entries.of(WaitReport)
         expired = {
             key: report
             for key, report in stored.items()
             if report.reader == self._reader and report.has_expired(now_ms)
         }
+
         ended = {key: report for key, report in (expired | self._published).items() if key not in current}
         skips = [skip for skip in self._states.entries.skips(self._reader) if skip.offset == NO_OFFSET]
         entries: list[Entry] = [

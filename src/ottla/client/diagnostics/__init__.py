@@ -1,1 +1,1 @@
-"""Explains why a client can't connect, and reports its metrics to the brokers."""
+"""Client diagnostics: connection troubleshooting, the status endpoint, and telemetry for the brokers."""

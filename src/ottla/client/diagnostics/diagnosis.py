@@ -19,7 +19,7 @@ from ottla.protocol.authorization import Operation
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
-_WITHIN_MS = 5_000
+_STEP_TIMEOUT_MS = 5_000
 _FAILURES: Final = (ApiError, CallTimedOut, UnsupportedVersion)
 _ADVERTISED = (
     "Clients connect to the advertised address, whichever address they start with. Set "
@@ -30,7 +30,7 @@ _NO_METADATA = "It is probably a controller. Clients connect to brokers."
 
 
 class StepResult(NamedTuple):
-    """The result of a step. `what` is the finding, and `advice` what to do if the step failed."""
+    """The result of one step: `what` is the finding, and `advice` is what to do if the step failed."""
 
     succeeded: bool
     what: str
@@ -51,9 +51,9 @@ class ConnectionCheck(NamedTuple):
 async def check_connection(addresses: Sequence[tuple[str, int]], settings: ClientSettings) -> ConnectionCheck:
     """Check the connection to the first bootstrap address that works, and then to each broker.
 
-    A client needs only one bootstrap address, so their failures are reported only if none works.
+    A client needs only one working bootstrap address, so failed addresses are reported only if they all fail.
     """
-    settings = _impatient(settings)
+    settings = _with_short_timeout(settings)
     failed: list[StepResult] = []
     for host, port in addresses:
         steps = await _check_address(host, port, settings)
@@ -62,21 +62,22 @@ async def check_connection(addresses: Sequence[tuple[str, int]], settings: Clien
         elif (view := await _fetch_metadata(host, port, settings)) is None:
             failed += [*steps, StepResult(False, "it does not respond to metadata requests", _NO_METADATA)]
         else:
-            found = f"it belongs to cluster {view.cluster_id} with {len(view.nodes)} broker(s)"
+            finding = f"it belongs to cluster {view.cluster_id} with {len(view.nodes)} broker(s)"
             brokers = await _check_brokers(view, settings)
             is_reachable = not brokers or any(broker.succeeded for broker in brokers)
-            return ConnectionCheck([*steps, StepResult(True, found), *brokers], is_reachable)
+            return ConnectionCheck([*steps, StepResult(True, finding), *brokers], is_reachable)
+
     return ConnectionCheck(failed, is_reachable=False)
 
 
-def _impatient(settings: ClientSettings) -> ClientSettings:
-    """Return the client's settings with the short timeout of a step."""
-    within_ms = min(_WITHIN_MS, settings.socket_connection_setup_timeout_ms)
+def _with_short_timeout(settings: ClientSettings) -> ClientSettings:
+    """Return a copy of the client's settings with a short timeout for each step."""
+    within_ms = min(_STEP_TIMEOUT_MS, settings.socket_connection_setup_timeout_ms)
     return replace(settings, client_id="connection-check", default_api_timeout_ms=within_ms)
 
 
-def _within_s(settings: ClientSettings) -> float:
-    """Return how long a step may take."""
+def _timeout_s(settings: ClientSettings) -> float:
+    """Return the timeout for one step, in seconds."""
     return settings.default_api_timeout_ms / 1000
 
 
@@ -89,9 +90,11 @@ async def check_topic(cluster: Cluster, topic: str) -> StepResult:
         permitted = await cluster.call(topic_permissions(topic))
     except _FAILURES as error:
         return StepResult(False, f"topic {topic} can't be used: {error}")
+
     missing = [operation for operation in (Operation.READ, Operation.WRITE) if operation not in permitted]
     if not missing:
         return StepResult(True, f"this client is allowed to read and write topic {topic}")
+
     advice = permission_advice(cluster, missing, "--topic", topic)
     if len(missing) == 1:
         may, may_not = ("write", "read") if missing == [Operation.READ] else ("read", "write")
@@ -102,7 +105,7 @@ async def check_topic(cluster: Cluster, topic: str) -> StepResult:
 
 
 async def check_group(cluster: Cluster, group: str) -> StepResult:
-    """Check that the client may consume with a group."""
+    """Check that the client may consume as a member of a group."""
     try:
         await cluster.call(check_group_permission(group))
     except _FAILURES as error:
@@ -124,29 +127,36 @@ def permission_advice(cluster: Cluster, missing: Sequence[Operation], *resource:
 
 
 async def explain(settings: ClientSettings) -> str:
-    """Return why a client with these settings can't use its cluster, and what to do."""
-    found = []
+    """Explain why a client with these settings can't use its cluster, and how to fix that."""
+    explanations = []
     for host, port in settings.addresses:
         check = await check_connection([(host, port)], settings)
         steps = (
-            [await _check_controller(host, port, _impatient(settings))] if check.succeeded else check.steps
+            [await _check_controller(host, port, _with_short_timeout(settings))]
+            if check.succeeded
+            else check.steps
         )
+
         failures = [step for step in steps if not step.succeeded]
         if not failures:
             return f"{host}:{port} is reachable now. Try again."
-        found.append(f"{host}:{port}: {failures[0].what}. {with_runnable_commands(failures[0].advice)}")
-    return " ".join(found)
+        explanations.append(
+            f"{host}:{port}: {failures[0].what}. {with_runnable_commands(failures[0].advice)}"
+        )
+    return " ".join(explanations)
 
 
 async def _check_brokers(view: ClusterView, settings: ClientSettings) -> list[StepResult]:
     """Check the connection to each broker's advertised address.
 
-    The metadata lists a dead broker until its session ends. If no address works, not even that of the broker
-    that sent the metadata, the addresses are wrong. Otherwise, a broker is more likely down.
+    The metadata keeps listing a dead broker until its session expires. If no address works, not even the
+    address of the broker that sent the metadata, then the advertised addresses must be wrong. Otherwise, it
+    is more likely that a broker is down.
     """
     nodes = sorted(view.nodes.values(), key=lambda node: node.id)
     checks = await asyncio.gather(*(_check_address(node.host, node.port, settings) for node in nodes))
     advice = _DOWN if any(steps[-1].succeeded for steps in checks) else _ADVERTISED
+
     results = []
     for (broker, host, port, _), (*_, last) in zip(nodes, checks, strict=True):
         location = f"broker {broker} is at {host}:{port}"
@@ -172,17 +182,18 @@ async def _check_controller(host: str, port: int, settings: ClientSettings) -> S
             )
         return StepResult(
             False,
-            f"no active controller responded within {_within_s(settings):g} s: topics can't be created, and "
+            f"no active controller responded within {_timeout_s(settings):g} s: topics can't be created, and "
             "failed partition leaders can't be replaced",
             f"More than half of the controllers must be running. To check them: ottla status {host}:{port}",
         )
     finally:
         await cluster.close()
+
     return StepResult(True, f"controller {quorum.leader_id} is active")
 
 
 async def _check_address(host: str, port: int, settings: ClientSettings) -> list[StepResult]:
-    """Check an address step by step, up to the first failure."""
+    """Check an address step by step, stopping at the first failure."""
     try:
         addresses = sorted(set(await resolve(host)))
     except (OSError, ValueError):
@@ -194,11 +205,12 @@ async def _check_address(host: str, port: int, settings: ClientSettings) -> list
             )
         ]
     steps = [StepResult(True, f"{host} resolves to {', '.join(addresses)}")]
+
     try:
-        async with asyncio.timeout(_within_s(settings)):
+        async with asyncio.timeout(_timeout_s(settings)):
             _, writer = await asyncio.open_connection(host, port)
     except TimeoutError:
-        finding = f"port {port} does not respond within {_within_s(settings):g} s"
+        finding = f"port {port} does not respond within {_timeout_s(settings):g} s"
         return [
             *steps,
             StepResult(
@@ -209,9 +221,11 @@ async def _check_address(host: str, port: int, settings: ClientSettings) -> list
         return [*steps, StepResult(False, f"port {port} refuses connections", LISTENERS)]
     writer.close()
     steps.append(StepResult(True, f"port {port} accepts connections"))
-    problem = await find_problem(host, port, settings, _within_s(settings))
+
+    problem = await find_problem(host, port, settings, _timeout_s(settings))
     if problem is not None:
         return [*steps, StepResult(False, *problem)]
+
     user = user_of(settings)
     steps.append(StepResult(True, "it uses the Kafka protocol"))
     return steps if user is None else [*steps, StepResult(True, f"it accepts the client as User:{user}")]

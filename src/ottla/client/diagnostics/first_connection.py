@@ -1,4 +1,4 @@
-"""Connects a new client, or finds out why that is impossible."""
+"""Makes a new client's first connection, or explains why it can't be made."""
 
 import asyncio
 
@@ -27,8 +27,9 @@ async def connect(cluster: Cluster) -> None:
         await cluster.disconnect()
         if not isinstance(error, TimeoutError | UnsupportedVersion):
             raise
+
         from ottla.client.diagnostics.diagnosis import (
-            explain,  # few programs need it, and it has many imports
+            explain,  # imported lazily: it is rarely needed and slow to import
         )
 
         reason = await explain(cluster.settings)
@@ -45,6 +46,6 @@ async def _is_connected(cluster: Cluster) -> bool:
     try:
         view = await cluster.refresh([])
         await cluster.open_first(view.nodes.values())
-    except (CallTimedOut, Disconnected):  # `default_api_timeout_ms` may be shorter than the time to connect
+    except (CallTimedOut, Disconnected):  # `default_api_timeout_ms` may expire before the setup timeout
         return False
     return True

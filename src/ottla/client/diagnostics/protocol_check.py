@@ -1,4 +1,4 @@
-"""Finds out why a client can't use a listener: encryption, certificates, or authentication."""
+"""Diagnoses why a client can't use a listener: encryption, certificates or authentication."""
 
 import asyncio
 import ssl
@@ -28,18 +28,18 @@ _ADVICE: Final = {
     "invalid credentials": _INVALID_CREDENTIALS,
     "Invalid username or password": _INVALID_CREDENTIALS,
 }
-"""Advice by a substring of the error message. The first match wins."""
+"""Advice for the user, keyed by a substring of the error message. The first match wins."""
 
 
 class Finding(NamedTuple):
-    """What is wrong with a listener or with the client's settings, and what to do."""
+    """A problem with a listener or with the client's settings, and advice on how to fix it."""
 
     what: str
     advice: str
 
 
 async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s: float) -> Finding | None:
-    """Return why the client can't connect to a port that accepts connections, or None if it can."""
+    """Return why the client can't connect even though the port is open, or None if it can."""
     security = security_of(settings, current_ports().entropy)
     channel = Channel(host, port, "connection-check", security=security)
     try:
@@ -60,6 +60,7 @@ async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s
         return await _explain_disconnection(host, port, settings, timeout_s)
     finally:
         channel.abort()
+
     if not mechanisms:
         return None
     protocol = "SASL_SSL" if security.tls is not None else "SASL_PLAINTEXT"
@@ -70,7 +71,7 @@ async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s
 
 
 async def _required_mechanisms(channel: Channel, timeout_s: float) -> list[str]:
-    """Return the SASL mechanisms of the listener. Empty if it requires no authentication."""
+    """Return the listener's SASL mechanisms, or [] if it doesn't require authentication."""
     response = await channel.request(SaslHandshakeRequest(mechanism=""), timeout_s=timeout_s)
     mechanisms: list[str] = response.mechanisms
     return mechanisms
@@ -81,30 +82,34 @@ async def _explain_disconnection(host: str, port: int, settings: ClientSettings,
         await _accepts_tls(host, port, version, timeout_s)
         for version in (ssl.TLSVersion.TLSv1_3, ssl.TLSVersion.TLSv1_2)
     ]
+
     if settings.security_protocol.endswith("SSL"):
         if accepts_any and not accepts_older:
-            # With TLS 1.3, a node that gets no client certificate just closes the connection.
+            # With TLS 1.3, a node just closes the connection if the client doesn't send a certificate.
             return Finding(
                 "it uses TLS, but requires a client certificate",
                 "Set ssl.keystore.location to a private key and a certificate that the node trusts.",
             )
         return Finding("it does not use TLS, or uses a version that this client doesn't support", LISTENERS)
+
     if accepts_any or accepts_older:
         return Finding("it uses TLS", "Set security.protocol=SSL (or SASL_SSL) for the client.")
     return Finding("it does not use the Kafka protocol", LISTENERS)
 
 
 async def _accepts_tls(host: str, port: int, version: ssl.TLSVersion, timeout_s: float) -> bool:
-    """Return whether the node completes a handshake with this version. Its certificate is not verified."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # loading authorities would block the event loop
+    """Return whether the node completes a handshake in this TLS version, ignoring its certificate."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # skip loading CAs, which would block the event loop
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
     context.minimum_version = context.maximum_version = version
+
     try:
         async with asyncio.timeout(timeout_s):
-            await resolve(host)  # a name that hangs must not reach the threads of the event loop
+            await resolve(host)  # so that a hung lookup can't tie up the event loop's executor
             _, writer = await asyncio.open_connection(host, port, ssl=context)
     except (OSError, TimeoutError):
         return False
-    writer.transport.abort()  # `close` would wait for the node, perhaps longer than the event loop runs
+
+    writer.transport.abort()  # `close` would wait for the node, possibly outliving the event loop
     return True

@@ -1,4 +1,4 @@
-"""Serves `/ready`, `/health` and `/metrics` of consumers at their `application_server`."""
+"""Serves a consumer's `/ready`, `/health` and `/metrics` endpoints at its `application_server`."""
 
 import asyncio
 import logging
@@ -18,17 +18,17 @@ from ottla.net.probes.connections import HEAD_BYTES_MAX, ProbeConnections
 from ottla.net.probes.http import Response, text_response
 
 GroupMetrics = tuple[str | None, Mapping[MetricName, float]]
-"""The `group_id` of a consumer, and its metrics."""
+"""A consumer's `group_id`, paired with its metrics."""
 _log = logging.getLogger("ottla.client")
 
 
 class StatusPort:
-    """The port of one consumer, or of all consumers of a supervisor."""
+    """The HTTP status endpoint for one consumer, or for all of a supervisor's consumers."""
 
     def __init__(
         self, address: str | None, health: Callable[[], Health], metrics: Callable[[], Iterable[GroupMetrics]]
     ) -> None:
-        """Without an address, the port does nothing. Raises ValueError."""
+        """Create an endpoint, disabled if `address` is None. Raises ValueError if it is invalid."""
         self._address = (
             None if address is None else read_address("application_server", address, "localhost:8080")
         )
@@ -39,7 +39,7 @@ class StatusPort:
 
     @asynccontextmanager
     async def starting(self) -> AsyncIterator[None]:
-        """Listen from the start of the block on, unless the block fails. Raises OSError."""
+        """Start listening when the block is entered, and stop again if it fails. Raises OSError."""
         try:
             if self._address is not None:
                 await self._listen(*self._address)
@@ -74,22 +74,25 @@ class StatusPort:
         return _probe_response(health, is_good=health.is_alive)
 
     async def _get_metrics(self) -> Response:
-        text = "".join(lines([*_families(list(self._metrics())), *process_families()]))
+        text = "".join(lines([*_metric_families(list(self._metrics())), *process_families()]))
         return Response(HTTPStatus.OK, [text.encode()], CONTENT_TYPE)
 
 
 def _probe_response(health: Health, *, is_good: bool) -> Response:
     status = HTTPStatus.OK if is_good else HTTPStatus.SERVICE_UNAVAILABLE
-    return text_response(status, health.status)  # the reason can name a topic
+    return text_response(status, health.status)  # omit the reason, which could reveal a topic name
 
 
-def _families(consumers: list[GroupMetrics]) -> Iterator[Family]:
+def _metric_families(consumers: list[GroupMetrics]) -> Iterator[Family]:
     samples = defaultdict[tuple[str, str], list[tuple[Labels, float]]](list)
     for index, (group_id, values) in enumerate(consumers):
-        own = {"group_id": group_id, "consumer": str(index) if len(consumers) > 1 else None}
+        consumer_labels = {"group_id": group_id, "consumer": str(index) if len(consumers) > 1 else None}
         for (name, group, _, node), value in values.items():
-            labels = {key: text for key, text in (own | {"node_id": node}).items() if text is not None}
+            labels = {
+                key: text for key, text in (consumer_labels | {"node_id": node}).items() if text is not None
+            }
             samples[group, name].append((labels, value))
-    for (group, name), found in sorted(samples.items()):
+
+    for (group, name), family_samples in sorted(samples.items()):
         family = counter if name.endswith("-total") else gauge
-        yield family(f"kafka_{group}_{name}".replace("-", "_"), f"{name} of {group}.", found)
+        yield family(f"kafka_{group}_{name}".replace("-", "_"), f"{name} of {group}.", family_samples)

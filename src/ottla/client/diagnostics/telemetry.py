@@ -1,4 +1,4 @@
-"""Sends the metrics of a client to its brokers, if they ask for them (KIP-714)."""
+"""Pushes a client's metrics to the brokers, if they subscribe to them (KIP-714)."""
 
 import asyncio
 import logging
@@ -23,17 +23,17 @@ from ottla.protocol.wire.primitives import ZERO_UUID, UnsupportedVersion
 
 _DEFAULT_INTERVAL_MS = 300_000
 _INTERVAL_MIN_MS = 100
-"""The minimum of Kafka's `interval.ms`. It also applies if a faulty broker asks for a shorter interval."""
+"""The minimum that Kafka allows for `interval.ms`. We enforce it even if a faulty broker asks for less."""
 _LAST_PUSH_S = 1
 _SUBSCRIBE_AGAIN = frozenset({ErrorCode.UNKNOWN_SUBSCRIPTION_ID, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE})
 _SEND_LATER = frozenset({ErrorCode.TELEMETRY_TOO_LARGE, ErrorCode.THROTTLING_QUOTA_EXCEEDED})
 _LABELS = ("client_rack", "group_id", "group_instance_id", "transactional_id")
-"""Settings that are sent with the metrics."""
+"""The settings that are sent as labels with the metrics."""
 _log = logging.getLogger("ottla.client")
 
 
 class Telemetry:
-    """Gets the brokers' subscription, and regularly sends them the metrics that it names."""
+    """Fetches the brokers' subscription, and periodically pushes the metrics that it asks for."""
 
     def __init__(
         self,
@@ -42,9 +42,9 @@ class Telemetry:
         member_id: Callable[[], str | None] = lambda: None,
         metrics: Collector | None = None,
     ) -> None:
-        """`kind` is the prefix of the metric names, such as "producer".
+        """Create a reporter whose metric names are prefixed with `kind`, such as "producer".
 
-        If `metrics` is given, it is sent instead of the metrics of `cluster`.
+        If `metrics` is given, it is reported instead of the metrics that `cluster` collects.
         """
         self._cluster = cluster
         self._prefix = f"org.apache.kafka.{kind}"
@@ -53,7 +53,7 @@ class Telemetry:
         self._ports = current_ports()
         self._client_id = ZERO_UUID
         self._subscription: GetTelemetrySubscriptionsResponse | None = None
-        """The current subscription. None if it must be requested first."""
+        """The current subscription, or None if it has yet to be requested."""
         self._started_ns = self._pushed_ns = 0
         self._task: asyncio.Task[None] | None = None
 
@@ -63,11 +63,12 @@ class Telemetry:
             self._task = asyncio.create_task(self._run())
 
     async def close(self) -> None:
-        """Send the last metrics, if that is possible within a second."""
+        """Stop reporting, and spend at most a second on pushing the final metrics."""
         if self._task is None:
             return
         self._task.cancel()
         await asyncio.wait((self._task,))
+
         subscription = self._subscription
         self._subscription = None
         if subscription is not None:
@@ -76,7 +77,7 @@ class Telemetry:
                     await self._push(subscription, is_last=True)
 
     async def _run(self) -> None:
-        """Send metrics until cancelled, or until a broker refuses them with a final error."""
+        """Push metrics until cancelled, or until a broker responds with a fatal error."""
         pause_ms: float | None = 0
         while pause_ms is not None:
             await asyncio.sleep(pause_ms / 1000)
@@ -97,20 +98,22 @@ class Telemetry:
         if response.error_code:
             pause_ms = self._after_error(response.error_code, _DEFAULT_INTERVAL_MS)
             return None if pause_ms is None else _DEFAULT_INTERVAL_MS
+
         self._client_id = response.client_instance_id
         interval_ms = _interval_ms(response)
         if not response.requested_metrics:
             return interval_ms
+
         _log.info("Client telemetry registered with client instance id: %s", uuid_text(self._client_id))
         self._subscription = response
-        # Clients that start together must not send their metrics together.
+        # Add jitter, so that clients that start together don't all push at the same time.
         return interval_ms * (0.5 + self._ports.entropy.below(1_000) / 1_000)
 
     async def _push(
         self, subscription: GetTelemetrySubscriptionsResponse, *, is_last: bool = False
     ) -> float | None:
         """Send the metrics. Returns the time until the next request in ms, or None to stop."""
-        codec = _codec(subscription)
+        codec = _choose_codec(subscription)
         request = PushTelemetryRequest(
             client_instance_id=self._client_id,
             subscription_id=subscription.subscription_id,
@@ -118,11 +121,12 @@ class Telemetry:
             compression_type=codec,
             metrics=bytes(compress(codec, self._collect(subscription))),
         )
+
         response = await self._cluster.request(ANYONE, request)
         return self._after_error(response.error_code, _interval_ms(subscription))
 
     def _collect(self, subscription: GetTelemetrySubscriptionsResponse) -> bytes:
-        """Return the subscribed metrics since the last push, encoded."""
+        """Collect and encode the subscribed metrics for the period since the last push."""
         deltas = subscription.delta_temporality
         wanted = tuple(subscription.requested_metrics)
 
@@ -144,7 +148,7 @@ class Telemetry:
         return {name: value for name, value in labels.items() if value}
 
     def _after_error(self, code: int, interval_ms: int) -> float | None:
-        """Return the time until the next request in ms, or None if there must be none."""
+        """Return the delay before the next request in ms, or None if we must stop sending."""
         if code == ErrorCode.NONE or code in _SEND_LATER:
             return interval_ms
         self._subscription = None
@@ -159,7 +163,9 @@ def _interval_ms(subscription: GetTelemetrySubscriptionsResponse) -> int:
     return max(given_ms, _INTERVAL_MIN_MS) if given_ms > 0 else _DEFAULT_INTERVAL_MS
 
 
-def _codec(subscription: GetTelemetrySubscriptionsResponse) -> Codec:
-    """Return the first accepted compression that this client knows."""
-    known = [Codec(codec_id) for codec_id in subscription.accepted_compression_types if codec_id in [*Codec]]
-    return known[0] if known else Codec.NONE
+def _choose_codec(subscription: GetTelemetrySubscriptionsResponse) -> Codec:
+    """Return the first of the broker's accepted compression codecs that this client supports."""
+    supported = [
+        Codec(codec_id) for codec_id in subscription.accepted_compression_types if codec_id in [*Codec]
+    ]
+    return supported[0] if supported else Codec.NONE

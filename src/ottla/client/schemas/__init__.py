@@ -1,6 +1,10 @@
-"""Serdes whose schemas are kept in a schema registry, in Confluent's wire format.
+"""Serdes that keep their schemas in a schema registry, and use Confluent's wire format.
 
-They need the extra `ottla[schemas]`.
+Create a `SchemaRegistry`, pass it to an `Avro`, `Protobuf` or `JsonSchema` serde, and use that serde as a
+`Topic`'s key or value type. `OneOf` combines several serdes, for a topic that carries more than one record
+type. These classes need the `ottla[schemas]` extra.
+
+To read the code, start with `registered.RegisteredSerde`, the base class that the three formats share.
 """
 
 from ottla.client.schemas.json_schema import JsonSchema

@@ -19,10 +19,10 @@ _log = logging.getLogger("ottla.client")
 
 
 def registry_settings(properties: Mapping[str, str]) -> dict[str, str]:
-    """Return the properties without their optional prefix `schema.registry.`.
+    """Return the properties with the optional `schema.registry.` prefix removed.
 
-    TLS settings need the prefix. Plain `ssl.*` settings are for the brokers, whose private certificate
-    authority would reject a publicly trusted registry.
+    TLS settings must have the prefix. Unprefixed `ssl.*` settings are meant for the brokers, and trusting
+    only their private CA would reject a registry with a publicly trusted certificate.
     """
     plain = {key: text for key, text in properties.items() if not key.startswith((_PREFIX, "ssl."))}
     own = {key.removeprefix(_PREFIX): text for key, text in properties.items() if key.startswith(_PREFIX)}
@@ -35,16 +35,18 @@ def configured_client(
     """Return a client for the registry at `schema.registry.url`.
 
     Args:
-        login: Credentials that replace those in the properties.
+        login: Credentials to use instead of the ones in `properties`.
 
     Raises:
         ValueError: A setting is invalid.
     """
     settings = registry_settings(properties)
-    return RegistryClient(settings["url"], login or _login(settings), _tls(settings), timeout_s)
+    return RegistryClient(
+        settings["url"], login or _choose_login(settings), _tls_settings(settings), timeout_s
+    )
 
 
-def _tls(settings: Mapping[str, str]) -> TlsSettings:
+def _tls_settings(settings: Mapping[str, str]) -> TlsSettings:
     fields: dict[str, Any] = {field: settings[key] for key, field in CLIENT_KEYS.items() if key in settings}
     for key in ("enabled.protocols", "cipher.suites"):
         if names := settings.get(f"ssl.{key}"):
@@ -52,8 +54,8 @@ def _tls(settings: Mapping[str, str]) -> TlsSettings:
     return TlsSettings(**fields)
 
 
-def _login(settings: Mapping[str, str]) -> Login:
-    """Return the registry's own credentials, or else the Kafka login if the settings ask for it."""
+def _choose_login(settings: Mapping[str, str]) -> Login:
+    """Return the registry's own credentials, falling back to the Kafka login if configured to."""
     source = settings.get(_PASSWORD_SOURCE) or "URL"
     if source not in ("URL", "USER_INFO", _INHERIT_PASSWORD):
         raise ValueError(f"{_PASSWORD_SOURCE} must be URL, USER_INFO or {_INHERIT_PASSWORD}.")
@@ -64,7 +66,7 @@ def _login(settings: Mapping[str, str]) -> Login:
         return Login(name, password, token)
     urls = [parse_url(url).geturl() for url in settings["url"].split(",")]
     if token is not None or any(urlsplit(url).username is not None for url in urls):
-        return Login(token=token)  # the client takes the name and the password from the URL
+        return Login(token=token)  # the client reads the name and password from the URL
     if source == "USER_INFO":
         raise ValueError(f"basic.auth.user.info is missing. {_PASSWORD_SOURCE}=USER_INFO requires it.")
 
@@ -77,7 +79,7 @@ def _login(settings: Mapping[str, str]) -> Login:
 
 
 def _kafka_login(settings: Mapping[str, str]) -> Login:
-    """Return the SASL password or token. Each needs its own opt-in."""
+    """Return the Kafka SASL password or token. Each has to be opted into separately."""
     inherits_token = settings.get(TOKEN_SOURCE) == INHERIT_TOKEN
     mechanism = settings.get("sasl.mechanism", "OAUTHBEARER" if inherits_token else "PLAIN")
     if mechanism == "GSSAPI":
@@ -91,7 +93,9 @@ def _kafka_login(settings: Mapping[str, str]) -> Login:
     if mechanism == "OAUTHBEARER" and (token := settings.get("sasl.oauth.token")):
         return Login(token=token)
     try:
-        given = sasl_arguments({**settings, "sasl.mechanism": mechanism})
+        arguments = sasl_arguments({**settings, "sasl.mechanism": mechanism})
     except ConfigException as error:
         raise ValueError(f"{key}={value} needs a Kafka login: {error}") from None
-    return Login(given.get("sasl_username"), given.get("sasl_password"), given.get("sasl_oauth_token"))
+    return Login(
+        arguments.get("sasl_username"), arguments.get("sasl_password"), arguments.get("sasl_oauth_token")
+    )

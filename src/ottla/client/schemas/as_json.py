@@ -1,4 +1,4 @@
-"""Converts between the data of any registered schema and JSON, for tools that people use."""
+"""Converts data in any registered schema to and from JSON, for user-facing tools."""
 
 import json
 from collections.abc import Iterator
@@ -31,7 +31,7 @@ from ottla.schemas.avro.values import is_scalar_of
 
 
 def to_json(schema: ResolvedSchema, content: bytes) -> str:
-    """Return the data after a schema's id as one line of JSON. Raises ValueError."""
+    """Return the payload that follows the schema id as one line of JSON. Raises ValueError."""
     try:
         match schema.kind:
             case "AVRO":
@@ -39,30 +39,33 @@ def to_json(schema: ResolvedSchema, content: bytes) -> str:
             case "PROTOBUF":
                 message = read_message(schema, content)
                 tree = json_format.MessageToDict(message, descriptor_pool=message.DESCRIPTOR.file.pool)
-            case _:  # numbers keep their digits
+            case _:  # keep numbers exactly as they were written
                 return encode(json.loads(content, parse_float=Raw, parse_constant=Raw)).decode()
     except (json.JSONDecodeError, UnicodeError, json_format.Error, TypeError, RecursionError):
         raise InvalidData(f"it can't be read as {schema.kind}") from None
+
     return json.dumps(
         tree, separators=(",", ":"), ensure_ascii=False, default=lambda data: data.decode("latin-1")
     )
 
 
 def from_json(schema: ResolvedSchema, text: bytes, *, is_readable: bool = False) -> bytes:
-    """Encode JSON with a schema, without the id.
+    """Encode JSON according to a schema, without the schema id prefix.
 
-    Protobuf uses the file's first message. Raises ValueError.
+    For Protobuf, the file's first message type is used. Raises ValueError.
 
-    With `is_readable`, Avro's decimals are numbers, and its dates and times can be strings. Avro's own JSON
-    has bytes and integers for these.
+    With `is_readable`, Avro decimals are given as numbers, and dates and times may be strings. Avro's own
+    JSON encoding uses bytes and integers for these types.
     """
     try:
         if schema.kind == "AVRO":
             tree = json.loads(text, parse_float=Decimal if is_readable else float)
             return plain_avro(schema).encode(_avro_datum(tree, parsed(schema).model, "$", is_readable))
+
         if schema.kind == "JSON":
-            check_json(schema, json.loads(text, parse_constant=_refuse_constant))
+            check_json(schema, json.loads(text, parse_constant=_reject_constant))
             return text.strip()
+
         file = parsed(schema).model.descriptor
         message = json_format.ParseDict(
             json.loads(text), GetMessageClass(message_at(file, [0]))(), descriptor_pool=file.pool
@@ -81,13 +84,15 @@ def from_json(schema: ResolvedSchema, text: bytes, *, is_readable: bool = False)
 
 
 def read_message(schema: ResolvedSchema, content: bytes) -> Any:
-    """Return the Protobuf message after a schema's id. Raises ValueError."""
+    """Parse the Protobuf message that follows the schema id. Raises ValueError."""
     path, size = read_indexes(content)
     candidates = possible_messages(parsed(schema).model.descriptor, path)
+
     messages = []
     for descriptor in candidates:
         with suppress(DecodeError):
             messages.append(GetMessageClass(descriptor).FromString(content[size:]))
+
     if len(candidates) > 1:
         messages = [message for message in messages if not UnknownFieldSet(message)]
     if len(messages) > 1:
@@ -96,6 +101,7 @@ def read_message(schema: ResolvedSchema, content: bytes) -> Any:
             f"it could be {names}, because clients number the messages next to a map field differently. "
             "Declare these messages at the top level of their file"
         )
+
     if not messages:
         raise InvalidData(
             "it is not valid Protobuf for its schema" if candidates else "its message indexes are invalid"
@@ -104,7 +110,7 @@ def read_message(schema: ResolvedSchema, content: bytes) -> Any:
 
 
 def check_json(schema: ResolvedSchema, tree: Any) -> None:
-    """Raise ValueError if a JSON Schema refuses a value. The message quotes only the schema."""
+    """Raise ValueError if a value violates a JSON Schema. The message never quotes the value."""
     try:
         error = next(_validator(schema).iter_errors(tree), None)
     except Unresolvable:
@@ -115,23 +121,26 @@ def check_json(schema: ResolvedSchema, tree: Any) -> None:
         )
 
 
-def _refuse_constant(name: str) -> None:
+def _reject_constant(name: str) -> None:
     raise InvalidData(f"JSON does not support {name}")
 
 
 @lru_cache(100)
 def _validator(schema: ResolvedSchema) -> Any:
     """Return a JSON Schema validator that never fetches remote references."""
-    known = [(name, Resource.from_contents(json.loads(text), DRAFT7)) for name, text in schema.dependencies()]
+    resources = [
+        (name, Resource.from_contents(json.loads(text), DRAFT7)) for name, text in schema.dependencies()
+    ]
     root = json.loads(schema.text)
     base = str(root.get("$id", "")) if isinstance(root, dict) else ""
-    known += [(urljoin(base, name), resource) for name, resource in known]
+    resources += [(urljoin(base, name), resource) for name, resource in resources]
+
     draft = validators.extend(validators.validator_for(root, Draft7Validator), {"multipleOf": _multiple_of})  # type: ignore[no-untyped-call]
-    return draft(root, registry=Registry().with_resources(known))
+    return draft(root, registry=Registry().with_resources(resources))
 
 
 def _multiple_of(validator: Any, step: float, value: Any, schema: Any) -> Iterator[ValidationError]:
-    """Compare a float by its decimal digits. In binary, 19.99 is no multiple of 0.01."""
+    """Check `multipleOf` in decimal, because in binary 19.99 isn't a multiple of 0.01."""
     if not isinstance(value, float) or not isfinite(value):
         yield from Draft7Validator.VALIDATORS["multipleOf"](validator, step, value, schema)
     elif Fraction(repr(value)) % Fraction(repr(step)):
@@ -149,7 +158,7 @@ def _avro_datum(tree: Any, type_: Type, path: str, is_readable: bool) -> Any:
                     tree.get(name, field.attributes.get("default")),
                     field.type,
                     f"{path}.{name}",
-                    is_readable and name in tree,  # a default is in Avro's JSON
+                    is_readable and name in tree,  # defaults always use Avro's JSON encoding
                 )
                 for name, field in type_.fields.items()
             }
@@ -159,10 +168,12 @@ def _avro_datum(tree: Any, type_: Type, path: str, is_readable: bool) -> Any:
             return {
                 key: _avro_datum(item, type_.inner[0], f"{path}[]", is_readable) for key, item in tree.items()
             }
+
     if is_readable and is_decimal(type_):
         return decimal_bytes(tree, type_, path)
     if is_readable and is_time(type_) and isinstance(tree, str):
         return encode_temporal(tree, type_, path)
+
     if not is_scalar_of(float(tree) if isinstance(tree, Decimal) else tree, type_):
         fields = f" with the fields {', '.join(type_.fields)}" * bool(type_.fields)
         raise InvalidData(f"Expected `{label_of(type_)}`{fields} - at `{path}`")
@@ -176,6 +187,7 @@ def _branch_datum(tree: Any, union: Type, path: str, is_readable: bool) -> Any:
     if isinstance(tree, dict) and len(tree) == 1 and tree.keys() <= branches.keys():
         [(label, tree)] = tree.items()
         branches = {label: branches[label]}
+
     failure = InvalidData(f"Expected `{union}` - at `{path}`")
     for label, branch in branches.items():
         try:

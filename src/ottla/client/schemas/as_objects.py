@@ -1,4 +1,4 @@
-"""Decodes data with its writer's schema into dictionaries, lists and Python's types for times and numbers."""
+"""Decodes data, using its writer schema, into dictionaries, lists and native time and number types."""
 
 import json
 from datetime import UTC, date, time
@@ -14,16 +14,16 @@ from ottla.client.schemas.schema import ResolvedSchema, parsed
 
 
 def to_objects(schema: ResolvedSchema, content: bytes) -> Any:
-    """Decode the data after a schema's id. Raises ValueError, RegistryError."""
+    """Decode the payload that follows the schema id. Raises ValueError or RegistryError."""
     match schema.kind:
         case "AVRO":
             return with_logical_types(plain_avro(schema).decode(content), parsed(schema).model, as_object)
         case "PROTOBUF":
-            return _of_message(read_message(schema, content))
+            return _convert_message(read_message(schema, content))
     return json.loads(content)
 
 
-def _of_message(message: Any) -> Any:
+def _convert_message(message: Any) -> Any:
     descriptor = message.DESCRIPTOR
     match descriptor.full_name:
         case "google.protobuf.Timestamp":
@@ -36,24 +36,28 @@ def _of_message(message: Any) -> Any:
             return time(message.hours, message.minutes, message.seconds, message.nanos // 1000)
         case "confluent.type.Decimal":
             return Decimal(f"{int.from_bytes(message.value, signed=True)}e{-message.scale}")
+
     if descriptor.file.name == "google/protobuf/wrappers.proto":
         return message.value
+
     return {
         field.name: None
         if field.has_presence and not message.HasField(field.name)
-        else _of_field(message, field)
+        else _convert_field(message, field)
         for field in descriptor.fields
     }
 
 
-def _of_field(message: Any, field: Any) -> Any:
+def _convert_field(message: Any, field: Any) -> Any:
     value = getattr(message, field.name)
     if field.message_type and field.message_type.GetOptions().map_entry:
-        return {key: _of_value(value[key], field.message_type.fields_by_name["value"]) for key in value}
-    return [_of_value(item, field) for item in value] if field.is_repeated else _of_value(value, field)
+        return {key: _convert_value(value[key], field.message_type.fields_by_name["value"]) for key in value}
+    return (
+        [_convert_value(item, field) for item in value] if field.is_repeated else _convert_value(value, field)
+    )
 
 
-def _of_value(value: Any, field: Any) -> Any:
+def _convert_value(value: Any, field: Any) -> Any:
     if field.enum_type and value in field.enum_type.values_by_number:
         return field.enum_type.values_by_number[value].name
-    return _of_message(value) if isinstance(value, Message) else value
+    return _convert_message(value) if isinstance(value, Message) else value

@@ -1,4 +1,4 @@
-"""Avro with registered schemas."""
+"""The Avro serde, which keeps its schemas in a schema registry."""
 
 import math
 from collections.abc import Sequence
@@ -32,9 +32,9 @@ class Avro(RegisteredSerde[T]):
     """An Avro serde for `type_`: a dataclass, a `msgspec` struct, a pydantic model or `dict`.
 
     Records that were written with another version of the schema are converted to this serde's version. In a
-    union, an object is written as the record type named after its class. A value that the schema would change
-    is rejected, but rounding is allowed for `float` and for time types with millisecond precision. A pydantic
-    model is written as the result of its `model_dump()`.
+    union, an object is written as the record type that is named after its class. A value is rejected if
+    encoding it would change it, although `float` and time types with millisecond precision may round. A
+    pydantic model is written as the result of its `model_dump()`.
 
     Java: Confluent's `KafkaAvroSerializer`.
     """
@@ -49,7 +49,7 @@ class Avro(RegisteredSerde[T]):
         subject_strategy: SubjectStrategy = "topic",
         id_in_header: bool = False,
     ) -> None:
-        """`schema` is the Avro schema as a JSON string.
+        """Create a serde for `schema`, which is an Avro schema as a JSON string.
 
         `references` are the schemas of the types that `schema` uses but does not define.
 
@@ -57,12 +57,14 @@ class Avro(RegisteredSerde[T]):
         """
         own = with_references(schema, references)
         super().__init__(registry, own, parsed(own).name, subject_strategy, id_in_header)
+
         whole = standing_alone(own)
         self._named: dict[str, Any] = {}
         self._type = type_
         self._models = PydanticJson(type_) if has_pydantic_model(type_) else None
         if self._models is None:
             reject_pydantic_dataclasses(type_)
+
         self._parsed = parse_schema(whole, self._named)
         named: dict[str, Any] = {}
         self._envelope = _parse_in_envelope(whole, named)
@@ -93,8 +95,9 @@ class Avro(RegisteredSerde[T]):
             schemaless_writer(out, self._envelope, {"value": datum})
         except InvalidData:
             raise
-        except Exception:  # noqa: BLE001  # fastavro raises many kinds, and quotes the data
+        except Exception:  # noqa: BLE001  # fastavro raises many types, and its messages quote the data
             raise InvalidData(f"it does not match the Avro schema{self._invalid_field(datum)}") from None
+
         encoded = without_length(out.getvalue()) if _is_bytes(self._envelope) else out.getvalue()
         if self._models is not None:
             self._check_model(self._models, data, output=output, datum=self._read(encoded, self.schema))
@@ -103,7 +106,7 @@ class Avro(RegisteredSerde[T]):
         return encoded
 
     def _check_model(self, models: PydanticJson[T], data: T, *, output: Any, datum: Any) -> None:
-        """Refuse a model of another class, and `output` that Avro has changed into another `datum`."""
+        """Reject the model if Avro changed its `output`, or if it would be read back as another class."""
         check_reads_back(output, without_names(datum), _is_converted)
         if not models.chooses_its_output(data):
             check_class(data, load_models(datum, models))
@@ -112,16 +115,16 @@ class Avro(RegisteredSerde[T]):
         datum = self._read(data, schema)
         try:
             if self._models is not None:
-                found: T = load_models(datum, self._models)
+                decoded: T = load_models(datum, self._models)
             else:
-                found = from_datum(datum, self._type) if self._needs_names else convert(datum, self._type)
+                decoded = from_datum(datum, self._type) if self._needs_names else convert(datum, self._type)
         except InvalidData:
             raise
         except (TypeError, ValueError) as error:
             raise from_msgspec(error) from None
         except RecursionError:
             raise InvalidData("it is nested too deeply") from None
-        return found
+        return decoded
 
     def _read(self, data: bytes, schema: ResolvedSchema) -> Any:
         try:
@@ -140,20 +143,20 @@ class Avro(RegisteredSerde[T]):
         return datum
 
     def _invalid_field(self, datum: Any) -> str:
-        """Return the end of an error message: the first field that does not match, if fastavro finds it."""
+        """Return an error message suffix naming the first mismatched field, if fastavro can find it."""
         try:
             validate(datum, self._parsed)
         except ValidationError as error:
             return f" - at `{error.errors[0].field}`" if error.errors[0].field else ""
-        except Exception:  # noqa: BLE001, S110  # the conversion of a logical type has failed again
+        except Exception:  # noqa: BLE001, S110  # a logical type conversion failed again
             pass
         return ""
 
 
 def _parse_in_envelope(schema: Any, named: dict[str, Any]) -> Any:
-    """Parse a record whose only field is `schema`. Both have the same encoding.
+    """Parse `schema` wrapped in a single-field record, which doesn't change its encoding.
 
-    fastavro reuses a parsed schema only if it is a record. It would parse an array or a map again for each
+    fastavro only reuses a parsed schema if it is a record. It would parse an array or a map again for every
     value.
     """
     return parse_schema(
@@ -167,14 +170,14 @@ def _is_bytes(envelope: Any) -> bool:
 
 
 def _is_converted(written: Any, read: Any) -> bool:
-    """Return whether `read` is `written` in the schema's type, such as a UUID as a string."""
+    """Return whether `read` is just `written` converted to the schema's type, such as UUID to str."""
     if isinstance(read, str):
         return bool(to_builtins(written) == read)
     return (type(written) is int and isinstance(read, date | time)) or _is_rounded(written, read)
 
 
 def _is_rounded(written: Any, read: Any) -> bool:
-    """Return whether `read` is `written` with the precision of a `float`, or in whole milliseconds."""
+    """Return whether `read` is `written` rounded to single precision, or to whole milliseconds."""
     if isinstance(written, float) and isinstance(read, float):
         is_close = math.isclose(written, read, rel_tol=_FLOAT_PRECISION, abs_tol=_FLOAT_MIN)
         return is_close or (math.isnan(written) and math.isnan(read))

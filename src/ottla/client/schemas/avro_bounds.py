@@ -1,6 +1,7 @@
-"""Refuses Avro data that fastavro can't read safely.
+"""Rejects Avro data that fastavro can't read safely.
 
-fastavro follows a recursive type until the process crashes, and reads an array of 10**18 nulls from 10 bytes.
+fastavro will follow a recursive type until the process crashes, and will try to read an array of 10**18 nulls
+from just 10 bytes.
 """
 
 from collections.abc import Iterator
@@ -17,7 +18,7 @@ _SIZES: Final = {"null": 0, "boolean": 1, "float": 4, "double": 8}
 
 
 def needs_check(root: Type) -> bool:
-    """Return whether a type is recursive, or has an array or a record whose values all take no bytes."""
+    """Return whether a type is recursive, or contains an array or record of only zero-size values."""
     entered = set[int]()
     safe = set[int]()
 
@@ -26,6 +27,7 @@ def needs_check(root: Type) -> bool:
             return id(type_) not in safe
         entered.add(id(type_))
         parts = [*type_.inner, *(field.type for field in type_.fields.values())]
+
         is_empty = type_.kind in ("array", "record") and all(_size(part) == 0 for part in parts)
         if is_empty or any(map(visit, parts)):
             return True
@@ -40,6 +42,7 @@ def check_bounds(root: Type, content: bytes) -> None:
     stream = BytesIO(content)
     stack = [iter([root])]
     allowance = _VALUES_MAX + _MORE_VALUES_PER_BYTE * len(content)
+
     while stack:
         try:
             type_ = next(stack[-1], None)
@@ -48,6 +51,7 @@ def check_bounds(root: Type, content: bytes) -> None:
         if type_ is None:
             stack.pop()
             continue
+
         stack.append(_parts(type_, stream))
         if len(stack) > _DEPTH_MAX:
             raise InvalidData(f"it is nested more than {_DEPTH_MAX} levels deep")
@@ -56,24 +60,24 @@ def check_bounds(root: Type, content: bytes) -> None:
 
 
 def _parts(type_: Type, stream: BytesIO) -> Iterator[Type]:
-    """Skip the bytes of one value. The caller skips each part that this yields."""
+    """Skip over one value in `stream`, yielding the types of nested values for the caller to skip."""
     match type_.kind:
         case "record":
             yield from (field.type for field in type_.fields.values())
         case "union":
-            yield type_.inner[_long(stream)]
+            yield type_.inner[_read_long(stream)]
         case "array" | "map":
-            while count := _long(stream):
-                if count < 0:  # the size of the block follows
-                    _long(stream)
+            while count := _read_long(stream):
+                if count < 0:  # a negative count is followed by the block size
+                    _read_long(stream)
                 for _ in range(abs(count)):
                     if type_.kind == "map":
-                        stream.read(_long(stream))
+                        stream.read(_read_long(stream))
                     yield type_.inner[0]
         case "string" | "bytes":
-            stream.read(_long(stream))
+            stream.read(_read_long(stream))
         case "int" | "long" | "enum":
-            _long(stream)
+            _read_long(stream)
         case _:
             stream.read(_size(type_))
 
@@ -82,7 +86,7 @@ def _size(type_: Type) -> int | None:
     return int(type_.attributes["size"]) if type_.kind == "fixed" else _SIZES.get(type_.kind)
 
 
-def _long(stream: BytesIO) -> int:
+def _read_long(stream: BytesIO) -> int:
     number = 0
     for shift in range(0, 70, 7):
         byte = stream.read(1)[0]

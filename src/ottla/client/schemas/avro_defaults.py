@@ -1,4 +1,4 @@
-"""Gives the defaults of an Avro schema their logical types. fastavro leaves them numbers or bytes."""
+"""Converts Avro field defaults to their logical types, which fastavro leaves as numbers or bytes."""
 
 from collections.abc import Mapping
 from io import BytesIO
@@ -8,34 +8,35 @@ from fastavro import schemaless_reader, schemaless_writer
 
 
 def convert_defaults(named: Mapping[str, Any]) -> None:
-    """Change the defaults in the named types of a parsed schema."""
+    """Convert, in place, the field defaults in a parsed schema's named types."""
     fields = [field for schema in named.values() for field in schema.get("fields", ()) if "default" in field]
     for field in fields:
-        field["default"] = _converted(field["default"], field["type"], named)
+        field["default"] = _convert_default(field["default"], field["type"], named)
 
 
-def _converted(default: Any, schema: Any, named: Mapping[str, Any]) -> Any:
-    if isinstance(schema, list):  # the default of a union has its first type
-        return _converted(default, schema[0], named)
+def _convert_default(default: Any, schema: Any, named: Mapping[str, Any]) -> Any:
+    if isinstance(schema, list):  # a union's default always belongs to its first branch
+        return _convert_default(default, schema[0], named)
     if isinstance(schema, str):
         schema = named.get(schema, {"type": schema})
+
     if "logicalType" in schema and isinstance(default, int | str):
         return _logical_value(default, schema)
     if schema["type"] == "array" and isinstance(default, list):
-        return [_converted(item, schema["items"], named) for item in default]
+        return [_convert_default(item, schema["items"], named) for item in default]
     if schema["type"] in ("map", "record") and isinstance(default, dict):
         types = {field["name"]: field["type"] for field in schema.get("fields", ())}
         others = schema.get("values", "null")
-        return {key: _converted(item, types.get(key, others), named) for key, item in default.items()}
+        return {key: _convert_default(item, types.get(key, others), named) for key, item in default.items()}
     return default
 
 
 def _logical_value(default: int | str, schema: dict[str, Any]) -> Any:
-    """Return what is read from a record that contains `default`."""
+    """Return the value that fastavro would read from a record containing `default`."""
     is_binary = isinstance(default, str) and schema["type"] in ("bytes", "fixed")
     out = BytesIO()
     try:
         schemaless_writer(out, schema, str(default).encode("latin-1") if is_binary else default)
         return schemaless_reader(BytesIO(out.getvalue()), schema, None)
-    except (ValueError, TypeError, OverflowError):  # it stands for "none", such as "" for a UUID
+    except (ValueError, TypeError, OverflowError):  # a placeholder for "none", such as "" for a UUID
         return default

@@ -1,6 +1,7 @@
-"""Avro's logical types as Python objects and as strings, such as `"12.50"` instead of the bytes of 1250.
+"""Converts Avro logical types to Python objects or strings, such as `"12.50"` for unscaled 1250.
 
-These are all logical types of Avro 1.12. A value that its type can't represent stays a number or bytes.
+Every logical type in Avro 1.12 is supported. A value that its type can't represent is left as a number or
+bytes.
 """
 
 import re
@@ -20,7 +21,7 @@ from ottla.schemas.avro.types import Type
 from ottla.schemas.iso_times import parse_iso_date, parse_iso_time, parse_iso_timestamp
 
 _DIGITS_MAX: Final = 1_000
-"""Longer numbers stay bytes, because their conversion takes quadratic time."""
+"""Longer numbers are left as bytes, because converting them takes quadratic time."""
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _FRACTION_DIGITS: Final = {"millis": 3, "micros": 6, "nanos": 9}
 _TIME_TYPES: Final = {
@@ -37,7 +38,7 @@ _BIG_DECIMAL: Final = {
 }
 
 Converter = Callable[[Any, Type], Any]
-"""`as_object` or `as_text`."""
+"""A function that converts one logical value: either `as_object` or `as_text`."""
 
 
 def is_decimal(type_: Type) -> bool:
@@ -58,7 +59,7 @@ def _logical_name(type_: Type) -> str:
 
 
 def with_logical_types(datum: Any, type_: Type, convert: Converter, *, has_labels: bool = False) -> Any:
-    """Convert a datum whose unions have labels. `has_labels` says whether the result keeps them."""
+    """Convert the logical values in a datum with labelled unions, keeping the labels if `has_labels`."""
 
     def converted(value: Any, inner: Type) -> Any:
         return with_logical_types(value, inner, convert, has_labels=has_labels)
@@ -82,7 +83,7 @@ def with_logical_types(datum: Any, type_: Type, convert: Converter, *, has_label
 
 
 def as_object(datum: Any, type_: Type) -> Any:
-    """Return a Decimal, UUID, date, time or datetime, or a duration as a dictionary. Nanoseconds are cut."""
+    """Convert to a Decimal, UUID, date, time, datetime or duration dict, truncating nanoseconds."""
     match _logical_name(type_), datum:
         case _, int() if is_time(type_):
             return _time_of(datum, _logical_name(type_))
@@ -101,7 +102,7 @@ def as_object(datum: Any, type_: Type) -> Any:
 
 
 def as_text(datum: Any, type_: Type) -> Any:
-    """Like `as_object`, but with strings for JSON. Dates and times have the format of ISO 8601."""
+    """Like `as_object`, but return strings for use in JSON. Dates and times are in ISO 8601 format."""
     value = datum if isinstance(datum, str) else as_object(datum, type_)
     if isinstance(value, datetime | time):
         digits = _FRACTION_DIGITS[_logical_name(type_).rpartition("-")[2]]
@@ -123,7 +124,7 @@ def _time_of(number: int, name: str) -> date | time | int:
 
 
 def encode_temporal(text: str, type_: Type, path: str) -> int:
-    """Encode a date or a time in the format of ISO 8601, without rounding. Raises InvalidData."""
+    """Encode an ISO 8601 date or time without rounding. Raises InvalidData."""
     kind, _, unit = _logical_name(type_).rpartition("-")
     try:
         if unit == "date":
@@ -132,7 +133,7 @@ def encode_temporal(text: str, type_: Type, path: str) -> int:
         moment = (
             datetime.combine(_EPOCH, parse_iso_time(text)) if kind == "time" else parse_iso_timestamp(text)
         )
-        fraction = found[1].rstrip("0") if (found := re.search(r"[.,](\d+)", text)) else ""
+        fraction = fraction_match[1].rstrip("0") if (fraction_match := re.search(r"[.,](\d+)", text)) else ""
         if len(fraction) <= digits and (moment.tzinfo is not None) == (kind == "timestamp"):
             seconds = (moment.replace(tzinfo=moment.tzinfo or UTC) - _EPOCH) // timedelta(seconds=1)
             return int(seconds * 10**digits + int(fraction.ljust(digits, "0")))

@@ -1,4 +1,4 @@
-"""Converts pydantic models for Avro, and keeps their classes, which choose the records of unions."""
+"""Converts pydantic models for Avro, remembering their classes in order to select union branches."""
 
 from collections.abc import Mapping
 from datetime import date, time
@@ -11,23 +11,23 @@ from ottla.client.serdes.json_serdes import PydanticJson, has_pydantic_model, mo
 
 
 class ModelOutput(dict[str, Any]):
-    """The result of a model's `model_dump`."""
+    """The result of `model_dump`, tagged with the model's class."""
 
     def __init__(self, model: Any, fields: Mapping[str, Any]) -> None:
         super().__init__(fields)
         self.model = model
 
     def declares(self, name: str) -> bool:
-        """Return whether the model has this field. Other keys are record content, and must not be logged."""
+        """Return whether the model declares this field. Other keys are user data, so never log them."""
         return name in self.model.model_fields or name in self.model.model_computed_fields
 
 
 def dump_models(data: Any, serde: PydanticJson[Any]) -> Any:
-    """Return what the models in `data` want to write, as dictionaries, lists and values that Avro has."""
+    """Dump the models in `data` to dictionaries, lists and values that Avro supports."""
     from pydantic_core import to_jsonable_python
 
     def convert(output: Any, source: Any) -> Any:
-        """`source` is the part of `data` that `output` comes from. A serializer can change its shape."""
+        """Convert `output`, which was dumped from `source` but may have a different shape."""
         if isinstance(output, dict) and has_pydantic_model(type(source)):
             fields = type(source).model_fields.items()
             names = {field.serialization_alias: name for name, field in fields if serde.by_alias}
@@ -46,11 +46,11 @@ def dump_models(data: Any, serde: PydanticJson[Any]) -> Any:
 
 
 def load_models(datum: Any, serde: PydanticJson[Any]) -> Any:
-    """Return the object for what fastavro has read. Raises InvalidData."""
+    """Build the models from a datum that fastavro has read. Raises InvalidData."""
     models = {model.__name__: model for model in serde.models}
 
     def convert(part: Any) -> Any:
-        if isinstance(part, tuple):  # a record of a union, with its name
+        if isinstance(part, tuple):  # a union branch: the record's name and its fields
             name, fields = part
             model = models.get(name.rpartition(".")[2])
             return convert(fields) if model is None else model_serde(model).convert(convert(fields))

@@ -21,19 +21,22 @@ _INT_MIN = -(2**31)
 _INT_MAX = 2**31 - 1
 _INT_SCHEMAS: Final = ("int", {"type": "int"})
 _RECORD_NAME: Final = "-type"
-"""fastavro's key for the name of a record in a union. Its other notation is a tuple of name and record."""
+"""The key that tells fastavro which record of a union a dictionary is. fastavro also accepts a (name, record)
+tuple."""
 
 
 def to_datum(data: Any, schema: Any, named: Mapping[str, Any]) -> Any:
-    """Return what fastavro writes for `data`. `named` has the parsed schemas of all named types."""
+    """Convert `data` to a datum for fastavro. `named` maps type names to their parsed schemas."""
     if type(data) in _SCALARS:
         if type(data) is int and not _INT_MIN <= data <= _INT_MAX and schema in _INT_SCHEMAS:
-            raise OverflowError  # fastavro would write it, and Java could not read it
+            raise OverflowError  # fastavro would write it, but Java couldn't read it
         return data
+
     if isinstance(schema, list):
         return _to_branch(data, schema, named)
     if isinstance(schema, str):
         schema = named.get(schema, {"type": schema})
+
     kind = schema["type"]
     if kind == "record" and (values := _field_values(data)) is not None:
         types = {field["name"]: field["type"] for field in schema["fields"]}
@@ -51,12 +54,10 @@ def to_datum(data: Any, schema: Any, named: Mapping[str, Any]) -> Any:
 
 
 def from_datum(datum: Any, type_: Any) -> Any:
-    """Return the object for what fastavro has read with the names of records.
+    """Convert a datum that fastavro has read, including its record names, to `type_`.
 
-    Raises ValueError, TypeError.
-
-    msgspec can't choose among the classes of a union. So this function selects the class by the Avro record's
-    name.
+    msgspec can't choose between the classes in a union, so this function selects the class by the Avro
+    record's name. Raises ValueError or TypeError.
     """
     name, datum = datum if isinstance(datum, tuple) else ("", datum)
     if datum is not None and get_origin(type_) in (Union, UnionType):
@@ -65,10 +66,13 @@ def from_datum(datum: Any, type_: Any) -> Any:
         type_ = matches[0] if len(matches) == 1 else type_
     elif datum is None and NoneType in get_args(type_):
         return None
+
     origin = get_origin(type_)
     arguments = get_args(type_)
     if isinstance(datum, dict) and (attributes := _attributes(type_)):
-        return type_(**{to: from_datum(datum[key], hint) for key, to, hint in attributes if key in datum})
+        return type_(
+            **{attribute: from_datum(datum[key], hint) for key, attribute, hint in attributes if key in datum}
+        )
     if isinstance(datum, list) and origin is list:
         return [from_datum(item, arguments[0]) for item in datum]
     if isinstance(datum, dict) and origin is dict:
@@ -77,8 +81,8 @@ def from_datum(datum: Any, type_: Any) -> Any:
 
 
 def without_names(datum: Any) -> Any:
-    """Return `datum` without the names that choose the branches of unions."""
-    if isinstance(datum, tuple) and len(datum) == 2:  # name and value
+    """Return `datum` stripped of the record names that select union branches."""
+    if isinstance(datum, tuple) and len(datum) == 2:  # a (name, value) pair
         return without_names(datum[1])
     if isinstance(datum, dict):
         return {key: without_names(value) for key, value in datum.items() if key != _RECORD_NAME}
@@ -86,7 +90,7 @@ def without_names(datum: Any) -> Any:
 
 
 def _to_branch(data: Any, union: list[Any], named: Mapping[str, Any]) -> Any:
-    """Convert data for a union. An object is written as the record that has the name of its class."""
+    """Convert data for a union. An object is written as the record that is named after its class."""
     branches = [
         named.get(branch, branch) if isinstance(branch, str) else branch
         for branch in union
@@ -94,6 +98,7 @@ def _to_branch(data: Any, union: list[Any], named: Mapping[str, Any]) -> Any:
     ]
     if len(branches) == 1 and not isinstance(data, tuple):
         return to_datum(data, branches[0], named)
+
     records = [branch for branch in branches if isinstance(branch, dict) and branch["type"] == "record"]
     chosen = None
     if isinstance(data, tuple) and len(data) == 2 and data[0] in [record["name"] for record in records]:
@@ -104,9 +109,11 @@ def _to_branch(data: Any, union: list[Any], named: Mapping[str, Any]) -> Any:
     for record in records:
         if record["name"] == chosen or _is_named(class_, record["name"]):
             return {**to_datum(data, record, named), _RECORD_NAME: record["name"]}
+
     for branch in branches:
         if isinstance(data, list | tuple) and isinstance(branch, dict) and branch["type"] == "array":
             return to_datum(data, branch, named)
+
     has_logical_type = any(
         isinstance(branch, dict) and ("logicalType" in branch or records) for branch in branches
     )
@@ -126,7 +133,7 @@ def _is_named(class_: Any, full_name: str) -> bool:
 
 
 def _field_values(data: Any) -> Mapping[str, Any] | None:
-    """Return the fields of an object by their names in the schema, or None if it has no fields."""
+    """Return an object's fields, keyed by their schema names, or None if it has no fields."""
     if isinstance(data, Mapping):
         return data
     if isinstance(data, Struct):

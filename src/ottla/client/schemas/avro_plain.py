@@ -1,4 +1,4 @@
-"""Avro data without a Python type, in the shape of Avro's JSON: a union's value is `{"string": "a"}`."""
+"""Untyped Avro data, shaped like Avro's JSON encoding, where a union value is `{"string": "a"}`."""
 
 from collections.abc import Callable
 from functools import lru_cache
@@ -25,28 +25,28 @@ def with_length(content: bytes) -> bytes:
 
 
 def without_length(encoded: bytes) -> bytes:
-    """The reverse of `with_length`."""
+    """Remove the length prefix that `with_length` adds."""
     content: Any = schemaless_reader(BytesIO(encoded), "bytes", None)
     return bytes(content)
 
 
 class PlainAvro:
-    """Encodes and decodes one type. Logical types stay numbers and bytes."""
+    """Encodes and decodes one Avro type, leaving logical types as numbers and bytes."""
 
     def __init__(self, root: Type, is_labelled: Callable[[Type], bool] = lambda union: True) -> None:
-        """`is_labelled` selects the unions whose values are wrapped in a dictionary with a type label."""
+        """Create a codec. Unions selected by `is_labelled` have their values wrapped in a label dict."""
         self._is_labelled = is_labelled
         self._defined = set[str]()
         self._numbers = count()
         self.branch_names: dict[Type, dict[Type, str]] = {}
-        """For each union, the names of its branches. `encode` accepts a union's value as `(name, value)`."""
+        """The branch names for each union. `encode` accepts a union value as `(name, value)`."""
         self._schema = parse_schema(self._holder("value", root))
         self._is_bytes = root.kind == "bytes"
         self._root = root
         self._needs_check = needs_check(root)
 
     def check_bounds(self, content: bytes) -> None:
-        """Raise InvalidData if fastavro would crash or hang."""
+        """Raise InvalidData if reading `content` would make fastavro crash or hang."""
         if self._needs_check:
             check_bounds(self._root, content)
 
@@ -56,7 +56,7 @@ class PlainAvro:
         stream = BytesIO(with_length(content) if self._is_bytes else content)
         try:
             read: Any = schemaless_reader(stream, self._schema, None)
-        except Exception as error:  # noqa: BLE001  # fastavro raises many kinds, and quotes the data
+        except Exception as error:  # noqa: BLE001  # fastavro's errors vary in type, and quote the data
             raise InvalidData(f"it is not valid Avro for its schema: {type(error).__name__}") from None
         return read["value"]
 
@@ -73,7 +73,7 @@ class PlainAvro:
         return without_length(out.getvalue()) if self._is_bytes else out.getvalue()
 
     def _holder(self, label: str, type_: Type) -> dict[str, Any]:
-        """Return a record with one field, which has the same encoding as the field."""
+        """Wrap a type in a single-field record, which doesn't change its encoding."""
         name = f"ottla.Holder{next(self._numbers)}"
         return {"type": "record", "name": name, "fields": [{"name": label, "type": self._json(type_)}]}
 
@@ -93,9 +93,11 @@ class PlainAvro:
                 "type": type_.kind,
                 "items" if type_.kind == "array" else "values": self._json(type_.inner[0]),
             }
-        name = f"named.{type_.name}"  # fastavro would give a name without a dot the enclosing namespace
+
+        name = f"named.{type_.name}"  # fastavro would put a dotless name in the enclosing namespace
         if not type_.name or name in self._defined:
             return name if type_.name else type_.kind
+
         self._defined.add(name)
         own = {key: type_.attributes[key] for key in ("symbols", "size") if key in type_.attributes}
         fields = [{"name": field.name, "type": self._json(field.type)} for field in type_.fields.values()]

@@ -1,4 +1,4 @@
-"""Avro schemas that refer to types which other schemas define."""
+"""Avro schemas that refer to types defined in other schemas."""
 
 import json
 from collections.abc import Iterator, Sequence
@@ -10,7 +10,7 @@ from ottla.schemas.avro.write import write
 
 
 def with_references(text: str, references: Sequence[str]) -> ResolvedSchema:
-    """Return a schema with only the `references` that it uses. Raises ValueError."""
+    """Resolve a schema, keeping only the `references` that it actually uses. Raises ValueError."""
     definitions = [(json.loads(reference), reference) for reference in references]
     unused = {full_name(tree["name"], tree.get("namespace") or ""): text for tree, text in definitions}
     done: dict[str, ResolvedSchema] = {}
@@ -26,7 +26,7 @@ def with_references(text: str, references: Sequence[str]) -> ResolvedSchema:
 
 
 def standing_alone(schema: ResolvedSchema) -> Any:
-    """Return the JSON of a schema with the definitions of all its types. Raises ValueError."""
+    """Return a schema's JSON with all referenced types inlined. Raises ValueError."""
     return json.loads(write(parsed(schema).model, (), is_sorted=False) if schema.references else schema.text)
 
 

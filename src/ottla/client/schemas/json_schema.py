@@ -1,4 +1,4 @@
-"""JSON with registered schemas."""
+"""The JSON Schema serde, which keeps its schemas in a schema registry."""
 
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar, get_origin
@@ -34,21 +34,24 @@ class JsonSchema(RegisteredSerde[T]):
         subject_strategy: SubjectStrategy = "topic",
         id_in_header: bool = False,
     ) -> None:
-        """Set `additional_properties` for a subject whose `compatibilityPolicy` is LENIENT."""
+        """Create a serde. Set `additional_properties` if the `compatibilityPolicy` is LENIENT."""
         if isinstance(type_, str | Mapping):  # Confluent's serializer takes a schema and a configuration
             raise TypeError("The second argument must be a type. For example: JsonSchema(registry, Order)")
+
         self._json = PydanticJson(type_) if has_pydantic_model(type_) else Json(type_)
-        made = self._json.schema() if isinstance(self._json, PydanticJson) else _schema_of(type_)
-        if "$ref" in made and "title" not in made:  # the strategies for subjects take the title
-            made["title"] = made["$defs"][made["$ref"].rpartition("/")[2]].get("title")
-        for definition in () if additional_properties else (made, *made.get("$defs", {}).values()):
+        document = self._json.schema() if isinstance(self._json, PydanticJson) else _schema_of(type_)
+        if "$ref" in document and "title" not in document:  # subject name strategies rely on the title
+            document["title"] = document["$defs"][document["$ref"].rpartition("/")[2]].get("title")
+
+        for definition in () if additional_properties else (document, *document.get("$defs", {}).values()):
             if "properties" in definition:
                 definition.setdefault("additionalProperties", False)
-        made = {"$schema": _DRAFT, **{key: value for key, value in made.items() if value is not None}}
+        document = {"$schema": _DRAFT, **{key: value for key, value in document.items() if value is not None}}
+
         self._class: Any = get_origin(type_) or type_
-        text = encode(made).decode()
+        text = encode(document).decode()
         super().__init__(
-            registry, ResolvedSchema("JSON", text), made.get("title"), subject_strategy, id_in_header
+            registry, ResolvedSchema("JSON", text), document.get("title"), subject_strategy, id_in_header
         )
 
     def is_for_value(self, data: object) -> bool:
@@ -68,15 +71,15 @@ class JsonSchema(RegisteredSerde[T]):
 
 
 def _schema_of(type_: type) -> dict[str, Any]:
-    """Return msgspec's schema of a type, with pydantic's schemas for the models among its fields."""
+    """Return msgspec's schema for a type, using pydantic's schemas for any models among its fields."""
     definitions: dict[str, Any] = {}
 
     def model_schema(class_: type) -> dict[str, Any]:
         if not has_pydantic_model(class_):
-            raise NotImplementedError  # msgspec then names the class in a TypeError
+            raise NotImplementedError  # msgspec turns this into a TypeError that names the class
         inner = model_serde(class_).schema()
         definitions.update({class_.__name__: inner, **inner.pop("$defs", {})})
         return {"$ref": f"#/$defs/{class_.__name__}"}
 
-    made = schema(type_, schema_hook=model_schema)
-    return {**made, "$defs": definitions | made.get("$defs", {})} if definitions else made
+    document = schema(type_, schema_hook=model_schema)
+    return {**document, "$defs": definitions | document.get("$defs", {})} if definitions else document

@@ -15,13 +15,14 @@ from ottla.schemas.subjects.config import Config
 def local_problems(
     client: RegistryClient, subject: str, schema: ResolvedSchema, rules: Mapping[str, str]
 ) -> list[str]:
-    """Return why `schema` can't be the next version. `rules` override the subject's configuration."""
+    """Return why `schema` can't be the subject's next version. `rules` override its configuration."""
     try:
         numbers = client.call("GET", f"{subject_path(subject)}/versions", list[int])
     except RegistryError as error:
         if error.error_code != Code.SUBJECT_NOT_FOUND:
             raise
         return []
+
     config = Config.of(
         client.call("GET", f"{subject_path(subject, 'config')}?defaultToGlobal=true", dict) | rules
     )

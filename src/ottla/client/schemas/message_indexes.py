@@ -9,7 +9,7 @@ _DEPTH_MAX = 32
 
 
 def path_of(descriptor: Any, *, counts_maps: bool = False) -> list[int]:
-    """Return the indexes of a message in its file. confluent-kafka also counts the entries of maps."""
+    """Return a message's index path in its file. confluent-kafka counts map entries too (`counts_maps`)."""
     path: list[int] = []
     while (parent := descriptor.containing_type) is not None:
         siblings = parent.nested_types if counts_maps else _messages(parent.nested_types)
@@ -19,7 +19,7 @@ def path_of(descriptor: Any, *, counts_maps: bool = False) -> list[int]:
 
 
 def write_indexes(descriptor: Any) -> bytes:
-    """Return the length of the path and its indexes as zigzag varints, or 0 for the first message."""
+    """Encode the path's length and indexes as zigzag varints, or just 0 for the first message."""
     path = path_of(descriptor)
     out = bytearray()
     for number in (0,) if path == [0] else (len(path), *path):
@@ -28,7 +28,7 @@ def write_indexes(descriptor: Any) -> bytes:
 
 
 def read_indexes(data: bytes) -> tuple[list[int], int]:
-    """Return the path at the start of `data`, and its size. Raises InvalidData."""
+    """Return the path at the start of `data`, and its size in bytes. Raises InvalidData."""
     numbers: list[int] = []
     zigzag = shift = 0
     for size, byte in enumerate(data[: 5 * _DEPTH_MAX], 1):
@@ -45,33 +45,33 @@ def read_indexes(data: bytes) -> tuple[list[int], int]:
 
 
 def message_at(file: Any, path: list[int]) -> Any:
-    """Return the descriptor of the message with this path in a file. Raises InvalidData."""
-    found = None
+    """Return the descriptor of the message at `path` in a file. Raises InvalidData."""
+    descriptor = None
     messages = list(file.message_types_by_name.values())
     for index in path:
         if index >= len(messages):
             raise InvalidData("its message indexes are invalid")
-        found = messages[index]
-        messages = _messages(found.nested_types)
-    return found
+        descriptor = messages[index]
+        messages = _messages(descriptor.nested_types)
+    return descriptor
 
 
 def possible_messages(file: Any, path: list[int]) -> list[Any]:
-    """Return the descriptors that a path can mean, because some writers also count the entries of maps.
+    """Return every descriptor that a path could refer to, since some writers count map entries too.
 
-    A registered schema does not show where the writer's file had its maps.
+    A registered schema doesn't reveal where the map fields were declared in the writer's file.
     """
-    found = [message_at(file, path[:1])]
+    candidates = [message_at(file, path[:1])]
     for index in path[1:]:
-        found = [
+        candidates = [
             message
-            for parent in found
+            for parent in candidates
             for declared in [_messages(parent.nested_types)]
             for message in declared[max(0, index - len(parent.nested_types) + len(declared)) : index + 1]
         ]
-    return found
+    return candidates
 
 
 def _messages(nested: Any) -> list[Any]:
-    """Return the nested messages without map entries, which a `.proto` file does not declare as messages."""
+    """Return the nested messages, excluding the implicit ones that Protobuf generates for map entries."""
     return [message for message in nested if not message.GetOptions().map_entry]

@@ -1,4 +1,4 @@
-"""The core of Ottla's registry in the memory of this process, for tests."""
+"""An in-process schema registry for tests, built on the core of Ottla's real registry."""
 
 from collections.abc import Callable
 from threading import Lock
@@ -15,7 +15,7 @@ from ottla.schemas.subjects.state import State
 
 
 class MockClient:
-    """An in-memory registry with the methods of `RegistryClient`.
+    """An in-memory registry with the same methods as `RegistryClient`.
 
     Clients with the same URL share their schemas.
     """
@@ -47,12 +47,18 @@ class MockClient:
 
     def _call(self, work: Callable[[], Version]) -> SchemaResponse:
         try:
-            with self._lock, needs_extra("server"):  # for the patterns in JSON Schemas
-                found = work()
+            with self._lock, needs_extra("server"):  # needed to check the patterns in JSON Schemas
+                version = work()
         except Refusal as refusal:
             raise RegistryError(
                 f"The schema registry rejected the request: {refusal}", error_code=refusal.code
             ) from None
         return SchemaResponse(
-            found.text, found.kind, found.references, found.id, found.guid, found.version, found.rule_set
+            version.text,
+            version.kind,
+            version.references,
+            version.id,
+            version.guid,
+            version.version,
+            version.rule_set,
         )

@@ -1,4 +1,4 @@
-"""Several types of events in one topic, each with its own schema."""
+"""A serde for topics that carry several event types, each with its own schema."""
 
 from itertools import permutations
 from typing import Any, Generic, TypeVar, overload
@@ -46,6 +46,7 @@ class OneOf(Generic[T]):
                     f"Clients number {one.name} and {other.name} differently, and would confuse them. "
                     "Declare nested messages before any map fields."
                 )
+
         self.serdes = serdes
         self._first = serdes[0]
         self.id_in_header = any(serde.id_in_header for serde in serdes)
@@ -57,11 +58,11 @@ class OneOf(Generic[T]):
         raise InvalidData(f"Expected `{self._names()}`, got `{type(data).__name__}`")
 
     def check_exact(self, data: T, encoded: bytes, tolerates: Tolerance | None = None) -> None:
-        self._serde_of(encoded).check_exact(data, encoded, tolerates)
+        self._serde_for(encoded).check_exact(data, encoded, tolerates)
 
     def deserialize(self, data: bytes | None) -> T:
-        found: T = self._serde_of(data).deserialize(data)
-        return found
+        value: T = self._serde_for(data).deserialize(data)
+        return value
 
     async def register(self, subject: str) -> None:
         for serde in self.serdes:
@@ -79,9 +80,9 @@ class OneOf(Generic[T]):
             await serde.look_up(data)
 
     def header_size(self, data: bytes) -> int:
-        return self._serde_of(data).header_size(data) if self.id_in_header else 0
+        return self._serde_for(data).header_size(data) if self.id_in_header else 0
 
-    def _serde_of(self, data: bytes | None) -> RegisteredSerde[Any]:
+    def _serde_for(self, data: bytes | None) -> RegisteredSerde[Any]:
         schema, content = written_with(self._first.registry, data)
         for serde in self.serdes:
             if serde.schema.kind == schema.kind and serde.is_for_content(content, schema):

@@ -1,4 +1,4 @@
-"""Protocol Buffers with registered schemas."""
+"""The Protocol Buffers serde, which keeps its schemas in a schema registry."""
 
 import asyncio
 from base64 import b64encode
@@ -19,7 +19,7 @@ M = TypeVar("M", bound=Message)
 _TOO_DEEP_SIZE_MIN: Final = 200
 """The smallest size at which a message can be nested too deeply.
 
-Parsers refuse more than 100 levels, and each level takes at least two bytes.
+Parsers reject more than 100 levels of nesting, and each level takes at least two bytes.
 """
 _ACCEPTED_MAX: Final = 1_000
 _BUILT_IN: Final = ("google/protobuf/", "google/type/", "confluent/")
@@ -27,7 +27,7 @@ _BUILT_IN: Final = ("google/protobuf/", "google/type/", "confluent/")
 
 
 class Protobuf(RegisteredSerde[M]):
-    """A serde for one generated message class, which registers each imported `.proto` file by its name.
+    """A serde for one generated message class. Imported `.proto` files are registered by name.
 
     A record that was written with a different message name is rejected. Only the package name may differ.
 
@@ -48,7 +48,7 @@ class Protobuf(RegisteredSerde[M]):
         )
         self._message = message
         self._accepted: set[tuple[ResolvedSchema, bytes]] = set()
-        """The schemas and indexes that are known to name this message."""
+        """A cache of the (schema, message indexes) pairs that are known to refer to this message type."""
 
     async def look_up(self, data: bytes) -> None:
         if (id_ := split_id(data)[0]) is not None:
@@ -67,7 +67,7 @@ class Protobuf(RegisteredSerde[M]):
         return other.schema == self.schema and other.is_for_content(self._place(), self.schema)
 
     def _name_at(self, file: Any, path: list[int]) -> str:
-        """Return the full name of the message at `path`, or "". The writer may have counted map entries."""
+        """Return the full name of the message at `path`, or "". Allows for writers that count maps."""
         own = self._message.DESCRIPTOR
         counts_maps = path == path_of(own, counts_maps=True) != path_of(own)
         try:
@@ -83,11 +83,13 @@ class Protobuf(RegisteredSerde[M]):
     def _encode(self, data: M) -> bytes:
         if not isinstance(data, self._message):
             raise InvalidData(f"Expected `{self._message.__name__}`, got `{type(data).__name__}`")
+
         try:
-            # Equal keys need equal bytes, even with maps.
+            # Equal keys must serialize to equal bytes, even if they contain maps.
             content: bytes = data.SerializeToString(deterministic=True)
-        except EncodeError as error:  # names the required fields that are missing
+        except EncodeError as error:  # the message names the missing required fields
             raise InvalidData(str(error)) from None
+
         if len(content) >= _TOO_DEEP_SIZE_MIN:
             try:
                 self._message.FromString(content)
@@ -101,17 +103,18 @@ class Protobuf(RegisteredSerde[M]):
             self._check_name(data, schema)
             if len(self._accepted) < _ACCEPTED_MAX:
                 self._accepted.add((schema, data[:size]))
-        found: M = self._message()
+
+        message: M = self._message()
         try:
-            found.ParseFromString(data[size:])
+            message.ParseFromString(data[size:])
         except DecodeError:
             raise InvalidData(f"it is not a valid `{self._message.__name__}`") from None
-        return found
+        return message
 
     def _check_name(self, data: bytes, schema: ResolvedSchema) -> None:
-        """Check the name of the written message.
+        """Check that the data was written as a message with the same name as ours.
 
-        Protobuf would parse most other messages into wrong values.
+        Without this check, Protobuf would silently parse most other message types into wrong values.
         """
         own = self._message.DESCRIPTOR
         file = own.file if schema == self.schema else _compiled(schema)
@@ -123,7 +126,7 @@ class Protobuf(RegisteredSerde[M]):
 def _compiled(schema: ResolvedSchema) -> Any:
     """Return a file's descriptor, or None if the file does not compile.
 
-    This can happen because other registries accept files that `protoc` refuses.
+    Compilation can fail because other registries accept files that `protoc` rejects.
     """
     try:
         return parsed(schema).model.descriptor

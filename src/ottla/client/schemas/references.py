@@ -14,12 +14,12 @@ _REFERENCES_MAX: Final = 500
 def with_references(
     root: SchemaResponse, find_version: Callable[[str, int], SchemaResponse]
 ) -> ResolvedSchema:
-    """Return a schema with all its references. Raises RegistryError."""
+    """Resolve a schema by loading all of its references, recursively. Raises RegistryError."""
     loaded: dict[Reference, ResolvedSchema | None] = {}  # None while a reference is being loaded
 
-    def complete(found: SchemaResponse) -> ResolvedSchema:
+    def complete(response: SchemaResponse) -> ResolvedSchema:
         references = []
-        for reference in found.references or ():
+        for reference in response.references or ():
             if reference not in loaded and len(loaded) < _REFERENCES_MAX:
                 loaded[reference] = None
                 loaded[reference] = complete(find_version(reference.subject, reference.version))
@@ -28,6 +28,6 @@ def with_references(
                     f"The references of {reference.subject} form a cycle, or there are too many of them."
                 )
             references.append((reference.name, schema))
-        return ResolvedSchema(found.kind or "AVRO", found.text, tuple(references))
+        return ResolvedSchema(response.kind or "AVRO", response.text, tuple(references))
 
     return complete(root)

@@ -1,4 +1,4 @@
-"""What all serdes with registered schemas share."""
+"""The base class for serdes that keep their schemas in a schema registry."""
 
 from abc import ABC, abstractmethod
 from typing import Any, Final, Generic, Literal, TypeVar, get_args
@@ -13,12 +13,18 @@ from ottla.client.serdes.serde import RegistryError
 T = TypeVar("T")
 SubjectStrategy = Literal["topic", "record", "topic_record"]
 """How a subject is named: `TOPIC-value`, `RECORD_NAME`, or `TOPIC-RECORD_NAME`."""
-_OF_STREAMS: Final = ("-changelog", "-repartition", "-registration-topic", "-registration-topic-vh")
-"""Suffixes of the internal topics of Streams, which reuse a serde. Any id of the schema works there."""
+_STREAMS_TOPIC_SUFFIXES: Final = (
+    "-changelog",
+    "-repartition",
+    "-registration-topic",
+    "-registration-topic-vh",
+)
+"""Suffixes of Streams' internal topics. These reuse another topic's serde, and any of the schema's ids will
+do."""
 
 
 def subject_for(strategy: SubjectStrategy, topic_subject: str, name: str | None) -> str:
-    """Return the subject of a record with this full name. `topic_subject` is `TOPIC-key` or `TOPIC-value`."""
+    """Return the subject for the record type `name`. `topic_subject` is `TOPIC-key` or `TOPIC-value`."""
     if strategy not in get_args(SubjectStrategy):
         raise ValueError(f"subject_strategy must be one of {', '.join(get_args(SubjectStrategy))}.")
     if strategy != "topic" and name is None:
@@ -28,7 +34,7 @@ def subject_for(strategy: SubjectStrategy, topic_subject: str, name: str | None)
 
 
 class RegisteredSerde(ABC, Generic[T]):
-    """Writes a magic byte and the id of the schema before the data."""
+    """A serde that prefixes the encoded data with a magic byte and the schema id."""
 
     def __init__(
         self,
@@ -63,18 +69,18 @@ class RegisteredSerde(ABC, Generic[T]):
         self._use_id(self.registry.register_blocking(self.subject(subject), self.schema), subject)
 
     def needs_look_up(self, data: bytes) -> bool:
-        """Return whether the schema that `data` was written with is not loaded yet."""
+        """Return whether the schema that `data` was written with still has to be loaded."""
         id_, _ = split_id(data)
         return id_ is not None and id_ not in self.registry
 
     async def look_up(self, data: bytes) -> None:
-        """Load the schema that `data` was written with. Raises RegistryError, ValueError."""
+        """Load the schema that `data` was written with. Raises RegistryError or ValueError."""
         id_, _ = split_id(data)
         if id_ is not None:
             await self.registry.find(id_)
 
     def header_size(self, data: bytes) -> int:
-        """Return how many bytes at the start of serialized data belong into a header."""
+        """Return how many leading bytes of the serialized data should be moved to a header."""
         return len(self._prefix or b"") if self.id_in_header and data else 0
 
     def serialize(self, data: T) -> bytes:
@@ -93,23 +99,23 @@ class RegisteredSerde(ABC, Generic[T]):
 
     @abstractmethod
     def is_for_value(self, data: object) -> bool:
-        """Return whether an object has the type of this serde."""
+        """Return whether an object is of the type that this serde handles."""
 
     @abstractmethod
     def is_for_content(self, content: bytes, schema: ResolvedSchema) -> bool:
-        """Return whether data of the same format was written with a type of this name."""
+        """Return whether `content`, which is in this serde's format, was written as this serde's type."""
 
     def check_exact(self, data: T, encoded: bytes, tolerates: Tolerance | None = None) -> None:
-        """For stores and internal topics: raise InvalidData if `encoded` does not read back as `data`."""
+        """Raise InvalidData unless `encoded` reads back as `data`. Used by stores and internal topics."""
 
     def is_mistaken_for(self, other: "RegisteredSerde[Any]") -> bool:
         """Return whether a serde with another type name would accept this serde's records as its own."""
         return False
 
     def _use_id(self, id_: SchemaId, subject: str) -> None:
-        """Set the id that this serde writes, which must be the same in all its subjects.
+        """Set the id that this serde writes, which must be the same in all of its subjects.
 
-        A schema gets another id in a subject with other metadata or rules.
+        The registry assigns a schema a different id in a subject that has different metadata or rules.
         """
         if self._id is None:
             if self.id_in_header and id_.guid is None:
@@ -119,14 +125,14 @@ class RegisteredSerde(ABC, Generic[T]):
             )
             self._id = id_.number
             self._first_subject = self.subject(subject)
-        elif id_.number != self._id and not subject.rpartition("-")[0].endswith(_OF_STREAMS):
+        elif id_.number != self._id and not subject.rpartition("-")[0].endswith(_STREAMS_TOPIC_SUFFIXES):
             raise RegistryError(
                 f"The schema has the id {id_.number} in {self.subject(subject)}, but its serde writes the id "
                 f"{self._id} of {self._first_subject}. Create a serde for each topic."
             )
 
     def _place(self) -> bytes:
-        """Return the bytes after the id, which name the type within the schema."""
+        """Return the bytes that follow the id, and identify the type within the schema."""
         return b""
 
     @abstractmethod
@@ -138,7 +144,7 @@ class RegisteredSerde(ABC, Generic[T]):
 
 
 def written_with(registry: SchemaRegistry, data: bytes | None) -> tuple[ResolvedSchema, bytes]:
-    """Return the schema of data, and the bytes after its id. Raises RegistryError, ValueError."""
+    """Return the writer schema, and the payload that follows its id. Raises RegistryError or ValueError."""
     id_, size = split_id(data or b"")
     if data is None or id_ is None:
         raise InvalidData("it was written without a schema")

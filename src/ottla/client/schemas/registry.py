@@ -1,4 +1,4 @@
-"""The client of a schema registry, with its cache."""
+"""A caching schema registry client."""
 
 import asyncio
 from collections.abc import Callable, Mapping
@@ -50,7 +50,7 @@ class SchemaRegistry:
         ssl_key_password: str | None = None,
         ssl_endpoint_identification_algorithm: str = "https",
     ) -> None:
-        """The `ssl_…` arguments are the same as for the Kafka clients.
+        """Create a client. The `ssl_…` arguments are the same as for the Kafka clients.
 
         Args:
             url: One address, or several separated by commas. With `mock://NAME`, the schemas are kept in
@@ -67,6 +67,7 @@ class SchemaRegistry:
                 "Pass the URL as a string, and other settings as keyword arguments. "
                 'For example: SchemaRegistry("http://localhost:8081", username="ana", password="...")'
             )
+
         tls = TlsSettings(
             truststore_location=ssl_truststore_location,
             truststore_password=ssl_truststore_password,
@@ -78,19 +79,21 @@ class SchemaRegistry:
             key_password=ssl_key_password,
             endpoint_identification_algorithm=ssl_endpoint_identification_algorithm,
         )
+
         login = Login(username, password, token)
         is_mock = url.startswith("mock://")
         self._backend = MockClient(url) if is_mock else RegistryClient(url, login, tls, timeout_ms / 1000)
+
         self._auto_register = auto_register
         self._normalize = normalize
         self._schemas: dict[int | str, ResolvedSchema] = {}
         self._writable_ids: set[int] = set()
-        """The schemas that are known to have no rules for writers."""
+        """The ids of schemas that are known to have no rules for writers."""
         self._ids: dict[tuple[str, ResolvedSchema], SchemaId] = {}
 
     @classmethod
     def from_properties(cls, properties: Mapping[str, str]) -> Self:
-        """Return a client for the settings of Confluent's serializers, such as `schema.registry.url`.
+        """Create a client from Confluent serializer settings, such as `schema.registry.url`.
 
         The other settings are `basic.auth.*`, `bearer.auth.*`, `auto.register.schemas`, `normalize.schemas`
         and `schema.registry.ssl.*`. The Kafka login in `sasl.*` is sent only with
@@ -100,25 +103,25 @@ class SchemaRegistry:
         Raises:
             ValueError: A setting is invalid.
         """
-        keys = registry_settings(properties)
-        if "url" not in keys:
+        settings = registry_settings(properties)
+        if "url" not in settings:
             raise ValueError(
                 'Missing required configuration "schema.registry.url" which has no default value.'
             )
 
         arguments: dict[str, Any] = {}
         for key, name in (("auto.register.schemas", "auto_register"), ("normalize.schemas", "normalize")):
-            if keys.get(key, "true").lower() not in ("true", "false"):
+            if settings.get(key, "true").lower() not in ("true", "false"):
                 raise ValueError(f"{key} must be true or false.")
-            arguments |= {name: keys[key].lower() == "true"} if key in keys else {}
+            arguments |= {name: settings[key].lower() == "true"} if key in settings else {}
 
-        registry = cls(keys["url"], **arguments)
+        registry = cls(settings["url"], **arguments)
         if isinstance(registry._backend, RegistryClient):
             registry._backend = configured_client(properties, timeout_s=_TIMEOUT_S)
         return registry
 
     def __contains__(self, schema_id: int | str) -> bool:
-        """Return whether a schema is loaded, so that `find` needs no request."""
+        """Return whether a schema is cached, so that `find` won't need to send a request."""
         return schema_id in self._schemas
 
     async def find(self, schema_id: int | str) -> ResolvedSchema:
@@ -131,12 +134,12 @@ class SchemaRegistry:
         """Like `find`, but block the thread until the registry responds."""
         if schema_id not in self._schemas:
             try:
-                found = self._backend.find(schema_id)
+                response = self._backend.find(schema_id)
             except RegistryError as error:
                 if error.error_code != Code.SCHEMA_NOT_FOUND:
                     raise
                 raise InvalidData(f"the registry has no schema with the id {schema_id}") from None
-            self._schemas[schema_id] = with_references(found, self._backend.version)
+            self._schemas[schema_id] = with_references(response, self._backend.version)
         return self._schemas[schema_id]
 
     def find_to_write(self, schema_id: int) -> ResolvedSchema:
@@ -151,14 +154,14 @@ class SchemaRegistry:
         return schema
 
     def latest_blocking(self, subject: str) -> tuple[SchemaId, ResolvedSchema]:
-        """Return the id and the schema of a subject's latest version for a serializer, bypassing the cache.
+        """Return the id and schema of a subject's latest version, for writing. Bypasses the cache.
 
         Raises RegistryError.
 
         :meta private:
         """
-        found = without_rules(self._backend.version(subject, LATEST))
-        return SchemaId(found.id, found.guid), with_references(found, self._backend.version)
+        response = without_rules(self._backend.version(subject, LATEST))
+        return SchemaId(response.id, response.guid), with_references(response, self._backend.version)
 
     async def register(self, subject: str, schema: ResolvedSchema) -> SchemaId:
         """Register a schema for a subject such as `vitals-value`. Returns its id. Raises RegistryError."""
@@ -169,10 +172,10 @@ class SchemaRegistry:
         """Like `register`, but block the thread until the registry responds."""
         key = subject, schema
         if key not in self._ids:
-            found = without_rules(self._register(subject, self._request_for(schema, {})))
-            self._ids[key] = SchemaId(found.id, found.guid)
-            self._schemas.setdefault(found.id, schema)
-            self._schemas.setdefault(found.guid or found.id, schema)
+            response = without_rules(self._register(subject, self._request_for(schema, {})))
+            self._ids[key] = SchemaId(response.id, response.guid)
+            self._schemas.setdefault(response.id, schema)
+            self._schemas.setdefault(response.guid or response.id, schema)
         return self._ids[key]
 
     def _register(self, subject: str, request: SchemaDefinition) -> SchemaResponse:
@@ -190,14 +193,14 @@ class SchemaRegistry:
             raise RegistryError(f"{text} Register the schema first.", error_code=error.error_code) from None
 
     def _request_for(self, schema: ResolvedSchema, versions: dict[str, int]) -> SchemaDefinition:
-        """Register the references of a schema, each under its name.
+        """Register a schema's references, each under its own name, and return the schema's request.
 
-        `versions` has the registered references.
+        `versions` maps the references that are already registered to their version numbers.
         """
         for name, reference in schema.references:
             if name not in versions:
                 request = self._request_for(reference, versions)
-                version = self._register(name, request).version  # older registries respond only with the id
+                version = self._register(name, request).version  # older registries only return the id
                 versions[name] = version or self._backend.look_up(name, request, self._normalize).version
         references = tuple(Reference(name, name, versions[name]) for name, _ in schema.references)
         return SchemaDefinition(kind=schema.kind, text=schema.text, references=references)

@@ -1,4 +1,4 @@
-"""Calls a registry with Confluent's REST interface."""
+"""An HTTP client for schema registries that implement Confluent's REST API."""
 
 import ssl
 import time
@@ -23,9 +23,10 @@ from ottla.schemas.schema import Reference, SchemaDefinition
 
 _TYPE: Final = "application/vnd.schemaregistry.v1+json"
 _PAUSES_S: Final = (0, 0.05, 0.2)
-"""The back-off before each round of attempts. A round tries all addresses."""
+"""The back-off before each round of attempts. Each round tries every address."""
 _BUSY_PAUSE_S: Final = 1
-"""The back-off before further rounds while the registry is overloaded, as when many clients authenticate."""
+"""The back-off between extra rounds while the registry is overloaded, such as when many clients authenticate
+at once."""
 _BYTES_MAX: Final = 2**28
 _TEXT_MAX: Final = 5_000
 _LOGIN_ADVICE: Final = (
@@ -45,7 +46,7 @@ _STORES_ADVICE: Final = "Check the registry's TLS settings, which begin with sch
 
 
 class SchemaResponse(Struct, rename={"kind": "schemaType", "text": "schema", "rule_set": "ruleSet"}):
-    """The fields of a response about a schema. Each path and each registry leaves some of them out."""
+    """A registry response about a schema. Which fields are present depends on the endpoint and registry."""
 
     text: str = ""
     kind: Kind | None = None
@@ -57,7 +58,7 @@ class SchemaResponse(Struct, rename={"kind": "schemaType", "text": "schema", "ru
 
 
 class Login(NamedTuple):
-    """A name and a password, or a token."""
+    """Registry credentials: either a username and password, or a bearer token."""
 
     username: str | None = None
     password: str | None = None
@@ -76,6 +77,7 @@ class Login(NamedTuple):
             raise RegistryError(
                 text, is_temporary=isinstance(error, ConnectionError | TimeoutError)
             ) from error
+
         if self.token is not None:
             if not isinstance(token, str):
                 raise RegistryError(
@@ -83,6 +85,7 @@ class Login(NamedTuple):
                     "`async`."
                 )
             return {"Authorization": f"Bearer {''.join(token.split())}"}
+
         pair = b64encode(f"{self.username}:{self.password or ''}".encode()).decode()
         return {} if self.username is None else {"Authorization": f"Basic {pair}"}
 
@@ -95,19 +98,20 @@ class _Error(Struct):
 class RegistryClient:
     """A client for Ottla's or Confluent's registry, Karapace or Apicurio.
 
-    Calls block, and raise RegistryError.
+    All calls are blocking, and raise RegistryError on failure.
     """
 
     def __init__(self, urls: str, login: Login, tls: TlsSettings, timeout_s: float) -> None:
-        """`urls` has one address, or several with commas in between. Raises ValueError.
+        """Create a client for one or more comma-separated URLs. Raises ValueError.
 
-        A name and a password in a URL apply to that URL, and to any others that have none of their own.
+        Credentials in a URL apply to that URL, and to any other URLs that don't have their own.
         """
         self._urls = list[str]()
         self._login = login
         self._logins_by_url = dict[str, Login]()
         self._tls = tls
         self._timeout_s = timeout_s
+
         for url in map(parse_url, urls.split(",")):
             address = url._replace(netloc=url.netloc.rpartition("@")[2]).geturl()
             self._urls.append(address)
@@ -116,31 +120,34 @@ class RegistryClient:
                 self._logins_by_url[address] = self._login
 
     def find(self, id_: int | str) -> SchemaResponse:
-        found: SchemaResponse = self.call(
+        response: SchemaResponse = self.call(
             "GET", f"/schemas/{'ids' if isinstance(id_, int) else 'guids'}/{id_}", SchemaResponse
         )
-        return found
+        return response
 
     def version(self, subject: str, number: int) -> SchemaResponse:
         query = "latest" if number < 0 else f"{number}?deleted=true"
-        found: SchemaResponse = self.call("GET", f"{subject_path(subject)}/versions/{query}", SchemaResponse)
-        return found
+        response: SchemaResponse = self.call(
+            "GET", f"{subject_path(subject)}/versions/{query}", SchemaResponse
+        )
+        return response
 
     def register(self, subject: str, schema: SchemaDefinition, normalize: bool) -> SchemaResponse:
         path = f"{subject_path(subject)}/versions{'?normalize=true' * normalize}"
-        found: SchemaResponse = self.call("POST", path, SchemaResponse, schema)
-        return found
+        response: SchemaResponse = self.call("POST", path, SchemaResponse, schema)
+        return response
 
     def look_up(self, subject: str, schema: SchemaDefinition, normalize: bool) -> SchemaResponse:
-        found: SchemaResponse = self.call(
+        response: SchemaResponse = self.call(
             "POST", subject_path(subject) + "?normalize=true" * normalize, SchemaResponse, schema
         )
-        return found
+        return response
 
     def call(self, method: str, path: str, type_: Any = Any, body: object = None) -> Any:
-        """Return the response as a `type_`. The request may be repeated, also at another address."""
-        ends_s = time.monotonic() + self._timeout_s  # noqa: TID251  # blocking code is not simulated
+        """Send a request and decode the response as `type_`, retrying at other addresses if needed."""
+        deadline_s = time.monotonic() + self._timeout_s  # noqa: TID251  # blocking code is not simulated
         pauses_s = list[float](_PAUSES_S)
+
         while pauses_s:
             time.sleep(pauses_s.pop(0))
             for url in self._urls:
@@ -151,7 +158,7 @@ class RegistryClient:
                         raise
                     failure = error
                     self._urls = [*(other for other in self._urls if other != url), url]
-            if time.monotonic() > ends_s:  # noqa: TID251
+            if time.monotonic() > deadline_s:  # noqa: TID251
                 break
             if not pauses_s and failure.error_code == HTTPStatus.TOO_MANY_REQUESTS:
                 pauses_s.append(_BUSY_PAUSE_S)
@@ -161,17 +168,20 @@ class RegistryClient:
         login = self._logins_by_url.get(url, self._login)
         headers = {"Accept": _TYPE, "Content-Type": _TYPE, **login.headers()}
         request = Request(url + path, body and json.encode(body), headers, method=method)  # type: ignore[arg-type]  # noqa: S310
+
         try:
             status, response = self._send(request)
-        except (OSError, HTTPException, ValueError) as error:  # to callers, ValueError means invalid data
+        except (OSError, HTTPException, ValueError) as error:  # callers take ValueError for invalid data
             reason = error.reason if isinstance(error, URLError) else error
-            is_temporary = not isinstance(reason, ValueError)  # such as a certificate that is not trusted
+            is_temporary = not isinstance(reason, ValueError)  # for example, an untrusted certificate
             text = f"The schema registry {url} can't be reached: {reason}"
             if url.startswith("https") and (advice := _tls_advice(reason)):
                 raise RegistryAccessError(text, advice, is_temporary=is_temporary) from error
             raise RegistryError(text, is_temporary=is_temporary) from error
+
         if status == HTTPStatus.UNAUTHORIZED:
             raise _unauthorized(f"The schema registry rejected {method} {path}", response)
+
         is_temporary = _is_temporary(status)
         with suppress(MsgspecError):  # a proxy can respond with a web page
             if status == HTTPStatus.OK:
@@ -192,11 +202,11 @@ class RegistryClient:
 
     @cached_property
     def _opener(self) -> Callable[[], OpenerDirector]:
-        """Returns the opener with the newest certificates."""
+        """A function that returns a URL opener with the most recently loaded certificates."""
         opener = lru_cache(1)(url_opener)
         if not any(url.startswith("https") for url in self._urls):
             return lambda: opener(None)
-        from ottla.net.tls.contexts import client_context  # imports cryptography
+        from ottla.net.tls.contexts import client_context  # imported late: it loads cryptography
         from ottla.net.tls.current_context import CurrentContext
 
         context = CurrentContext(client_context, lambda: self._tls)
@@ -231,9 +241,9 @@ def subject_path(subject: str, resource: str = "subjects") -> str:
 
 def parse_url(text: str) -> SplitResult:
     """Parse a registry's URL. Raises ValueError."""
-    with suppress(ValueError):  # urllib's message quotes a part of the URL, which may be the password
+    with suppress(ValueError):  # urllib's message quotes part of the URL, possibly the password
         url = urlsplit(text.strip().rstrip("/"))
-        is_password_cut = "@" in url.path + url.query + url.fragment  # error messages would show it
+        is_password_cut = "@" in url.path + url.query + url.fragment  # it would leak into error messages
         if url.scheme in ("http", "https") and url.hostname and url.port != 0 and not is_password_cut:
             return url
     advice = " In a password, percent-encode special characters, such as / as %2F." if "@" in text else ""

@@ -1,11 +1,11 @@
-"""Refuses to write under a schema with rules (Confluent's data contracts), because no serde applies them."""
+"""Prevents writing with schemas that have data contract rules (Confluent), which no serde applies."""
 
 from ottla.client.schemas.rest_client import SchemaResponse
 from ottla.client.serdes.serde import RegistryError
 
 
 def without_rules(found: SchemaResponse) -> SchemaResponse:
-    """Return `found`. Raises RegistryError if it has a rule for writers, such as ENCRYPT."""
+    """Return `found` unchanged, or raise RegistryError if it has a rule for writers, such as ENCRYPT."""
     groups = [(found.rule_set or {}).get(name) for name in ("domainRules", "encodingRules")]
     for rule in (rule for group in groups if isinstance(group, list) for rule in group):
         if isinstance(rule, dict) and not rule.get("disabled") and rule.get("mode") != "READ":

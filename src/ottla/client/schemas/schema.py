@@ -16,15 +16,16 @@ KINDS_BY_SUFFIX: Final[dict[str, Kind]] = {".avsc": "AVRO", ".json": "JSON", ".p
 
 @dataclass(frozen=True)
 class ResolvedSchema:
-    """A schema that contains the schemas it refers to, as serdes need it."""
+    """A schema with all of its references resolved, which is the form that serdes need."""
 
     kind: Kind
     text: str
     references: "tuple[tuple[str, ResolvedSchema], ...]" = field(default=(), hash=False)
-    """Pairs of a name and a schema. The name is also the subject under which that schema is registered."""
+    """The referenced schemas, as (name, schema) pairs. Each name is also the subject that its schema is
+    registered under."""
 
     def dependencies(self) -> list[tuple[str, str]]:
-        """Return name and text of all direct and indirect references, in dependency order."""
+        """Return the name and text of every direct and indirect reference, in dependency order."""
         texts: dict[str, str] = {}
 
         def add(schema: ResolvedSchema) -> None:
@@ -49,7 +50,7 @@ def parsed(schema: ResolvedSchema) -> Parsed:
 
 
 def readable_lines(kind: Kind | None, text: str) -> list[str]:
-    """Return the lines of a schema, with its JSON indented."""
+    """Split a schema into lines for display, pretty-printing it if it is JSON."""
     return (
         text if kind == "PROTOBUF" else json.dumps(json.loads(text), indent=2, ensure_ascii=False)
     ).splitlines()

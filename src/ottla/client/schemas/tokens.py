@@ -1,4 +1,4 @@
-"""The bearer token that the settings `bearer.auth.*` of Confluent's serializers describe."""
+"""Obtains a bearer token, as configured by the `bearer.auth.*` settings of Confluent's serializers."""
 
 from collections.abc import Callable, Mapping
 from typing import Final
@@ -11,7 +11,7 @@ _ENDPOINT: Final = "bearer.auth.issuer.endpoint.url"
 
 
 def configured_token(keys: Mapping[str, str]) -> str | Callable[[], str] | None:
-    """Return a fixed token, or a function that gets one from an identity provider. Raises ValueError."""
+    """Return a static token, or a function that fetches one from an identity provider. Raises ValueError."""
     source = keys.get(TOKEN_SOURCE)
     if not source or source == INHERIT_TOKEN:  # an explicit token wins over the Kafka login
         return keys.get("bearer.auth.token") or None
@@ -19,7 +19,8 @@ def configured_token(keys: Mapping[str, str]) -> str | Callable[[], str] | None:
         return _required(keys, "bearer.auth.token")
     if source != "OAUTHBEARER":
         raise ValueError(f"{TOKEN_SOURCE} must be STATIC_TOKEN, OAUTHBEARER or {INHERIT_TOKEN}.")
-    from ottla.net.access_token_source import AccessTokenSource  # imports cryptography
+
+    from ottla.net.access_token_source import AccessTokenSource  # imported late: it loads cryptography
     from ottla.net.provider_endpoint import configured_endpoint
 
     trust = {key: text for key, text in keys.items() if key.startswith("ssl.truststore.")}

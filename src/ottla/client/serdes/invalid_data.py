@@ -1,39 +1,40 @@
-"""Describes errors without the content of records. Keys, values and headers are private."""
+"""Describes errors without exposing record content, since keys, values and headers are private."""
 
 import sys
 from traceback import walk_tb
 from types import FrameType
 from typing import Final
 
-_NOT_OF_AUTHORS: Final = sys.stdlib_module_names | {"ottla"}
+_NON_USER_PACKAGES: Final = sys.stdlib_module_names | {"ottla"}
 _CAUSES_MAX: Final = 3
 _FRAMES_AT_EACH_END: Final = 5
 
 
 class InvalidData(TypeError, ValueError):
-    """A serde refuses a key or value. The message names fields and types, and never contains the data."""
+    """A serde rejected a key or value. The message names fields and types, but never quotes the data."""
 
 
 def describe_error(error: BaseException) -> str:
     """Return a description of an error that is safe to log.
 
-    The message of an error from other code can quote a record. So only its class and source line are
+    Because an error from other code may quote a record in its message, only its class and source line are
     returned. The line is the innermost one in the user's own code, even if a library raised the error.
     """
     if isinstance(error, InvalidData):
         return text_of(error)
+
     frames = list(walk_tb(error.__traceback__))
     if not frames:
         return type(error).__name__
-    frame, line = (_of_author(frames) or frames)[-1]
+    frame, line = (_user_frames(frames) or frames)[-1]
     return f"{type(error).__name__} ({frame.f_code.co_filename.rpartition('/')[2]}, line {line})"
 
 
 def frames_of(error: BaseException) -> str:
-    """Return file, line and function of each frame of an error and of its explicit causes, innermost last.
+    """Format a traceback that is safe to log for an error and its explicit causes, innermost frame last.
 
-    It has no messages and no variables, which can quote a record. The frames that lead to the user's code are
-    left out, and so is the middle of a deep stack.
+    Each frame shows only its file, line and function, because messages and variables could quote a record.
+    The frames that lead up to the user's code are omitted, as is the middle of a deep stack.
     """
     lines = _frame_lines(error)
     for _ in range(_CAUSES_MAX):
@@ -45,7 +46,7 @@ def frames_of(error: BaseException) -> str:
 
 def _frame_lines(error: BaseException) -> list[str]:
     frames = list(walk_tb(error.__traceback__))
-    start = frames.index(of_author[0]) if (of_author := _of_author(frames)) else 0
+    start = frames.index(user_frames[0]) if (user_frames := _user_frames(frames)) else 0
     lines = [
         f'  File "{frame.f_code.co_filename}", line {line}, in {frame.f_code.co_name}'
         for frame, line in frames[start:]
@@ -55,12 +56,12 @@ def _frame_lines(error: BaseException) -> list[str]:
     return lines
 
 
-def _of_author(frames: list[tuple[FrameType, int]]) -> list[tuple[FrameType, int]]:
-    """Return the frames of the package that Ottla has called, and of other code that is not a library."""
+def _user_frames(frames: list[tuple[FrameType, int]]) -> list[tuple[FrameType, int]]:
+    """Return the user's frames: those in the package that Ottla called, or in other non-library code."""
     foreign = [
         (frame, line)
         for frame, line in frames
-        if _package(frame) not in _NOT_OF_AUTHORS and not frame.f_code.co_filename.startswith("<")
+        if _package(frame) not in _NON_USER_PACKAGES and not frame.f_code.co_filename.startswith("<")
     ]
     return [
         (frame, line)
@@ -78,11 +79,11 @@ def _is_installed(path: str) -> bool:
 
 
 def text_of(error: BaseException) -> str:
-    """Return `str(error)`, which can quote a record.
+    """Return `str(error)`, which may quote a record.
 
-    If that fails, return the placeholder that tracebacks use.
+    If `str` fails, return the same placeholder that tracebacks use.
     """
     try:
         return str(error)
-    except Exception:  # noqa: BLE001  # `__str__` is code of the user
+    except Exception:  # noqa: BLE001  # a user-defined `__str__` can raise anything
         return "<exception str() failed>"

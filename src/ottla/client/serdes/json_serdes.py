@@ -1,4 +1,4 @@
-"""JSON for typed objects, with msgspec or pydantic."""
+"""JSON serdes for typed objects, built on msgspec and pydantic."""
 
 from collections.abc import Callable, Iterable, Iterator, Set
 from contextlib import suppress
@@ -18,7 +18,7 @@ _SCALARS = str, int, float, bool
 
 
 class _FlatDataclass(NamedTuple):
-    """A dataclass whose fields have types that JSON keeps exactly."""
+    """A dataclass whose fields all have types that survive a JSON round trip unchanged."""
 
     class_: type
     values_of: Callable[[Any], tuple[Any, ...]]
@@ -26,7 +26,7 @@ class _FlatDataclass(NamedTuple):
 
 
 class Json(Generic[T]):
-    """JSON for `msgspec` structs, dataclasses, typed dictionaries, `dict`, `list` and similar types."""
+    """A JSON serde for `msgspec` structs, dataclasses, typed dicts, `dict`, `list` and similar types."""
 
     def __init__(self, type_: type[T]) -> None:
         from msgspec.json import Decoder, Encoder
@@ -41,20 +41,22 @@ class Json(Generic[T]):
         self._may_lack_defaults = isinstance(class_, type) and any(_defaults_and_objects(class_))
 
     def serialize(self, data: T, *, is_exact: bool = False, tolerates: Tolerance | None = None) -> bytes:
-        """Raise InvalidData if the JSON can't be decoded or, with `is_exact`, decodes to another value."""
+        """Encode `data`. Raises InvalidData if it wouldn't decode, or (with `is_exact`) would change."""
         if data is None:
             raise InvalidData("it is null")
         if self._may_lack_defaults:
             _set_defaults(data)
+
         try:
             encoded = self.serialize_unchecked(data)
             if self._flat is not None and type(data) is self._flat.class_:
-                # Cheaper than decoding. NaN and infinity are written as null.
+                # Checking the field types is cheaper than decoding. Look for null too, because that is how
+                # NaN and infinity are written.
                 _, values_of, types = self._flat
                 if [*map(type, values_of(data))] == types and encoded.find(b"null") < 0:
                     return encoded
             read = self._decode(encoded)
-        except TypeError as error:  # names only the type that JSON lacks
+        except TypeError as error:  # safe to pass on: it only names the unsupported type
             raise InvalidData(str(error)) from None
         except ValueError as error:
             if "float" in str(error) and "got `null`" in str(error):
@@ -62,6 +64,7 @@ class Json(Generic[T]):
                     f"{from_msgspec(error)}. NaN and infinity are also encoded as null in JSON"
                 ) from None
             raise from_msgspec(error) from None
+
         check_class(data, read)
         if is_exact:
             check_reads_back(data, read, tolerates)
@@ -82,7 +85,7 @@ class _Tagged:
 
 
 class DataclassUnionJson:
-    """JSON for a union of dataclasses. The field `type` names the class, as in tagged `msgspec` structs."""
+    """A JSON serde for a union of dataclasses. As in tagged structs, a `type` field names the class."""
 
     def __init__(self, classes: tuple[type, ...]) -> None:
         names = {class_.__name__ for class_ in classes}
@@ -111,7 +114,7 @@ class DataclassUnionJson:
 
 
 class PydanticJson(Generic[T]):
-    """JSON for a pydantic model, or a type with models in it, such as `list[Model]`."""
+    """A JSON serde for a pydantic model, or for a type that contains models, such as `list[Model]`."""
 
     def __init__(self, type_: type[T]) -> None:
         from pydantic import TypeAdapter, ValidationError
@@ -119,32 +122,35 @@ class PydanticJson(Generic[T]):
         self.types = (type_,)
         self._adapter = TypeAdapter(type_)
         self._validation_error = ValidationError
+
         parts = list(_schema_parts(self._adapter.core_schema))
         fields = [
             field for part in parts if part.get("type") == "model-fields" for field in part["fields"].items()
         ]
         self.models = tuple(part["cls"] for part in parts if part.get("type") == "model" and "cls" in part)
         self._may_omit_data = any(map(_has_custom_output, parts))
-        """Whether a model chooses its own output, which then need not be valid input."""
+        """Whether any model customizes its output, in which case that output may not be valid input."""
         self._names = {name for name, _ in fields} | {
             str(field.get("validation_alias")) for _, field in fields
         }
-        # An alias that is only for output can't be read back.
+        # Only write aliases if they are also accepted as input, or the data couldn't be read back.
         self.by_alias = all(
             "validation_alias" in field for _, field in fields if "serialization_alias" in field
         )
 
     def schema(self) -> dict[str, Any]:
-        """Return the JSON Schema of what `serialize` writes."""
+        """Return the JSON Schema that describes the output of `serialize`."""
         return self._adapter.json_schema(by_alias=self.by_alias, mode="serialization")
 
     def serialize(self, data: T, *, is_exact: bool = False, tolerates: Tolerance | None = None) -> bytes:
         if data is None:
             raise InvalidData("it is null")
+
         try:
             encoded = self._dump_json(data)
         except ValueError:
             raise InvalidData(f"pydantic can't write this `{type(data).__name__}` as JSON") from None
+
         try:
             read = self.deserialize(encoded)
         except InvalidData as error:
@@ -153,13 +159,14 @@ class PydanticJson(Generic[T]):
             if self.chooses_its_output(data):
                 return encoded
             raise
+
         check_class(data, read)
         if is_exact:
             check_reads_back(data, read, tolerates)
         return encoded
 
     def chooses_its_output(self, data: T) -> bool:
-        """Return whether `data` has the declared type, and may write something that it can't read."""
+        """Return whether `data` is of the declared type, and has custom output that may not read back."""
         return self._may_omit_data and self._adapter.validator.isinstance_python(data, strict=True)
 
     def _dump_json(self, data: Any) -> bytes:
@@ -182,7 +189,7 @@ class PydanticJson(Generic[T]):
         return self._adapter.dump_python(data, by_alias=self.by_alias, warnings=False)
 
     def convert(self, data: Any) -> T:
-        """Like `deserialize`, for the dictionaries and lists that another format has decoded."""
+        """Like `deserialize`, but take the dictionaries and lists that another format has decoded."""
         return self._validated(partial(self._adapter.validate_python, strict=False), data)
 
     def _validated(self, validate: Callable[[Any], T], data: Any) -> T:
@@ -194,7 +201,7 @@ class PydanticJson(Generic[T]):
             raise InvalidData("; ".join(texts)) from None
 
     def _path(self, location: tuple[int | str, ...]) -> str:
-        """Return an error's path with field names only.
+        """Format an error's location as a path that contains only field names.
 
         Other parts of the path can be dictionary keys, which are record content and must not be logged.
         """
@@ -208,7 +215,7 @@ def model_serde(model: type) -> PydanticJson[Any]:
 
 
 def _encode_unknown(data: object) -> object:
-    """Msgspec's hook for an object of an unknown class."""
+    """Encode an object whose class msgspec doesn't know. This is its `enc_hook`."""
     from msgspec import Raw
 
     if isinstance(data, float):  # a subclass, such as `numpy.float64`
@@ -220,7 +227,7 @@ def _encode_unknown(data: object) -> object:
 
 
 def _decode_unknown(type_: type, data: object) -> object:
-    """Msgspec's hook for an unknown class. msgspec refuses a result that does not have this class."""
+    """Decode to a class that msgspec doesn't know. msgspec rejects a result of any other class."""
     from msgspec.json import encode
 
     if isinstance(type_, type) and issubclass(type_, float) and type(data) in (int, float):
@@ -229,7 +236,7 @@ def _decode_unknown(type_: type, data: object) -> object:
 
 
 def check_class(written: object, read: object) -> None:
-    """Refuse a `dict` in place of a declared class, and a member of a union that reads back as another."""
+    """Reject a `dict` in place of a declared class, or a union member that reads back as another."""
     if not isinstance(written, type(read)) and field_names(read) is not None:
         raise InvalidData(
             f"`{type(written).__name__}` would be read back as a different `{type(read).__name__}`"
@@ -240,16 +247,16 @@ def has_pydantic_model(type_: Any) -> bool:
     """Return whether a type is a pydantic model, or has one among its arguments at any depth."""
     if isinstance(type_, type):  # the common case, which some serdes check for every record
         return hasattr(type_, "model_validate_json")
-    found = [unwrap(type_).type_]
-    for outer in found:  # also visits the types that the loop appends, but a recursive alias only once
-        found += [inner for inner, _ in map(unwrap, get_args(outer)) if inner not in found]
-    return any(hasattr(part, "model_validate_json") for part in found)
+    types = [unwrap(type_).type_]
+    for outer in types:  # the list grows as we iterate, but a recursive alias is only added once
+        types += [inner for inner, _ in map(unwrap, get_args(outer)) if inner not in types]
+    return any(hasattr(part, "model_validate_json") for part in types)
 
 
 def has_set(types: Iterable[Any]) -> bool:
-    """Return whether a set is among these types, their arguments or their fields, at any depth."""
-    found = list(types)
-    for wrapped in found:  # also visits the types that the loop appends
+    """Return whether these types contain a set anywhere, including in their arguments and fields."""
+    all_types = list(types)
+    for wrapped in all_types:  # the list grows as we iterate
         type_ = unwrap(wrapped).type_
         class_ = get_origin(type_) or type_
         inner = list(get_args(type_))
@@ -258,28 +265,30 @@ def has_set(types: Iterable[Any]) -> bool:
         if hasattr(class_, "model_validate_json"):
             inner += [field.annotation for field in class_.model_fields.values()]
         elif isinstance(class_, type):
-            with suppress(NameError):  # a name that only type checkers know
+            with suppress(NameError):  # a name that is only defined for type checkers
                 inner += [
                     hint for hint in get_type_hints(class_).values() if get_origin(hint) is not ClassVar
                 ]
-        found += [part for part in inner if part not in found]
+        all_types += [part for part in inner if part not in all_types]
     return False
 
 
 def _flat_dataclass(type_: Any) -> _FlatDataclass | None:
     if not (isinstance(type_, type) and is_dataclass(type_)) or hasattr(type_, "__post_init__"):
         return None
+
     types = {field.name: field.type for field in fields(type_)}
     is_flat = all(field_type in _SCALARS for field_type in types.values())
-    if not is_flat or len(types) <= 1:  # `attrgetter` returns a tuple only for several names
+    if not is_flat or len(types) <= 1:  # with only one name, `attrgetter` wouldn't return a tuple
         return None
     return _FlatDataclass(type_, attrgetter(*types), list(types.values()))
 
 
 def _set_defaults(data: Any) -> None:
-    """Store the defaults of a dataclass in the object, so that equal keys have the same bytes.
+    """Copy a dataclass's defaults into the instance, so that equal keys serialize to the same bytes.
 
-    msgspec leaves them in the class when it reads an object, and then does not write them.
+    When msgspec decodes an object, it leaves the defaults on the class, and then omits them when it encodes
+    the object.
     """
     defaults, objects = _defaults_and_objects(data.__class__)
     for name, default in defaults.items():
@@ -292,11 +301,13 @@ def _set_defaults(data: Any) -> None:
 
 @cache
 def _defaults_and_objects(class_: type) -> tuple[dict[str, Any], list[str]]:
-    """Return the defaults of a dataclass, and the fields that may have other dataclasses."""
-    found = fields(class_) if is_dataclass(class_) else ()
-    defaults = {field.name: field.default for field in found if field.default is not MISSING}
-    others = (*_SCALARS, list, dict, set)
-    return defaults, [field.name for field in found if (get_origin(field.type) or field.type) not in others]
+    """Return a dataclass's defaults, and the names of the fields that may hold other dataclasses."""
+    class_fields = fields(class_) if is_dataclass(class_) else ()
+    defaults = {field.name: field.default for field in class_fields if field.default is not MISSING}
+    leaf_types = (*_SCALARS, list, dict, set)
+    return defaults, [
+        field.name for field in class_fields if (get_origin(field.type) or field.type) not in leaf_types
+    ]
 
 
 def _has_custom_output(part: dict[str, Any]) -> bool:
@@ -309,7 +320,7 @@ def _has_custom_output(part: dict[str, Any]) -> bool:
 
 
 def _schema_parts(schema: Any) -> Iterator[dict[str, Any]]:
-    """Yield one of pydantic's core schemas, and all schemas inside it."""
+    """Yield a pydantic core schema, and every schema that is nested inside it."""
     if isinstance(schema, dict):
         yield schema
         schema = list(schema.values())

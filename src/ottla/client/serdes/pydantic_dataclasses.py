@@ -28,8 +28,8 @@ def reject_pydantic_dataclasses(type_: Any) -> None:
 
     The search stops at pydantic models, because pydantic decodes everything inside them.
     """
-    found = [unwrap(type_).type_]
-    for outer in found:  # also visits the types that the loop appends, but a recursive type only once
+    types = [unwrap(type_).type_]
+    for outer in types:  # the list grows as we iterate, but a recursive type is only added once
         class_: Any = get_origin(outer) or outer
         if hasattr(class_, "__pydantic_validator__") and is_dataclass(class_):
             name = getattr(class_, "__name__", class_)
@@ -38,7 +38,7 @@ def reject_pydantic_dataclasses(type_: Any) -> None:
                 "subclass of `pydantic.BaseModel` instead."
             )
 
-        found += [inner for inner, _ in map(unwrap, _inner_types(outer)) if inner not in found]
+        types += [inner for inner, _ in map(unwrap, _inner_types(outer)) if inner not in types]
 
 
 def _inner_types(type_: Any) -> list[Any]:
@@ -50,6 +50,6 @@ def _inner_types(type_: Any) -> list[Any]:
     inner = list(get_args(type_))
     if isinstance(class_, type) and any(hasattr(class_, name) for name in _FIELD_LISTS):
         inner += getattr(class_, "__orig_bases__", ())  # such as `Box[Dose]` in `class Order(Box[Dose])`
-        with suppress(NameError):  # a name that only type checkers know
+        with suppress(NameError):  # a name that is only defined for type checkers
             inner += [hint for hint in get_type_hints(class_).values() if get_origin(hint) is not ClassVar]
     return inner

@@ -14,23 +14,23 @@ _MSGSPEC_PATH = re.compile(r" - at (`key` in )?`\$[^`]*`\Z")
 _MSGSPEC_TEXTS_WITHOUT_DATA = ("Expected `", "Object missing required", "JSON is malformed", "Input data was")
 
 Tolerance = Callable[[Any, Any], bool]
-"""Gets a written value and the differing value that was read back. Returns whether that is acceptable."""
+"""Decides whether a difference is acceptable, given the written value and the value that was read back."""
 
 
 class ChangedData(InvalidData):
-    """Data can be encoded, but would not decode to an equal value."""
+    """The data can be encoded, but wouldn't decode to an equal value."""
 
 
 def check_reads_back(written: Any, read: Any, tolerates: Tolerance | None = None) -> None:
-    """Raise ChangedData, with the path of the first difference, unless `read` has the content of `written`.
+    """Raise ChangedData, with the path of the first difference, unless `read` matches `written`.
 
-    Objects are compared field by field, so their classes need no `__eq__`.
+    Objects are compared field by field, so their classes don't need to define `__eq__`.
     """
     _compare(written, read, "$", tolerates)
 
 
 def field_names(data: object) -> tuple[str, ...] | None:
-    """Return the fields of a dataclass, struct, attrs class or pydantic model. None for other objects."""
+    """Return the field names of a dataclass, struct, attrs class or pydantic model, or else None."""
     class_: type = type(data)
     return _fields_of_class(class_)
 
@@ -47,7 +47,7 @@ def _fields_of_class(class_: Any) -> tuple[str, ...] | None:
 
 
 def from_msgspec(error: Exception) -> InvalidData:
-    """Convert an error of msgspec. Its message can quote a value, for example one that is not in an enum."""
+    """Convert a msgspec error, dropping any message that could quote a value (as enum errors do)."""
     text = str(error)
     if error.__cause__ is None and text.startswith(_MSGSPEC_TEXTS_WITHOUT_DATA):
         return InvalidData(text)
@@ -69,7 +69,7 @@ def is_equal(written: Any, read: Any) -> bool:
 
 
 def _array_as_list(data: Any) -> Any:
-    """Return the items of a NumPy array, and any other object unchanged."""
+    """Convert a NumPy array to a list, and return any other object unchanged."""
     return data.tolist() if hasattr(data, "__array__") and hasattr(data, "tolist") and data.ndim else data
 
 
@@ -87,7 +87,7 @@ def _compare(written: Any, read: Any, path: str, tolerates: Tolerance | None) ->
     elif isinstance(written, Mapping) and isinstance(read, Mapping):
         if not written.keys() <= read.keys():
             raise ChangedData(f"A key would be different when read back - at `{path}`")
-        for key, item in written.items():  # `read` can have more keys: the defaults of a schema
+        for key, item in written.items():  # `read` may have extra keys, from the schema's defaults
             _compare(item, read[key], f"{path}[...]", tolerates)
     elif tolerates is None or not tolerates(written, read):
         was = type(written).__name__

@@ -18,7 +18,7 @@ def plain_value(data: object) -> object:
 
 
 def plain_class(members: list[Unwrapped]) -> type | None:
-    """Return the class that all plain values of a union share, or None if there is no such class."""
+    """Return the class that all of a union's plain values share, or None if they don't share one."""
     classes: set[type | None] = set()
     for type_, _ in members:
         if choices := _choices(type_):
@@ -47,7 +47,7 @@ def union_converter(members: list[Unwrapped]) -> Converter:
 
 
 def _choices(type_: Any) -> tuple[object, ...]:
-    """Return the members of an enum or the values of a `Literal`. Other types have no choices."""
+    """Return an enum's members or a `Literal`'s values, or an empty tuple for any other type."""
     if isinstance(type_, EnumType):
         return tuple(type_.__members__.values())
     return get_args(type_) if get_origin(type_) is Literal else ()

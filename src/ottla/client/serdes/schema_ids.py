@@ -1,6 +1,6 @@
-"""Where a record has the id of its schema: before its data, or in a header (Confluent's wire format).
+"""Schema ids in Confluent's wire format, where they either precede the data or go in a header.
 
-Serdes handle only ids that precede the data. The functions here move ids from and to headers.
+Serdes only handle ids that precede the data, so the functions here move ids to and from headers.
 """
 
 from collections.abc import Sequence
@@ -17,7 +17,8 @@ _NUMBER: Final = Struct(">bi")
 _GUID_MAGIC = b"\1"
 _GUID_SIZE = 17
 _ID_MAX: Final = 2**24
-"""Data with a higher id is taken for binary data that happens to begin with a zero byte."""
+"""If the id would be higher than this, we assume that the data is binary, and just happens to start with a
+zero byte."""
 
 
 def id_prefix(id_: int | str) -> bytes:
@@ -26,7 +27,7 @@ def id_prefix(id_: int | str) -> bytes:
 
 
 def split_id(data: bytes) -> tuple[int | str | None, int]:
-    """Return the id at the start of `data` and its size, or None and 0."""
+    """Return the id at the start of `data` and its size in bytes, or (None, 0) if there isn't one."""
     if data[:1] == b"\0" and len(data) >= _NUMBER.size:
         return _NUMBER.unpack_from(data)[1], _NUMBER.size
     if data[:1] == _GUID_MAGIC and len(data) >= _GUID_SIZE:
@@ -35,9 +36,10 @@ def split_id(data: bytes) -> tuple[int | str | None, int]:
 
 
 def schema_id_of(data: bytes, headers: Sequence[Header], name: str) -> tuple[int | str | None, int]:
-    """Return the schema id of a key or value of unknown format, and the position of its content.
+    """Return the schema id of a key or value in an unknown format, and where its payload starts.
 
-    The last header with this `name` has the id, as for deserializers. Otherwise it can precede the data.
+    As in the deserializers, the id is taken from the last header called `name`. If there is no such header,
+    the id may precede the data.
     """
     for header, prefix in reversed(headers):
         if header == name and (id_ := split_id(prefix or b"")[0]) is not None:
@@ -47,13 +49,14 @@ def schema_id_of(data: bytes, headers: Sequence[Header], name: str) -> tuple[int
 
 
 def ids_from_headers(record: RawRecord, names: Sequence[str]) -> RawRecord:
-    """Move the schema ids from the headers with these names to the start of the key and the value.
+    """Move the schema ids out of the named headers, and prepend them to the key and the value.
 
-    The headers are removed. Otherwise, an application could copy them to a record with another schema.
+    The headers are removed so that an application can't copy them to a record with a different schema.
     """
     ids = {name: data or b"" for name, data in record.headers if name in names}
     if not ids:
         return record
+
     key, value = (
         None if data is None else ids.get(name, b"") + data
         for name, data in ((KEY_HEADER, record.key), (VALUE_HEADER, record.value))

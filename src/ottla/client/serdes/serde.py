@@ -1,4 +1,4 @@
-"""Converts keys and values to bytes and back."""
+"""The `Serde` protocol, the built-in serdes, and the rules for choosing a serde for a type."""
 
 from collections.abc import Callable
 from dataclasses import is_dataclass
@@ -28,7 +28,7 @@ _EXACT_INTEGER_MAX = 2**53
 
 
 class Serde(Protocol[T]):
-    """Converts keys or values to bytes and back. For another format, write a class with these two methods.
+    """Converts keys or values to and from bytes. Implement these two methods to add a format.
 
     None stands for a null key or value. Raise ValueError or TypeError for invalid data.
 
@@ -42,7 +42,6 @@ class Serde(Protocol[T]):
 
             def deserialize(self, data):
                 return None if data is None else data.decode("latin-1")
-
 
         notes = Topic("notes", value=Latin1())
         ```
@@ -67,7 +66,7 @@ class RegistryError(KafkaError):
 
 
 class RegistryAccessError(RegistryError):
-    """A failure of authentication or TLS. `advice` names the settings to check."""
+    """An authentication or TLS failure. `advice` names the settings to check."""
 
     def __init__(
         self, message: str, advice: str = "", *, error_code: int | None = None, is_temporary: bool = False
@@ -78,12 +77,12 @@ class RegistryAccessError(RegistryError):
 
 @runtime_checkable
 class UsesSchemas(Protocol):
-    """A serde that needs a schema registry before it converts anything."""
+    """A serde that needs a schema registry before it can convert anything."""
 
     id_in_header: bool
 
     async def register(self, subject: str) -> None:
-        """Make sure that the registry has the schema for writing."""
+        """Make sure that the schema used for writing is registered."""
 
     def register_blocking(self, subject: str) -> None:
         """Like `register`, but block the thread until the registry responds."""
@@ -92,14 +91,14 @@ class UsesSchemas(Protocol):
         """Return whether `deserialize` would block to load a schema from the registry."""
 
     async def look_up(self, data: bytes) -> None:
-        """Load the schema that `data` was written with. Raises ValueError if the registry lacks it."""
+        """Load the schema that `data` was written with. Raises ValueError if it isn't in the registry."""
 
     def header_size(self, data: bytes) -> int:
-        """Return how many bytes at the start of serialized data belong into a header."""
+        """Return how many leading bytes of the serialized data should be moved to a header."""
 
 
 class RawBytes:
-    """Bytes or null, unchanged. Strings are written in UTF-8."""
+    """Passes bytes and null through unchanged, and encodes strings as UTF-8."""
 
     def serialize(self, data: bytes | str | None) -> bytes | None:
         if data is None or isinstance(data, bytes):
@@ -116,7 +115,7 @@ class RawBytes:
 
 
 class Bytes:
-    """Bytes, unchanged."""
+    """Passes bytes through unchanged, and rejects null."""
 
     def serialize(self, data: bytes) -> bytes:
         return _checked(data, bytes)
@@ -126,7 +125,7 @@ class Bytes:
 
 
 class Text:
-    """Strings in UTF-8, like Kafka's `StringSerializer`."""
+    """Encodes strings as UTF-8, like Kafka's `StringSerializer`."""
 
     def serialize(self, data: str) -> bytes:
         return data.encode() if data.__class__ is str else _checked(data, str).encode()
@@ -139,7 +138,7 @@ class Text:
 
 
 class UuidText:
-    """UUIDs as 36 lowercase characters, like Kafka's `UUIDSerializer`."""
+    """Encodes UUIDs as 36 lowercase characters, like Kafka's `UUIDSerializer`."""
 
     def serialize(self, data: UUID) -> bytes:
         return str(_checked(data, UUID)).encode()
@@ -153,7 +152,7 @@ class UuidText:
 
 
 class Long:
-    """Integers of 64 bits, like Kafka's `LongSerializer`."""
+    """Encodes integers in 64 bits, like Kafka's `LongSerializer`."""
 
     def serialize(self, data: int) -> bytes:
         try:
@@ -182,15 +181,15 @@ class Integer:
     """
 
     def serialize(self, data: int) -> bytes:
-        """Return four bytes."""
+        """Encode an integer as four big-endian bytes."""
         try:
             return _INT32.pack(data)
         except error:
             raise InvalidData(f"this {type(_not_null(data)).__name__} is not a 32-bit integer") from None
 
     def deserialize(self, data: bytes | None) -> int:
-        """Return the number."""
-        return int(_unpacked(_INT32, data, "an Integer"))
+        """Decode an integer from four big-endian bytes."""
+        return int(_unpack_number(_INT32, data, "an Integer"))
 
 
 class Double:
@@ -207,17 +206,17 @@ class Double:
     """
 
     def serialize(self, data: float) -> bytes:
-        """Return eight bytes."""
+        """Encode a number as an eight-byte, big-endian IEEE 754 double."""
         if not (isinstance(data, int) and abs(data) <= _EXACT_INTEGER_MAX):
             _checked(data, float)
         return _FLOAT64.pack(data)
 
     def deserialize(self, data: bytes | None) -> float:
-        """Return the number."""
-        return _unpacked(_FLOAT64, data, "a Double")
+        """Decode a number from an eight-byte, big-endian IEEE 754 double."""
+        return _unpack_number(_FLOAT64, data, "a Double")
 
 
-def _unpacked(format_: Struct, data: bytes | None, name: str) -> float:
+def _unpack_number(format_: Struct, data: bytes | None, name: str) -> float:
     data = _not_null(data)
     if len(data) != format_.size:
         raise InvalidData(f"got {len(data)} bytes, but {name} takes {format_.size}")
@@ -226,7 +225,7 @@ def _unpacked(format_: Struct, data: bytes | None, name: str) -> float:
 
 
 class _Validated:
-    """An enum, literal or constrained type, written in the format of its plain values."""
+    """A serde for an enum, literal or constrained type, which uses the format of its plain values."""
 
     def __init__(self, serde: "Serde[Any]", convert: Converter) -> None:
         self.serde = serde
@@ -261,7 +260,8 @@ def nullable(given: "type[T] | Serde[T]") -> "Serde[T | None]":
 
 
 _PLAIN_FORMATS: dict[type, Serde[Any]] = {str: Text(), UUID: UuidText(), int: Long(), bytes: Bytes()}
-"""The formats of keys, values and state, by the class of their plain values. Everything else is JSON."""
+"""The serdes for keys, values and state, chosen by the class of their plain values. Everything else uses
+JSON."""
 
 
 def serde_for(given: "type[T] | Serde[T]") -> "Serde[T]":
@@ -272,6 +272,7 @@ def serde_for(given: "type[T] | Serde[T]") -> "Serde[T]":
     is_type = isinstance(given, type) or get_origin(given) is not None
     if not is_type and hasattr(given, "serialize"):
         return cast("Serde[T]", given)
+
     serde = _non_null_serde(without_none(given))
     return cast("Serde[T]", _Nullable(serde)) if allows_none(given) else serde
 
@@ -279,9 +280,11 @@ def serde_for(given: "type[T] | Serde[T]") -> "Serde[T]":
 def _non_null_serde(type_: Any) -> Serde[Any]:
     members = union_members(type_)
     class_ = plain_class(members)
+
     if class_ in _PLAIN_FORMATS:
         serde = _PLAIN_FORMATS[class_]
         return serde if type_ is class_ else _Validated(serde, union_converter(members))
+
     if len(members) > 1 and all(is_dataclass(member.type_) for member in members):
         classes = tuple(dict.fromkeys(member.type_ for member in members))
         return DataclassUnionJson(classes) if len(classes) > 1 else Json(classes[0])
@@ -322,7 +325,7 @@ def without_constraints(serde: Serde[Any]) -> Serde[Any]:
 def exact_serializer(
     serde: "Serde[Any]", tolerates: Tolerance | None = None
 ) -> Callable[[Any], bytes | None]:
-    """Return a `serialize` that rejects a value if it would not read back equal.
+    """Return a `serialize` function that rejects any value that would change in a round trip.
 
     State stores and internal topics use it. User-defined serdes are trusted, so they aren't checked.
     """
@@ -345,20 +348,20 @@ def exact_serializer(
 
 
 def schema_serde(serde: "Serde[Any]") -> UsesSchemas | None:
-    """Return `serde`, or the one inside `nullable`, if it needs a schema registry. Otherwise None."""
+    """Return `serde`, unwrapped from any `nullable`, if it needs a schema registry, or else None."""
     if isinstance(serde, _Nullable):
         return schema_serde(serde.serde)
     return serde if isinstance(serde, UsesSchemas) else None
 
 
 def all_schema_serdes(serde: "Serde[Any]") -> list[UsesSchemas]:
-    """Return the serdes that use schemas, among `serde` and those in its attributes at any depth."""
+    """Return every serde that uses schemas, searching `serde` and its attributes recursively."""
     serdes = _with_inner_serdes(serde)
     return [part for part in serdes if hasattr(part, "register_blocking") and isinstance(part, UsesSchemas)]
 
 
 def writes_sets(serde: "Serde[Any]") -> bool:
-    """Return whether a serde writes sets as JSON. Their order, and so their bytes, differ in each process."""
+    """Return whether a serde writes sets as JSON, whose order (and so bytes) varies between processes."""
     serdes = _with_inner_serdes(serde)
     return any(
         has_set(part.types) for part in serdes if isinstance(part, Json | PydanticJson | DataclassUnionJson)
@@ -367,7 +370,7 @@ def writes_sets(serde: "Serde[Any]") -> bool:
 
 def _with_inner_serdes(serde: "Serde[Any]") -> list[object]:
     serdes: list[object] = [serde]
-    for outer in serdes:  # also visits the serdes that the loop appends
+    for outer in serdes:  # the list grows as we iterate
         for inner in getattr(outer, "__dict__", {}).values():
             if hasattr(inner, "serialize") and not isinstance(inner, type) and inner not in serdes:
                 serdes.append(inner)

@@ -1,4 +1,4 @@
-"""The registered schemas of a topic's keys and values."""
+"""Tracks the registered schemas for a topic's keys and values."""
 
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -10,7 +10,7 @@ from ottla.protocol.records.records import Header
 
 
 class TopicSchemas:
-    """The serdes of one topic that need a schema registry. Most topics have none."""
+    """A topic's serdes that need a schema registry. Most topics have none."""
 
     def __init__(self, topic: str, key: Serde[Any], value: Serde[Any]) -> None:
         self.subjects = [
@@ -18,20 +18,20 @@ class TopicSchemas:
             for part, outer in (("key", key), ("value", value))
             for serde in all_schema_serdes(outer)
         ]
-        """Each serde, with its subject in the registry."""
+        """The (subject, serde) pairs to register."""
         self.are_registered = False
         """Whether all serdes have registered their schemas, so that records can be written."""
         pairs = ((KEY_HEADER, schema_serde(key)), (VALUE_HEADER, schema_serde(value)))
         self._by_header = {header: serde for header, serde in pairs if serde is not None}
         self.id_headers = tuple(self._by_header)
-        """The headers in which the key and the value can have the ids of their schemas."""
+        """The names of the headers that may carry the key's and the value's schema ids."""
 
     def are_loaded_for(self, record: RawRecord) -> bool:
         """Return whether the record can be decoded without a request to the registry."""
         return not any(serde.needs_look_up(data) for serde, data in self._parts(record))
 
     async def load_for(self, record: RawRecord) -> None:
-        """Load the schemas of a record. Raises RegistryError, and ValueError for an invalid record."""
+        """Load a record's schemas. Raises RegistryError, or ValueError if the record is invalid."""
         for serde, data in self._parts(record):
             await serde.look_up(data)
 
@@ -40,7 +40,7 @@ class TopicSchemas:
     ) -> tuple[bytes | None, bytes | None, Sequence[Header]]:
         """Move schema ids into headers, for serdes with `id_in_header`.
 
-        Any schema ids that `headers` already has belong to another record.
+        Any schema ids that are already in `headers` belong to another record, so they are dropped.
         """
         parts = {KEY_HEADER: key, VALUE_HEADER: value}
         kept = [header for header in headers if header[0] not in self._by_header]

@@ -5,7 +5,7 @@ from typing import Annotated, Any, Final, Literal, NamedTuple, NewType, TypeVar,
 
 
 class Unwrapped(NamedTuple):
-    """A type without its wrappers, and the metadata from every `Annotated` among them."""
+    """A type stripped of its wrappers, plus the metadata from any `Annotated` wrappers."""
 
     type_: Any
     metadata: tuple[object, ...]
@@ -22,8 +22,9 @@ def unwrap(type_: Any, metadata: tuple[object, ...] = ()) -> Unwrapped:
         return unwrap(inner, (*inner_metadata, *metadata))
     if isinstance(type_, NewType):
         return unwrap(type_.__supertype__, metadata)
+
     alias = get_origin(type_) or type_
-    # Compare names because `typing_extensions` has its own class, and Python 3.11 has none.
+    # Compare by name, because `typing_extensions` has its own class, and Python 3.11 doesn't have one at all.
     if type(alias).__name__ == "TypeAliasType":
         return unwrap(_alias_value(alias, get_args(type_)), metadata)
     return Unwrapped(type_, metadata)
@@ -38,7 +39,7 @@ def union_members(type_: Any, metadata: tuple[object, ...] = ()) -> list[Unwrapp
 
 
 def allows_none(type_: Any) -> bool:
-    """Return whether a type names None, either as a union member or in a `Literal`."""
+    """Return whether a type includes None, either as a union member or in a `Literal`."""
     return any(
         member in (None, NoneType) or (get_origin(member) is Literal and None in get_args(member))
         for member, _ in union_members(type_)
@@ -48,8 +49,8 @@ def allows_none(type_: Any) -> bool:
 def without_none(type_: Any) -> Any:
     """Return a type that validates like `type_` but rejects None. If nothing else is left, return None.
 
-    Aliases and `NewType` are replaced by their targets. Metadata stays at its level, because some of it
-    applies to a whole union, such as pydantic's discriminator.
+    Aliases and `NewType` are replaced by their targets. Metadata stays at the level where it was declared,
+    because some of it, such as pydantic's discriminator, applies to a whole union.
     """
     inner, metadata = unwrap(type_)
     if _is_union(inner):
@@ -68,12 +69,13 @@ def _is_union(type_: Any) -> bool:
 def _alias_value(alias: Any, arguments: tuple[Any, ...]) -> Any:
     """Return an alias's target: `str | None` for `type Maybe[T] = T | None` with the argument `str`."""
     value = alias.__value__
-    given = dict(zip(alias.__type_params__, arguments, strict=False))
+    substitutions = dict(zip(alias.__type_params__, arguments, strict=False))
     if isinstance(value, TypeVar):
-        return given.get(value, value)
+        return substitutions.get(value, value)
+
     parameters = getattr(value, "__parameters__", ())
-    if given.keys().isdisjoint(parameters):
+    if substitutions.keys().isdisjoint(parameters):
         return value
     if parameters == alias.__type_params__:  # also covers `*Ts`, which takes several arguments
         return value[arguments]
-    return value[tuple(given.get(parameter, parameter) for parameter in parameters)]
+    return value[tuple(substitutions.get(parameter, parameter) for parameter in parameters)]

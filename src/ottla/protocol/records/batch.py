@@ -1,8 +1,9 @@
-"""The header of record batches in format 2: reads, validates and updates it in place.
+"""Reads, validates and updates the headers of format 2 record batches, in place.
 
-A batch has a header of 61 bytes and the records, which may be compressed («Record Batch» in Kafka's protocol
-guide, KIP-98). The checksum does not include base offset, length, leader epoch and magic, so the leader can
-assign offsets without computing it again. Messages of older formats get a header too (`legacy.py`).
+A batch consists of a 61-byte header followed by the records, which may be compressed («Record Batch» in
+Kafka's protocol guide, KIP-98). The checksum doesn't cover the base offset, length, leader epoch or magic, so
+the leader can assign offsets without recomputing it. For messages in older formats, we synthesize an
+equivalent header (see `legacy.py`).
 """
 
 from collections.abc import Iterator
@@ -16,7 +17,7 @@ from ottla.protocol.records.legacy import LEGACY_MAGICS, checked_message, offset
 
 HEADER_SIZE = 61
 LOG_OVERHEAD = 12
-"""Size of base offset and length, which the length field does not include."""
+"""The size of the base offset and length fields, which the length itself doesn't include."""
 MAGIC = 2
 NO_TIMESTAMP = -1
 NO_PRODUCER_ID = -1
@@ -32,7 +33,7 @@ DELETE_HORIZON_FLAG = 0x40
 
 CREATE_TIME = 0
 LOG_APPEND_TIME = 1
-"""Timestamp types, as in the attributes."""
+"""The timestamp types, as encoded in the batch attributes."""
 
 _HEADER = Struct(">qiibIhiqqqhii")
 _OFFSET_AND_SIZE = Struct(">qi")
@@ -49,14 +50,14 @@ ATTRIBUTES_AT = 21
 _MAX_TIMESTAMP_AT = 35
 _STAMP = Struct(">qqqh")
 _BASE_TIMESTAMP_AT = 27
-_SIZE_MIN = 14  # the minimum in format 0: Kafka checks the size before the format
+_SIZE_MIN = 14  # format 0's minimum, as Kafka checks the size before it knows the format
 _LENGTH_MIN = HEADER_SIZE - LOG_OVERHEAD
 _SEQUENCE_MAX = 0x7FFFFFFF
 _new = tuple.__new__  # faster than `_make`, which checks the number of fields
 
 
 class BatchHeader(NamedTuple):
-    """The header fields in the order of the format."""
+    """A batch's header fields, in wire order."""
 
     base_offset: int
     length: int
@@ -74,7 +75,7 @@ class BatchHeader(NamedTuple):
 
     @property
     def size(self) -> int:
-        """Size of the whole batch in bytes."""
+        """The size of the whole batch, in bytes."""
         return LOG_OVERHEAD + self.length
 
     @property
@@ -109,26 +110,26 @@ class BatchHeader(NamedTuple):
 
     @property
     def delete_horizon(self) -> int | None:
-        """Wall-clock time in ms at which compaction may remove tombstones of this batch, if set (KIP-534)."""
+        """The wall-clock time in ms when compaction may drop this batch's tombstones, if set (KIP-534)."""
         return self.base_timestamp if self.attributes & DELETE_HORIZON_FLAG else None
 
 
 def add_to_sequence(sequence: int, increment: int) -> int:
-    """Return the sum of a sequence number and `increment`. Sequence numbers wrap at 2**31."""
+    """Add `increment` to a sequence number, wrapping around at 2**31."""
     if sequence > _SEQUENCE_MAX - increment:
         return increment - (_SEQUENCE_MAX - sequence) - 1
     return sequence + increment
 
 
 def read_header(buffer: Buffer, position: int = 0) -> BatchHeader:
-    """Decode the header at `position`, without validation. The buffer must have 61 bytes there."""
+    """Decode the header at `position` without validating it. All 61 bytes must be present."""
     return _new(BatchHeader, _HEADER.unpack_from(buffer, position))
 
 
 def _read_legacy_header(buffer: Buffer, position: int = 0) -> BatchHeader:
-    """Return a header for the whole message with magic 0 or 1 at `position`. Raises CorruptBatch.
+    """Synthesize a header for the complete magic 0 or 1 message at `position`. Raises CorruptBatch.
 
-    The checksum is verified, because a damaged format 2 header can look like a legacy message.
+    The checksum is verified, because a corrupt format 2 header can look like a legacy message.
     """
     message = checked_message(buffer, position)
     base_offset, record_count = offset_range(message)
@@ -158,7 +159,7 @@ def batch_size(buffer: Buffer, position: int = 0) -> int:
 
 
 def batches(buffer: Buffer, start: int = 0, end: int | None = None) -> Iterator[tuple[int, BatchHeader]]:
-    """Yield position and header of each complete batch, and skip an incomplete one at the end.
+    """Yield the position and header of each complete batch, ignoring a partial batch at the end.
 
     Raises CorruptBatch for an invalid size or magic.
     """
@@ -191,18 +192,19 @@ def read_any_header(buffer: Buffer, position: int = 0) -> BatchHeader:
 
 
 def check_magic(magic: int) -> None:
-    """Raise CorruptBatch if no format has this magic."""
+    """Raise CorruptBatch unless `magic` identifies a known format."""
     if magic != MAGIC and magic not in LEGACY_MAGICS:
         raise CorruptBatch(f"Invalid magic found in record: {magic}")
 
 
 def validate(buffer: Buffer, position: int, header: BatchHeader) -> None:
-    """Check size and checksum of the batch at `position`. Raises CorruptBatch."""
+    """Check the size and checksum of the batch at `position`. Raises CorruptBatch."""
     if header.magic in LEGACY_MAGICS:
         checked_message(buffer, position)
         return
     if header.size < HEADER_SIZE:
         raise CorruptBatch(_too_small(header.size))
+
     computed = crc32c(memoryview(buffer)[position + ATTRIBUTES_AT : position + header.size])
     if computed != header.crc:
         raise CorruptBatch(f"Record is corrupt (stored crc = {header.crc}, computed crc = {computed})")
@@ -211,7 +213,7 @@ def validate(buffer: Buffer, position: int, header: BatchHeader) -> None:
 def set_offset_and_epoch(
     buffer: bytearray | memoryview, header: BatchHeader, offset: int, epoch: int
 ) -> None:
-    """Write base offset and leader epoch to the batch at the start of `buffer`, which has this header."""
+    """Set the base offset and leader epoch of the batch that starts `buffer` and has this header."""
     _PLACE(buffer, 0, offset, header.length, epoch)
 
 
@@ -226,18 +228,19 @@ def set_leader_epoch(buffer: bytearray | memoryview, epoch: int, position: int =
 def set_max_timestamp(
     buffer: bytearray | memoryview, timestamp_type: int, max_timestamp: int, position: int = 0
 ) -> None:
-    """Write timestamp type and maximum timestamp to the batch at `position`, and update its checksum."""
+    """Set the timestamp type and maximum timestamp of the batch at `position`, and update its checksum."""
     header = read_header(buffer, position)
     attributes = header.attributes & ~LOG_APPEND_TIME_FLAG
     if timestamp_type == LOG_APPEND_TIME:
         attributes |= LOG_APPEND_TIME_FLAG
+
     _ATTRIBUTES.pack_into(buffer, position + ATTRIBUTES_AT, attributes)
     _MAX_TIMESTAMP.pack_into(buffer, position + _MAX_TIMESTAMP_AT, max_timestamp)
     seal(buffer, position, header.size)
 
 
 def stamped(batch: bytes, timestamp: int, producer_id: int, producer_epoch: int) -> bytearray:
-    """Return a copy of a batch with one record, with another timestamp and producer."""
+    """Copy a single-record batch, replacing its timestamp and producer."""
     copy = bytearray(batch)
     _STAMP.pack_into(copy, _BASE_TIMESTAMP_AT, timestamp, timestamp, producer_id, producer_epoch)
     seal(copy, 0, len(copy))
@@ -245,7 +248,7 @@ def stamped(batch: bytes, timestamp: int, producer_id: int, producer_epoch: int)
 
 
 def seal(buffer: bytearray | memoryview, position: int, size: int) -> None:
-    """Write the checksum of the batch of `size` bytes at `position`."""
+    """Compute and store the checksum of the `size`-byte batch at `position`."""
     checksum = crc32c(memoryview(buffer)[position + ATTRIBUTES_AT : position + size])
     _CRC.pack_into(buffer, position + _CRC_AT, checksum)
 

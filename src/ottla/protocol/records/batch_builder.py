@@ -1,4 +1,4 @@
-"""Builds batches (`MemoryRecordsBuilder`)."""
+"""Builds record batches (`MemoryRecordsBuilder`)."""
 
 from collections.abc import Sequence
 
@@ -46,17 +46,19 @@ def build_batch(
     delete_horizon: int | None = None,
     last_offset: int | None = None,
 ) -> bytearray:
-    """Build a batch of `content`, whose offsets must increase from `base_offset` on.
+    """Build a batch from `content`, whose offsets must increase, starting from `base_offset`.
 
-    `log_append_time` is the timestamp of the batch with LOG_APPEND_TIME. `delete_horizon` is stored as the
-    base timestamp (KIP-534). `last_offset` is needed if compaction removed the last records of the batch.
+    `log_append_time` is the batch's timestamp if its type is LOG_APPEND_TIME. `delete_horizon` is stored as
+    the base timestamp (KIP-534). Pass `last_offset` if compaction removed the batch's last records.
     """
     assert content, "use `empty_batch` for a batch without records"
+
     base_timestamp = content[0].timestamp if delete_horizon is None else delete_horizon
     body = bytearray()
     for record in content:
         offset, timestamp, key, value, headers = record
         put_record(body, timestamp - base_timestamp, offset - base_offset, key, value, headers)
+
     attributes = (
         compression
         | (LOG_APPEND_TIME_FLAG if timestamp_type == LOG_APPEND_TIME else 0)
@@ -65,7 +67,9 @@ def build_batch(
         | (DELETE_HORIZON_FLAG if delete_horizon is not None else 0)
     )
     section = compress(compression, body, level)
-    # Positional, because keyword arguments would take a third of the time for a small batch.
+
+    # Pass the fields positionally: keyword arguments would account for a third of the time it takes to build
+    # a small batch.
     header = BatchHeader(
         base_offset,
         HEADER_SIZE + len(section) - LOG_OVERHEAD,
@@ -87,7 +91,7 @@ def build_batch(
 
 
 def empty_batch(header: BatchHeader) -> bytearray:
-    """Return the batch without records.
+    """Return a batch with this header, but without any records.
 
     Compaction keeps such a batch to preserve offsets and sequence numbers.
     """
@@ -98,7 +102,7 @@ def empty_batch(header: BatchHeader) -> bytearray:
 
 
 def assemble(header: BatchHeader, section: Buffer) -> bytearray:
-    """Join header and encoded records, and set length, magic and checksum."""
+    """Join a header and its encoded records, filling in the length, magic and checksum."""
     length = HEADER_SIZE + len(section) - LOG_OVERHEAD
     return _sealed(header._replace(length=length, magic=MAGIC, crc=_NO_CHECKSUM), section)
 

@@ -1,3 +1,3 @@
-"""The types that can hold the bytes of a batch."""
+"""The buffer types that can hold a record batch."""
 
 Buffer = bytes | bytearray | memoryview

@@ -1,8 +1,8 @@
-"""Compression of record batches, with the same framing as Kafka's Java client.
+"""Record batch compression, with the same framing as Kafka's Java client.
 
-gzip and zstd have their standard formats. snappy has the format of the xerial library: a header and blocks of
-32 KiB, each with its length. A single block without a header, as librdkafka sends it, can be read too. lz4 is
-a frame of independent blocks of 64 KiB without checksums. `cramjam` is imported on first use.
+gzip and zstd use their standard formats. snappy uses the xerial library's format: a header, followed by
+length-prefixed 32 KiB blocks. We can also read a single block without a header, which is what librdkafka
+sends. lz4 uses a frame of independent 64 KiB blocks without checksums. `cramjam` is imported on first use.
 """
 
 from collections.abc import Iterator
@@ -15,10 +15,10 @@ from ottla.protocol.records.work import BYTES_PER_STEP, WorkBudget, WorkBudgetEx
 
 DECOMPRESSED_MIN_CAP = 64 * 1024 * 1024
 DECOMPRESSED_RATIO_CAP = 200
-"""Limit for decompressed data: 64 MiB or 200 times the compressed size, whichever is larger."""
+"""Decompressed data is limited to 64 MiB or 200 times the compressed size, whichever is larger."""
 
 _DECOMPRESSION_INPUT_BYTES_PER_STEP = 16
-"""Compressed bytes that count as one step of work (`work.py`).
+"""The number of compressed bytes that count as one step of work (see `work.py`).
 
 Compressed data can consist of tiny blocks, each of which costs as much as a record.
 """
@@ -29,14 +29,15 @@ _SIZE = Struct(">i")
 _BUFFER_BYTES_MIN = 20 * 1024
 _SPARE_BYTES_MAX = 8 * 1024 * 1024
 _spare_buffers: list[bytearray] = []
-"""The last buffer, kept because allocation costs more than decompression. A thread pops it before use."""
+"""The most recently used buffer, kept because allocating costs more than decompressing. A thread pops it
+before use, so that it is never shared."""
 _GZIP_DEFAULT = 6
 _LZ4_HIGH_MIN = 3
 _LZ4_HIGH_MAX = 12
 
 
 class Codec(IntEnum):
-    """Compression types with their ids in the batch attributes. Configurations use the lower-case names."""
+    """The compression types, by their ids in the batch attributes. Settings use the lower-case names."""
 
     NONE = 0
     GZIP = 1
@@ -60,7 +61,7 @@ def codec_of(attributes: int) -> Codec:
 
 
 def compress(codec: Codec, data: Any, level: int | None = None) -> Any:
-    """Compress `data`. Levels and the default (None) are the same as in Kafka."""
+    """Compress `data`. The levels, including the default (None), mean the same as in Kafka."""
     if codec is Codec.NONE:
         return data
     import cramjam
@@ -88,26 +89,29 @@ def compress(codec: Codec, data: Any, level: int | None = None) -> Any:
 def decompress(
     codec: Codec, data: bytes | memoryview, allowance: WorkBudget | None = None
 ) -> bytes | bytearray | memoryview:
-    """Decompress `data`. Raises InvalidRecord if it is corrupt or too large, and WorkBudgetExceeded."""
+    """Decompress `data`. Raises InvalidRecord if it is corrupt or too large, or WorkBudgetExceeded."""
     if codec is Codec.NONE:
         return data
+
     cap = max(DECOMPRESSED_MIN_CAP, DECOMPRESSED_RATIO_CAP * len(data))
     allowed = cap
     if allowance is not None:
         allowance.spend(len(data) // _DECOMPRESSION_INPUT_BYTES_PER_STEP)
         allowed = min(cap, allowance.steps * BYTES_PER_STEP)
+
     content = _decompress_up_to(codec, data, allowed)
     if content is None and allowed == cap:
         raise InvalidRecord(f"Records of {len(data)} bytes decompress to more than {cap} bytes")
     if content is None:
         raise WorkBudgetExceeded
+
     if allowance is not None:
         allowance.spend(len(content) // BYTES_PER_STEP)
     return content
 
 
 def _decompress_up_to(codec: Codec, data: bytes | memoryview, cap: int) -> bytes | bytearray | None:
-    """Return the decompressed data, or None if it has more than `cap` bytes."""
+    """Return the decompressed data, or None if it would exceed `cap` bytes."""
     import cramjam
 
     try:
@@ -120,8 +124,8 @@ def _decompress_up_to(codec: Codec, data: bytes | memoryview, cap: int) -> bytes
                 return _decompress(cramjam.lz4, data, cap)
             case _:
                 return _decompress_snappy(cramjam, memoryview(data), cap)
-    except cramjam.DecompressionError as damage:
-        raise InvalidRecord(f"Failed to decompress record stream: {damage}") from None
+    except cramjam.DecompressionError as error:
+        raise InvalidRecord(f"Failed to decompress record stream: {error}") from None
 
 
 def _decompress(codec: Any, data: Any, cap: int) -> bytes | None:
@@ -160,7 +164,7 @@ def _compress_xerial(cramjam: Any, data: Any) -> bytearray:
 def _decompress_snappy(cramjam: Any, data: memoryview, cap: int) -> bytearray | None:
     out = bytearray()
     for block in _snappy_blocks(data):
-        # The block contains its decompressed size: check it before allocating memory.
+        # Each block declares its decompressed size, so check that before allocating any memory.
         if len(out) + cramjam.snappy.decompress_raw_len(block) > cap:
             return None
         out += memoryview(cramjam.snappy.decompress_raw(block))
@@ -171,10 +175,11 @@ def _snappy_blocks(data: memoryview) -> Iterator[memoryview]:
     if data[: len(_XERIAL_MAGIC)] != _XERIAL_MAGIC:
         yield data
         return
-    at = len(_XERIAL_HEADER)
-    while at < len(data):
-        start = at + _SIZE.size
-        at = start + int.from_bytes(data[at:start], "big")
-        if at > len(data):
+
+    position = len(_XERIAL_HEADER)
+    while position < len(data):
+        start = position + _SIZE.size
+        position = start + int.from_bytes(data[position:start], "big")
+        if position > len(data):
             raise InvalidRecord("Failed to decompress record stream: a snappy block is truncated")
-        yield data[start:at]
+        yield data[start:position]

@@ -1,7 +1,7 @@
-"""Control batches: transaction markers, and the control records of the metadata quorum.
+"""Control batches: transaction markers, and the metadata quorum's control records.
 
-The key of a control record has a version and a type (`ControlRecordType`). The value is a version and a
-message. Unknown types must be skipped.
+A control record's key holds a version and a type (`ControlRecordType`), and its value holds a version and a
+message. Readers must skip unknown types.
 """
 
 from enum import IntEnum
@@ -18,11 +18,11 @@ from ottla.protocol.records.records import Record, record_bytes, spans
 _KEY = Struct(">hh")
 _MARKER = Struct(">hi")
 _MARKERS_CACHED = 256
-"""Cache size. Markers differ only in their outcome and coordinator epoch, so a small cache is enough."""
+"""The cache size. Markers differ only in their outcome and coordinator epoch, so a small cache is enough."""
 
 
 class ControlType(IntEnum):
-    """Types of control records with their ids. UNKNOWN is used for all other ids."""
+    """The control record types and their ids. Any other id maps to UNKNOWN."""
 
     UNKNOWN = -1
     ABORT = 0
@@ -78,6 +78,7 @@ def _decode_marker(data: bytes, count: int) -> EndTransactionMarker:
     kind = control_type(record)
     if kind not in (ControlType.ABORT, ControlType.COMMIT):
         raise InvalidRecord(f"Invalid control record type for end transaction marker {kind.name}")
+
     try:
         version, coordinator_epoch = _MARKER.unpack_from(record.value or b"")
     except error:
@@ -92,7 +93,7 @@ def _decode_marker(data: bytes, count: int) -> EndTransactionMarker:
 def build_end_transaction(
     committed: bool, *, producer_id: int, producer_epoch: int, coordinator_epoch: int, timestamp: int
 ) -> bytearray:
-    """Return a batch with a transaction marker. The log assigns its offset."""
+    """Build a batch that contains a transaction marker. The log assigns its offset."""
     return stamped(_marker_batch(committed, coordinator_epoch), timestamp, producer_id, producer_epoch)
 
 

@@ -1,7 +1,7 @@
-"""CRC-32C, the checksum of record batches and producer snapshots.
+"""CRC-32C, the checksum used for record batches and producer snapshots.
 
-This imports the extension module directly, which takes 1 ms. The package's `__init__` also imports a command
-line and takes 23 ms.
+We import the extension module directly, which takes 1 ms. Going through the package's `__init__` would also
+import its command-line interface, and take 23 ms.
 """
 
 from collections.abc import Callable
@@ -20,6 +20,7 @@ def _load() -> Checksum:
         from crc32c import crc32c as checksum
 
         return checksum
+
     module = module_from_spec(extension)
     extension.loader.exec_module(module)
     loaded: Checksum = module.crc32c

@@ -1,13 +1,13 @@
-"""Errors in record batches. Messages that users can see are Kafka's."""
+"""The errors for malformed record batches. Where users can see a message, it matches Kafka's."""
 
 
 class InvalidRecord(Exception):
-    """A record violates the format. Clients get INVALID_RECORD."""
+    """A record violates the format. This is reported to clients as INVALID_RECORD."""
 
 
 class CorruptBatch(Exception):
-    """The size, magic or checksum of a batch is invalid. Clients get CORRUPT_MESSAGE."""
+    """A batch's size, magic or checksum is invalid. This is reported to clients as CORRUPT_MESSAGE."""
 
 
 class UnsupportedCompression(Exception):
-    """The compression type is unknown. Clients get INVALID_RECORD."""
+    """The compression type is unknown. This is reported to clients as INVALID_RECORD."""

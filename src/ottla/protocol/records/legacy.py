@@ -1,10 +1,12 @@
-"""Reads messages in the formats before Kafka 0.11, magic 0 and 1 (`AbstractLegacyRecordBatch`).
+"""Reads the message formats from before Kafka 0.11: magic 0 and 1 (`AbstractLegacyRecordBatch`).
 
-Producers can't send them any more, but old logs contain them. A message has offset, length, checksum, magic,
-attributes, a timestamp (only with magic 1), key and value. It counts as a batch of one record. A compressed
-message is a wrapper: its value contains several messages, and its offset is that of the last one.
+Producers can no longer send these formats, but old logs still contain them. A message consists of an offset,
+length, checksum, magic, attributes, timestamp (magic 1 only), key and value, and is treated as a
+single-record batch. A compressed message is a wrapper: its value contains several messages, and it carries
+the last message's offset.
 
-Only this module knows the layout. Other code gets the header and the records as they would be in format 2.
+Only this module knows the layout. All other code sees the header and the records as they would appear in
+format 2.
 """
 
 from collections.abc import Iterator
@@ -20,7 +22,7 @@ from ottla.protocol.wire.primitives import put_varlong
 
 LEGACY_MAGICS = (0, 1)
 MESSAGE_SIZE_MIN = 26
-"""Size of a message with magic 0 and without key and value. No batch of any format is smaller."""
+"""The size of a magic 0 message with no key or value. No batch in any format can be smaller."""
 
 _HEAD = Struct(">qiIbb")
 _TIMESTAMP = Struct(">q")
@@ -35,7 +37,7 @@ _LZ4_CONTENT_SIZE_FLAG = 0x08
 
 
 class Message(NamedTuple):
-    """A message. `body` has key and value, each after its size."""
+    """A legacy message. `body` holds the key and the value, each prefixed with its size."""
 
     offset: int
     length: int
@@ -52,8 +54,9 @@ def checked_message(buffer: Buffer, position: int) -> Message:
     """Return the message at `position` after checking its size and checksum. Raises CorruptBatch."""
     try:
         message = _message_at(memoryview(buffer), position)
-    except InvalidRecord as damage:
-        raise CorruptBatch(str(damage)) from None
+    except InvalidRecord as error:
+        raise CorruptBatch(str(error)) from None
+
     computed = crc32(message.checked)
     if computed != message.crc:
         raise CorruptBatch(f"Record is corrupt (stored crc = {message.crc}, computed crc = {computed})")
@@ -61,10 +64,10 @@ def checked_message(buffer: Buffer, position: int) -> Message:
 
 
 def offset_range(message: Message) -> tuple[int, int]:
-    """Return the first offset in `message` and the number of its records.
+    """Return the first offset in `message`, and how many records it contains.
 
-    A wrapper that can't be read counts as one record, and `converted_records` raises the error. So it is kept
-    and served like a batch of format 2 with a valid checksum and invalid records.
+    An unreadable wrapper counts as one record, leaving `converted_records` to raise the error. It is
+    therefore stored and served just like a format 2 batch that has a valid checksum but invalid records.
     """
     try:
         inner = _unwrap(message, None)
@@ -77,20 +80,21 @@ def offset_range(message: Message) -> tuple[int, int]:
 def inner_checksums(buffer: Buffer, position: int) -> list[tuple[int, bool]]:
     """Return the checksum of each record in the message at `position`, and whether it is valid.
 
-    Raises InvalidRecord and UnsupportedCompression.
+    Raises InvalidRecord or UnsupportedCompression.
     """
     inner = _unwrap(_message_at(memoryview(buffer), position), None)
     return [(record.crc, record.crc == crc32(record.checked)) for record in inner]
 
 
 def converted_records(buffer: Buffer, position: int, allowance: WorkBudget | None) -> bytes:
-    """Return the records of the message at `position` in format 2, uncompressed.
+    """Convert the message at `position` to uncompressed format 2 records.
 
     Offsets are relative to the first offset, and timestamps are relative to the message's timestamp. Raises
-    InvalidRecord, UnsupportedCompression and WorkBudgetExceeded.
+    InvalidRecord, UnsupportedCompression or WorkBudgetExceeded.
     """
     message = _message_at(memoryview(buffer), position)
     inner = _unwrap(message, allowance)
+
     out = bytearray()
     for inner_message in inner:
         record = bytearray(1)  # the attributes
@@ -111,10 +115,12 @@ def _message_at(view: memoryview, position: int) -> Message:
     offset, length, crc, magic, attributes = _HEAD.unpack_from(view, position)
     if magic not in LEGACY_MAGICS:
         raise InvalidRecord(f"Invalid magic found in record: {magic}")
+
     body_at = position + _HEAD.size + magic * _TIMESTAMP.size
     end = position + _LENGTH_END + length
     if not body_at + 2 * _SIZE.size <= end <= len(view):
         raise InvalidRecord(f"Found record size {length} in a message with magic {magic}")
+
     timestamp = _TIMESTAMP.unpack_from(view, position + _HEAD.size)[0] if magic else _NO_TIMESTAMP
     attributes &= _ATTRIBUTES_MASKS[magic]
     return Message(
@@ -123,15 +129,15 @@ def _message_at(view: memoryview, position: int) -> Message:
 
 
 def _key_and_value(message: Message) -> Iterator[memoryview | None]:
-    at = 0
+    position = 0
     body = message.body
     for _ in range(2):
-        size = int.from_bytes(body[at : at + _SIZE.size], "big", signed=True)
-        start = at + _SIZE.size
-        at = start + max(size, 0)
-        if at > len(body):
+        size = int.from_bytes(body[position : position + _SIZE.size], "big", signed=True)
+        start = position + _SIZE.size
+        position = start + max(size, 0)
+        if position > len(body):
             raise InvalidRecord("Found invalid record structure")
-        yield None if size < 0 else body[start:at]
+        yield None if size < 0 else body[start:position]
 
 
 def _unwrap(message: Message, allowance: WorkBudget | None) -> list[Message]:
@@ -139,17 +145,20 @@ def _unwrap(message: Message, allowance: WorkBudget | None) -> list[Message]:
     codec = codec_of(message.attributes)
     if codec is Codec.NONE:
         return [message]
+
     _, value = _key_and_value(message)
     if not value:
         raise InvalidRecord(f"Found invalid compressed record set with null value (magic = {message.magic})")
     if codec is Codec.LZ4 and message.magic == 0:
         value = _with_lz4_checksum(value)
     content = memoryview(decompress(codec, value, allowance))
+
     position = 0
     inner = list[Message]()
     while position < len(content):
         inner.append(_message_at(content, position))
         position += _LENGTH_END + inner[-1].length
+
     if not inner:
         raise InvalidRecord("Found invalid compressed record set with no inner records")
     if any(record.attributes & _ATTRIBUTES_MASKS[0] or record.magic != message.magic for record in inner):
@@ -160,11 +169,11 @@ def _unwrap(message: Message, allowance: WorkBudget | None) -> list[Message]:
 
 
 def _with_lz4_checksum(frame: memoryview) -> memoryview:
-    """Return the frame with the right checksum in its header.
+    """Return the LZ4 frame with its header checksum corrected.
 
     With magic 0, Kafka computed this checksum incorrectly (KIP-57).
     """
-    from xxhash import xxh32_intdigest  # a node does not need it to start
+    from xxhash import xxh32_intdigest  # imported late, so that it doesn't slow down node startup
 
     fixed = bytearray(frame)
     has_size = any(flags & _LZ4_CONTENT_SIZE_FLAG for flags in fixed[_LZ4_DESCRIPTOR_AT:][:1])

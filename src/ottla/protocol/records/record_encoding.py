@@ -1,4 +1,4 @@
-"""Encodes one record (`DefaultRecord.writeTo`)."""
+"""Encodes a single record (`DefaultRecord.writeTo`)."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -20,8 +20,8 @@ def put_record(
     value: bytes | None,
     headers: Sequence[Header] = (),
 ) -> None:
-    """Append an encoded record to `out`. The deltas are relative to the header of its batch."""
-    body = b"%b%b%b%b%b%b%b%b" % (  # compiled, this is much faster than `join`
+    """Append an encoded record to `out`. The deltas are relative to the batch header."""
+    body = b"%b%b%b%b%b%b%b%b" % (  # when compiled, this is much faster than `join`
         _ATTRIBUTES,
         encoded_varint(timestamp_delta),
         encoded_varint(offset_delta),
@@ -36,7 +36,7 @@ def put_record(
 
 
 def with_timestamp_delta(data: bytes, span: RecordSpan, timestamp_delta: int) -> bytes:
-    """Return the record at `span` with another timestamp delta. The other fields are copied undecoded."""
+    """Return the record at `span` with a new timestamp delta, copying its other fields verbatim."""
     _, rest = read_varlong(data, span.body + 1)
     return _sized(_ATTRIBUTES + encoded_varint(timestamp_delta) + data[rest : span.end])
 

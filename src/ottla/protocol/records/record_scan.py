@@ -1,7 +1,7 @@
-"""Checks the structure of all records of a batch, without decoding them (`DefaultRecord`).
+"""Validates the structure of every record in a batch, without decoding it (`DefaultRecord`).
 
-Every produced record passes through this module. The compiled and the interpreted module give the same
-results, because no number exceeds 64 bits.
+Every produced record passes through this module. It behaves the same whether it is compiled or interpreted,
+because none of its numbers exceed 64 bits.
 """
 
 from __future__ import annotations
@@ -29,10 +29,10 @@ _TRUNCATED: Final = "Incorrect declared batch size, premature EOF reached"
 
 @final
 class RecordScan:
-    """One pass over `count` records, at least one, which must fill `data` from `start` on.
+    """A single pass over `count` records (at least one), which must exactly fill `data` from `start`.
 
-    Compiled code is fast only on `bytes`, so the scan copies one window of `data` after the other. Between
-    large records the windows are small, so that most keys and values are never copied.
+    Compiled code is only fast on `bytes`, so the scan copies `data` one window at a time. When the records
+    are large it uses small windows, so that most keys and values are never copied.
     """
 
     def __init__(self, data: bytes | bytearray | memoryview, start: i64, count: i64, size_max: i64) -> None:
@@ -52,47 +52,53 @@ class RecordScan:
         self._window_bytes: i64 = _SMALL_WINDOW_BYTES if has_large_records else _WINDOW_BYTES
 
     def advance(self) -> i64:  # noqa: C901  one loop with local variables is faster
-        """Read the next few thousand records and headers, and return their number. Raises InvalidRecord."""
+        """Scan the next few thousand records and headers, and return how many. Raises InvalidRecord."""
         steps: i64 = 0
-        at = self._at
-        window, start, limit = self._window_at(at)
+        position = self._at
+        window, start, limit = self._window_at(position)
+
         while steps < _STEPS_MAX:
             steps += 1
-            if at >= limit:
-                window, start, limit = self._window_at(at)
+            if position >= limit:
+                window, start, limit = self._window_at(position)
+
             is_header = self._headers_left > 0
             if is_header:
                 self._headers_left -= 1
             else:
-                size, at = _read_int(window, start, at)
+                size, position = _read_int(window, start, position)
                 if size < 0 or size > self._record_size_max:
                     raise _invalid_size(size, self._record_size_max)
-                self._record_end = at + size
-                delta, at = _read_long(window, start, at + 1)  # after the unused attributes
-                offset, at = _read_int(window, start, at)
+                self._record_end = position + size
+                delta, position = _read_long(window, start, position + 1)  # skip the unused attributes byte
+                offset, position = _read_int(window, start, position)
                 self._add_record(delta, offset)
-            key_size, at = _read_int(window, start, at)
+
+            key_size, position = _read_int(window, start, position)
             if key_size < 0:
                 if is_header or key_size != _NULL:
                     raise InvalidRecord(INVALID_STRUCTURE)
                 self.has_null_key = True
             else:
-                at += key_size
-                if at >= limit:
-                    window, start, limit = self._window_at(at)
-            value_size, at = _read_int(window, start, at)
-            at += _length(value_size)
+                position += key_size
+                if position >= limit:
+                    window, start, limit = self._window_at(position)
+
+            value_size, position = _read_int(window, start, position)
+            position += _length(value_size)
             if not is_header:
-                if at >= limit:
-                    window, start, limit = self._window_at(at)
-                self._headers_left, at = _read_int(window, start, at)
+                if position >= limit:
+                    window, start, limit = self._window_at(position)
+                self._headers_left, position = _read_int(window, start, position)
+
             if self._headers_left <= 0:
-                if self._headers_left < 0 or at != self._record_end:
+                if self._headers_left < 0 or position != self._record_end:
                     raise InvalidRecord(INVALID_STRUCTURE)
                 if self._records_read >= self._count:
-                    self._finish(at)
+                    self._finish(position)
                     break
-        self._at = at
+
+        self._at = position
         return steps
 
     def _add_record(self, timestamp_delta: i64, offset_delta: i64) -> None:
@@ -112,9 +118,9 @@ class RecordScan:
         self.is_complete = True
 
     def _window_at(self, at: i64) -> tuple[bytes, i64, i64]:
-        """Return a copy of the data from `at` on, its position, and the limit up to which it can be used.
+        """Copy a window of the data at `at`, and return it with its position and its usable limit.
 
-        The window has `_MARGIN` more bytes after the limit, so that it includes all varints before the next
+        The window extends `_MARGIN` bytes past the limit, so that it includes all the varints before the next
         key or value.
         """
         if at >= self._size:
@@ -130,16 +136,19 @@ class RecordScan:
 def scan_plain_batch(
     data: bytearray | memoryview, header: BatchHeader, earliest_ms: int, latest_ms: int, needs_keys: bool
 ) -> i64:
-    """Check a typical small batch with one call, and return the number of steps. Raises InvalidRecord.
+    """Validate a typical small batch in one call, and return the steps used. Raises InvalidRecord.
 
-    Return 0 unless the batch is uncompressed, valid for its topic and has the right largest timestamp.
+    Returns 0 unless the batch is uncompressed, is valid for its topic, and declares the correct maximum
+    timestamp.
     """
     if header.attributes & _CODEC_AND_TIMESTAMP_TYPE or header.record_count > _STEPS_MAX // 10:
         return 0
+
     scan = RecordScan(data, _HEADER_SIZE, header.record_count, header.length)
     steps = scan.advance()
     smallest = header.base_timestamp + int(scan.timestamp_delta_min)
     largest = header.base_timestamp + int(scan.timestamp_delta_max)
+
     if not scan.is_complete or (needs_keys and scan.has_null_key) or largest != header.max_timestamp:
         return 0
     return steps if smallest >= 0 and earliest_ms <= smallest and largest <= latest_ms else 0
@@ -156,7 +165,7 @@ def _read_long(window: bytes, start: i64, at: i64) -> tuple[i64, i64]:
 
 
 def _length(size: i64) -> i64:
-    """Return the number of bytes that follow the size of a value."""
+    """Return how many bytes follow a value's size field, which is 0 for a null value."""
     if size >= 0:
         return size
     if size != _NULL:

@@ -1,7 +1,7 @@
-"""Finds the parts of records without copying them, and decodes their headers.
+"""Locates the fields of records without copying them, and decodes record headers.
 
-A record in format 2 («Record» in Kafka's protocol guide) has a size, attributes, timestamp delta, offset
-delta, key, value and headers. Sizes and numbers are varints.
+A format 2 record («Record» in Kafka's protocol guide) consists of a size, attributes, timestamp delta, offset
+delta, key, value and headers. Sizes and numbers are encoded as varints.
 """
 
 from __future__ import annotations
@@ -17,15 +17,15 @@ if TYPE_CHECKING:
 
 @final
 class RecordSpan:
-    """Positions of a record and its parts in the uncompressed data of its batch.
+    """The positions of a record and its fields within a batch's uncompressed data.
 
-    `start` is the position of the size, `body` that of the data after the size, and `end` that of the next
-    record. `key_size` and `value_size` are negative for null.
+    `start` points at the record's size, `body` at the data after the size, and `end` at the next record.
+    `key_size` and `value_size` are negative if the key or value is null.
     """
 
     def __init__(self, data: bytes, start: i64) -> None:
-        """Read the record at `start`, except for its headers. Raises InvalidRecord and IndexError."""
-        self.start: i64 = 0  # compiled code is faster if it knows that all attributes are set
+        """Read the record at `start`, apart from its headers. Raises InvalidRecord or IndexError."""
+        self.start: i64 = 0  # compiled code is faster if it knows that every attribute is set
         self.body: i64 = 0
         self.end: i64 = 0
         self.timestamp_delta: i64 = 0
@@ -38,9 +38,9 @@ class RecordSpan:
         self.move_to(data, start)
 
     def move_to(self, data: bytes, start: i64) -> None:
-        """Move this span to the record at `start`, which is faster than creating a span.
+        """Move this span to the record at `start`, which is faster than creating a new span.
 
-        Raises InvalidRecord and IndexError.
+        Raises InvalidRecord or IndexError.
         """
         size, body = read_varint(data, start)
         if size < 0 or body + size > len(data):
@@ -48,10 +48,11 @@ class RecordSpan:
                 f"Invalid record size: expected {size} bytes in record payload, but instead the buffer has "
                 f"only {len(data) - body} remaining bytes."
             )
+
         self.start = start
         self.body = body
         self.end = body + size
-        self.timestamp_delta, at = read_varlong(data, body + 1)  # after the unused attributes
+        self.timestamp_delta, at = read_varlong(data, body + 1)  # skip the unused attributes byte
         self.offset_delta, at = read_varint(data, at)
         self.key_size, self.key = read_varint(data, at)
         self.value_size, self.value = read_varint(data, _after(self.key, self.key_size))
@@ -71,13 +72,13 @@ class RecordSpan:
 
 
 def read_spans(data: bytes, at: i64, count: i64) -> list[RecordSpan]:
-    """Return `count` records from position `at` on. Raises InvalidRecord and IndexError."""
-    found = []
+    """Return the spans of `count` records, starting at `at`. Raises InvalidRecord or IndexError."""
+    spans = []
     for _ in range(count):
         span = RecordSpan(data, at)
-        found.append(span)
+        spans.append(span)
         at = span.end
-    return found
+    return spans
 
 
 def count_headers(data: bytes, found: list[RecordSpan]) -> int:
@@ -86,30 +87,32 @@ def count_headers(data: bytes, found: list[RecordSpan]) -> int:
 
 
 def read_headers(data: bytes, span: RecordSpan) -> tuple[tuple[str, bytes | None], ...]:
-    """Decode the headers of a record. Raises InvalidRecord."""
+    """Decode a record's headers. Raises InvalidRecord."""
     end = span.end
     headers: list[tuple[str, bytes | None]] = []
-    count, at = _header_varint(data, span.headers, end)
+    count, position = _header_varint(data, span.headers, end)
     if count < 0:
         raise InvalidRecord(f"Found invalid number of record headers {count}")
-    if count > end - at:
+    if count > end - position:
         raise InvalidRecord(
             f"Found invalid number of record headers. {count} is larger than the remaining size of the buffer"
         )
+
     for _ in range(count):
-        key_size, key = _header_varint(data, at, end)
+        key_size, key = _header_varint(data, position, end)
         if key_size < 0:
             raise InvalidRecord(f"Invalid negative header key size {key_size}")
         value_size, value = _header_varint(data, key + key_size, end)
-        at = value + max(value_size, 0)
-        if at > end:
+        position = value + max(value_size, 0)
+        if position > end:
             raise InvalidRecord(INVALID_STRUCTURE)
         name = data[key : key + key_size].decode(errors="replace")
-        headers.append((name, None if value_size < 0 else data[value:at]))
-    if at != end:
+        headers.append((name, None if value_size < 0 else data[value:position]))
+
+    if position != end:
         raise InvalidRecord(
             f"Invalid record size: expected to read {end - span.body} bytes in record payload, "
-            f"but instead read {at - span.body}"
+            f"but instead read {position - span.body}"
         )
     return tuple(headers)
 

@@ -1,4 +1,4 @@
-"""Decodes the records of a batch. Any inconsistency raises InvalidRecord with Kafka's message."""
+"""Decodes the records in a batch. Any inconsistency raises InvalidRecord with Kafka's message."""
 
 from collections.abc import Callable, Iterator
 from itertools import chain
@@ -20,7 +20,7 @@ from ottla.protocol.records.work import WorkBudget
 T = TypeVar("T")
 Header = tuple[str, bytes | None]
 _AT_ONCE = 500
-"""Records per call of compiled code. No other thread runs during such a call."""
+"""How many records to read per call into compiled code, since no other thread can run during such a call."""
 
 
 class Record(NamedTuple):
@@ -38,12 +38,13 @@ def record_bytes(
 ) -> bytes:
     """Return the uncompressed records of the batch at `position`.
 
-    The cost of a later call of `spans` is charged to `allowance` too.
+    The cost of calling `spans` on the result is charged to `allowance` up front.
 
-    Raises InvalidRecord, UnsupportedCompression and WorkBudgetExceeded.
+    Raises InvalidRecord, UnsupportedCompression or WorkBudgetExceeded.
     """
     if allowance is not None:
         allowance.spend(max(header.record_count, 0))
+
     if header.magic != MAGIC:
         return converted_records(buffer, position, allowance)
     section = memoryview(buffer)[position + HEADER_SIZE : position + header.size]
@@ -56,7 +57,7 @@ def spans(data: bytes, count: int) -> Iterator[RecordSpan]:
 
 
 def span_lists(data: bytes, count: int) -> Iterator[list[RecordSpan]]:
-    """Like `spans`, in lists of a few hundred."""
+    """Like `spans`, but yield lists of a few hundred spans at a time."""
 
     def read(at: int, count: int) -> tuple[list[RecordSpan], int]:
         found = read_spans(data, at, count)
@@ -66,31 +67,33 @@ def span_lists(data: bytes, count: int) -> Iterator[list[RecordSpan]]:
 
 
 def in_lists(read: Callable[[int, int], tuple[list[T], int]], count: int, size: int) -> Iterator[list[T]]:
-    """Yield `count` records in lists of a few hundred. Raises InvalidRecord unless they have `size` bytes.
+    """Yield `count` records, a few hundred at a time. Raises InvalidRecord unless they fill `size`.
 
-    `read` gets a position and a count. It returns these records, and the position after them.
+    `read` takes a position and a count, and returns those records and the position after them.
     """
     if count < 0:
         raise InvalidRecord(f"Found invalid record count {count} in magic v{MAGIC} batch")
-    at = 0
+
+    position = 0
     while count:
         try:
-            found, at = read(at, min(count, _AT_ONCE))
+            chunk, position = read(position, min(count, _AT_ONCE))
         except IndexError:
             raise InvalidRecord("Incorrect declared batch size, premature EOF reached") from None
-        count -= len(found)
-        if not count and at != size:
+        count -= len(chunk)
+        if not count and position != size:
             raise InvalidRecord("Incorrect declared batch size, records still remaining in file")
-        yield found
+        yield chunk
 
 
 def records(buffer: Buffer, position: int, header: BatchHeader) -> Iterator[Record]:
     """Decode the records of the batch at `position`.
 
-    With LogAppendTime all records have the timestamp of the batch.
+    With LogAppendTime, every record takes the batch's timestamp.
     """
     if header.record_count == 0:
         return
+
     data = record_bytes(buffer, position, header)
     appended_at = header.max_timestamp if header.attributes & LOG_APPEND_TIME_FLAG else None
     for span in spans(data, header.record_count):

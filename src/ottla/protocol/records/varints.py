@@ -1,4 +1,4 @@
-"""Signed numbers of variable length, as in records (`ByteUtils`). The lowest bit is the sign."""
+"""The signed varints used in records (`ByteUtils`). The lowest bit holds the sign."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ _SMALL_COUNT: Final = 512
 
 
 def read_varint(data: bytes, at: i64) -> tuple[i64, i64]:
-    """Return the 32-bit number at `at`, and the position after it. Raises InvalidRecord and IndexError."""
+    """Return the 32-bit varint at `at`, and the position after it. Raises InvalidRecord or IndexError."""
     return _read(data, at, _INT_BITS)
 
 
 def read_varlong(data: bytes, at: i64) -> tuple[i64, i64]:
-    """Like `read_varint`, for 64 bits."""
+    """Like `read_varint`, but for 64-bit numbers."""
     return _read(data, at, _LONG_BITS)
 
 
@@ -41,7 +41,7 @@ def _read(data: bytes, at: i64, bits: i64) -> tuple[i64, i64]:
 
 
 def encoded_varint(number: int) -> bytes:
-    """Return the bytes of a number of up to 64 bits."""
+    """Encode a number of up to 64 bits as a varint."""
     return _SMALL[number] if 0 <= number < _SMALL_COUNT else _encoded(number)
 
 

@@ -1,8 +1,8 @@
-"""Bounds the work on records that is done on the event loop.
+"""Limits how much record processing happens on the event loop.
 
-A batch of 1 kB can decompress to millions of records or headers, so its cost is known only while it is read.
-Code that reads records therefore spends from an `WorkBudget`. If that is used up, the work starts again as a
-`Job`, which the runtime gives to a worker thread.
+A 1 kB batch can decompress to millions of records or headers, so its cost only becomes known while it is
+being read. Code that reads records therefore draws on a `WorkBudget`. If the budget runs out, the work is
+restarted as a `Job`, which the runtime hands to a worker thread.
 """
 
 from collections.abc import Callable, Generator
@@ -11,7 +11,7 @@ from typing import Any, Generic, TypeVar
 T = TypeVar("T")
 
 INLINE_STEPS = 40_000
-"""Steps allowed on the event loop. They take less than 100 ms even without compiled code.
+"""The number of steps allowed on the event loop. They take less than 100 ms even without compiled code.
 
 A step is one record, one header or `BYTES_PER_STEP` bytes.
 """
@@ -20,16 +20,16 @@ _UNLIMITED_STEPS = 1 << 50
 
 
 class WorkBudgetExceeded(Exception):
-    """The allowance is used up. The work has changed nothing."""
+    """The work budget ran out. The interrupted work hasn't changed anything."""
 
 
 class WorkBudget:
-    """A budget of work: the steps that are left until other clients must be served."""
+    """The number of steps that may still be taken before other clients must be served."""
 
     steps = INLINE_STEPS
 
     def require(self, steps: int) -> None:
-        """Raise WorkBudgetExceeded if fewer steps are left."""
+        """Raise WorkBudgetExceeded if fewer than `steps` steps remain."""
         if steps > self.steps:
             raise WorkBudgetExceeded
 
@@ -48,21 +48,21 @@ def unlimited() -> WorkBudget:
 
 
 class Job(Generic[T]):
-    """Work that is too long for the event loop. It uses nothing that the event loop may change."""
+    """Work that would take too long on the event loop. It must not use state that the loop may change."""
 
     def __init__(self, work: Callable[[WorkBudget], T]) -> None:
         self._work = work
         self._outcome: tuple[T] | Exception | None = None
 
     def run(self) -> None:
-        """Do the work, in any thread."""
+        """Do the work and store its outcome. This may be called from any thread."""
         try:
             self._outcome = (self._work(unlimited()),)
         except Exception as error:  # noqa: BLE001  `result` raises it
             self._outcome = error
 
     def result(self) -> T:
-        """Return what the work returned, or raise what it raised. Do the work now if it was not run."""
+        """Return the work's result or raise its error, running the work now if it hasn't run yet."""
         if self._outcome is None:
             return self._work(unlimited())
         if isinstance(self._outcome, Exception):
@@ -75,7 +75,7 @@ WithJobs = Generator[Job[Any], None, T]
 
 
 def run_or_offload(allowance: WorkBudget, work: Callable[[WorkBudget], T]) -> WithJobs[T]:
-    """Return the result of `work`. Yield it as a job if it needs more than `allowance`."""
+    """Return the result of `work`, yielding it as a job if it exceeds `allowance`."""
     try:
         return work(allowance)
     except WorkBudgetExceeded:

@@ -1,4 +1,4 @@
-"""Finds message classes by number, and imports each on first use.
+"""Looks up message classes by API key or record type, importing each class on first use.
 
 An unknown API key or record type raises UnsupportedVersion.
 """
@@ -23,36 +23,36 @@ Row = TypeVar("Row")
 
 @cache
 def request_class(key: int) -> type[Message]:
-    """Return the request class of an API key."""
-    return message_class(_known(BY_KEY, key, "api key").request)
+    """Return the request class for an API key."""
+    return message_class(_look_up_row(BY_KEY, key, "api key").request)
 
 
 @cache
 def response_class(key: int) -> type[Message]:
-    return message_class(_known(BY_KEY, key, "api key").response)
+    return message_class(_look_up_row(BY_KEY, key, "api key").response)
 
 
 @cache
 def metadata_record_class(type_: int) -> type[Message]:
-    record = _known(METADATA_RECORDS, type_, "metadata record type")
+    record = _look_up_row(METADATA_RECORDS, type_, "metadata record type")
     return message_class((record.module, record.name))
 
 
 @cache
 def remote_log_record_class(type_: int) -> type[Message]:
-    record = _known(REMOTE_LOG_RECORDS, type_, "remote log metadata record type")
+    record = _look_up_row(REMOTE_LOG_RECORDS, type_, "remote log metadata record type")
     return message_class((record.module, record.name))
 
 
 @cache
 def control_record_class(type_: int) -> type[Message]:
-    record = _known(CONTROL_RECORDS, type_, "control record type")
+    record = _look_up_row(CONTROL_RECORDS, type_, "control record type")
     return message_class((record.module, record.name))
 
 
 @cache
 def coordinator_key_class(family: str, type_: int) -> type[Message]:
-    """Return the class for keys of a coordinator's records. `family` is `group`, `transaction` or `share`."""
+    """Return the key class for a coordinator record. `family` is `group`, `transaction` or `share`."""
     return message_class(_coordinator_record(family, type_).key)
 
 
@@ -62,18 +62,18 @@ def coordinator_value_class(family: str, type_: int) -> type[Message]:
 
 
 def message_class(place: tuple[str, str]) -> type[Message]:
-    """Return the class for an entry of the index: module and name."""
+    """Import and return the class that a (module, name) pair from the index refers to."""
     module, name = place
-    found: type[Message] = getattr(import_module(f"ottla.protocol.wire.messages.{module}"), name)
-    assert issubclass(found, Message), f"{name} is not a message"
-    return found
+    class_: type[Message] = getattr(import_module(f"ottla.protocol.wire.messages.{module}"), name)
+    assert issubclass(class_, Message), f"{name} is not a message"
+    return class_
 
 
 def _coordinator_record(family: str, type_: int) -> CoordinatorRecordEntry:
-    return _known(COORDINATOR_RECORDS[family], type_, f"{family} coordinator record type")
+    return _look_up_row(COORDINATOR_RECORDS[family], type_, f"{family} coordinator record type")
 
 
-def _known(rows: dict[int, Row], number: int, kind: str) -> Row:
+def _look_up_row(rows: dict[int, Row], number: int, kind: str) -> Row:
     row = rows.get(number)
     if row is None:
         raise UnsupportedVersion(f"Unsupported {kind} {number}")

@@ -1,4 +1,4 @@
-"""Types of the entries in the generated index."""
+"""The entry types used by the generated message index."""
 
 from typing import Final, NamedTuple
 
@@ -6,7 +6,7 @@ NEVER_FLEXIBLE: Final = 32767
 
 
 class ApiEntry(NamedTuple):
-    """An API of Apache Kafka 4.4. Version ranges are inclusive.
+    """One API in Apache Kafka 4.4. Version ranges are inclusive.
 
     `versions` excludes unstable versions, although the message classes support them.
     """
@@ -30,7 +30,7 @@ class RecordEntry(NamedTuple):
 
 
 class CoordinatorRecordEntry(NamedTuple):
-    """A type of coordinator record. Kafka's schemas define the type as the version of the key."""
+    """A coordinator record type. In Kafka's schemas, the key's version serves as the type."""
 
     type: int
     key: tuple[str, str]

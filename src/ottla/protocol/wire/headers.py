@@ -1,4 +1,4 @@
-"""Encodes and decodes the headers of requests and responses.
+"""Encodes and decodes request and response headers.
 
 Sources: RequestHeader.json v1-2, ResponseHeader.json v0-1; KIP-482 (a header becomes flexible with its API),
 KIP-511 (ApiVersions responses always have header version 0, so that clients of any version can read them).
@@ -22,7 +22,7 @@ _API_VERSIONS = REQUESTS["api_versions"].key
 
 
 class RequestHeader(NamedTuple):
-    """The header of a request, and the position of the body in the frame."""
+    """A request header, plus the position of the body within the frame."""
 
     key: int
     version: int
@@ -54,13 +54,15 @@ def read_header(frame: bytes | bytearray | memoryview) -> RequestHeader:
         key, version, correlation_id, size = _START.unpack_from(frame)
     except struct.error:
         raise ProtocolError(f"a frame of {len(frame)} bytes has no request header") from None
+
     api = BY_KEY.get(key)
     if api is None:
         raise UnsupportedVersion(f"Unsupported api key {key}")
-    client_id, at = _client_id(frame, size)
+
+    client_id, body_at = _client_id(frame, size)
     if version >= api.flexible_from:
-        at = _after_tags(frame, at)
-    return RequestHeader(key, version, correlation_id, client_id, at)
+        body_at = _after_tags(frame, body_at)
+    return RequestHeader(key, version, correlation_id, client_id, body_at)
 
 
 def put_request_header(
@@ -86,6 +88,7 @@ def _client_id(frame: bytes | bytearray | memoryview, size: int) -> tuple[str | 
     start = _START.size
     if size < 0:
         return None, start
+
     if start + size > len(frame):
         raise ProtocolError(f"a client id of {size} bytes does not fit into its frame")
     try:

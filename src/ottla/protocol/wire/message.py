@@ -9,11 +9,11 @@ UNSET: Final[Any] = object()
 
 
 class Message:
-    """A request, response, record, or a struct in one of them, with the fields of all versions.
+    """A request, response or record, or a struct inside one, with the fields of all its versions.
 
-    Fields that a version does not have keep their default in `read`. Subclasses are plain classes with slots,
-    because creating a dataclass takes half a millisecond and a start imports dozens of messages. They are
-    mutable and not hashable. A uuid is 16 `bytes`.
+    `read` leaves fields that don't exist in the given version at their defaults. Subclasses are plain classes
+    with slots, because creating a dataclass takes half a millisecond, and dozens of messages are imported at
+    startup. Messages are mutable and not hashable. A uuid is represented as 16 `bytes`.
     """
 
     __slots__: tuple[str, ...] = ()
@@ -26,14 +26,14 @@ class Message:
 
     @classmethod
     def read(cls, source: Reader, version: int) -> Self:
-        """Decode a message. Raises ProtocolError for invalid data, and UnsupportedVersion."""
+        """Decode a message. Raises ProtocolError for invalid data, or UnsupportedVersion."""
         raise NotImplementedError
 
     def write(self, out: bytearray, version: int) -> None:
         """Append the encoded message to `out`.
 
-        Raises UnsupportedVersion if a field is set that the version does not have, and StringTooLong. `out`
-        may then have a part of the message.
+        Raises UnsupportedVersion if a field is set that doesn't exist in this version, or StringTooLong. In
+        either case, `out` may be left with a partial message.
         """
         raise NotImplementedError
 

@@ -1,7 +1,7 @@
-"""Encodes and decodes records of the metadata log: frame version, type, version and fields (KIP-631).
+"""Encodes and decodes metadata log records: a frame version, type, version and fields (KIP-631).
 
-The first three are unsigned varints, and the frame version is 1. Unknown records must never be skipped,
-because the metadata of this node would differ from that of the quorum.
+The first three are unsigned varints, and the frame version is always 1. Unknown records must never be
+skipped, because this node's metadata would then diverge from the quorum's.
 """
 
 from collections.abc import Callable
@@ -16,15 +16,16 @@ _FRAME_VERSION = 1
 def decode_metadata_record(
     value: bytes | memoryview, class_of: Callable[[int], type[Message]] = metadata_record_class
 ) -> tuple[Message, int]:
-    """Return the record and its version. `class_of` is `remote_log_record_class` for `__remote_log_metadata`.
+    """Decode a record, and return it with its version.
 
-    Raises UnsupportedVersion for an unknown frame version, type or version, and ProtocolError for invalid or
-    remaining bytes.
+    For `__remote_log_metadata`, pass `remote_log_record_class` as `class_of`. Raises UnsupportedVersion for
+    an unknown frame version, type or version, and ProtocolError for invalid or trailing bytes.
     """
     source = Reader(value)
     frame_version = source.unsigned_varint()
     if frame_version != _FRAME_VERSION:
         raise UnsupportedVersion(f"Unsupported metadata record frame version {frame_version}")
+
     record_class = class_of(source.unsigned_varint())
     version = source.unsigned_varint()
     record = record_class.read(source, version)

@@ -1,8 +1,8 @@
-"""Encodes and decodes the primitive types of the protocol, and checks all lengths against the frame.
+"""Encodes and decodes the protocol's primitive types, checking every length against the frame.
 
 The types are defined in Kafka's protocol guide («Protocol Primitive Types») and KIP-482 (compact types,
-tagged fields). This code runs many times per request. So struct methods are bound once, and frequent cases
-come first.
+tagged fields). Because this code runs many times per request, it binds struct methods once, and checks for
+the common cases first.
 """
 
 import struct
@@ -36,11 +36,13 @@ ZERO_UUID = bytes(16)
 ELEMENTS_MAX = 200_000
 _VARINT_BYTES_MAX = 5
 _UNKNOWN_TAG = 20
-"""Weight of an unknown tagged field in the limit for elements. Normal messages have few or none."""
+"""How many elements an unknown tagged field counts as. The weight is high because normal messages have few or
+none."""
 _SHORT_STRING_MAX = 100
-"""Bytes per element when a string longer than this is counted against the element limit."""
+"""A string longer than this counts against the element limit, at one element for each multiple of this
+size."""
 STRING_MAX = 0x7FFF
-"""The longest string in bytes, in every version."""
+"""The maximum length of a string in bytes, which is the same in every version."""
 
 
 class ProtocolError(Exception):
@@ -48,15 +50,15 @@ class ProtocolError(Exception):
 
 
 class TooManyElements(ProtocolError):
-    """A frame has more elements than its reader allows."""
+    """A frame contains more elements than its reader allows."""
 
 
 class UnsupportedVersion(KafkaError):
-    """The version does not exist, or it does not have a field that is set."""
+    """The version doesn't exist, or doesn't support one of the fields that are set."""
 
 
 class StringTooLong(ValueError):
-    """A string can't be encoded, because it has more than 32,767 bytes."""
+    """A string can't be encoded, because it is longer than 32,767 bytes."""
 
     def __init__(self, size: int) -> None:
         super().__init__(f"A string of {size} bytes is too long for the protocol, which allows {STRING_MAX}")
@@ -76,8 +78,8 @@ def repaired_text(data: bytes | bytearray | memoryview) -> str:
 class Reader:
     """Decodes a frame from start to end. All methods raise ProtocolError for invalid data.
 
-    `elements_max` limits the array elements, tagged fields and long strings of the whole frame, because these
-    determine the memory and the time that it takes.
+    `elements_max` limits the total number of array elements, tagged fields and long strings in the frame,
+    because these determine how much memory and time decoding takes.
     """
 
     __slots__ = ("at", "elements_left", "frame")
@@ -94,7 +96,7 @@ class Reader:
     # Numbers
 
     def unpack(self, fixed: Struct) -> tuple[Any, ...]:
-        """Decode several fields of fixed size at once."""
+        """Decode several fixed-size fields at once."""
         at = self.at
         try:
             values = fixed.unpack_from(self.frame, at)
@@ -236,7 +238,7 @@ class Reader:
         return None if size < 0 else self.take(size).tobytes()
 
     def records(self) -> memoryview:
-        """Return records as a view of the frame. It is valid until the frame's buffer is reused."""
+        """Return records as a view of the frame, which is valid until the frame's buffer is reused."""
         return self._sized(self.int32())
 
     def nullable_records(self) -> memoryview | None:
@@ -259,7 +261,7 @@ class Reader:
         self.at = end
         return self.frame[start:end]
 
-    # Arrays: return the number of elements. Each needs at least `element_min` bytes
+    # Arrays. These return the element count, given that each element takes at least `element_min` bytes.
 
     def array(self, element_min: int) -> int:
         return self._elements(self.int32(), element_min)
@@ -276,7 +278,7 @@ class Reader:
         return None if count < 0 else self._elements(count, element_min)
 
     def int32s(self, count: int) -> list[int]:
-        """Decode the elements of an int32 array, the most frequent kind."""
+        """Decode the elements of an int32 array, which is the most common kind."""
         at = self.at
         self.at = at + 4 * count
         if count < _FEW:
@@ -290,7 +292,7 @@ class Reader:
     # Tagged fields (KIP-482)
 
     def next_tag(self) -> tuple[int, int]:
-        """Return the tag of the next field and its end position. Like Kafka, accept tags in any order."""
+        """Return the next field's tag and end position. Like Kafka, we accept tags in any order."""
         tag = self.unsigned_varint()
         self._spend(1)
         end = self.unsigned_varint() + self.at
@@ -309,7 +311,7 @@ class Reader:
             self._skip(count)
 
     def skip_more_tags(self) -> None:
-        """Like `skip_tags`, after the first byte of the count was read and was not zero."""
+        """Like `skip_tags`, for when the caller has already read a non-zero first byte of the count."""
         self.at -= 1
         self._skip(self.unsigned_varint())
 
@@ -357,13 +359,13 @@ class Reader:
 
     def _long_varint(self) -> int:
         value = 0
-        for place in range(_VARINT_BYTES_MAX):
+        for index in range(_VARINT_BYTES_MAX):
             try:
                 byte = self.frame[self.at]
             except IndexError:
                 raise self._short(1) from None
             self.at += 1
-            value |= (byte & 0x7F) << (7 * place)
+            value |= (byte & 0x7F) << (7 * index)
             if byte < 0x80 and value <= 0xFFFFFFFF:
                 return value
         raise ProtocolError(f"a varint is longer than {_VARINT_BYTES_MAX} bytes")
@@ -460,7 +462,7 @@ def put_compact_array(out: bytearray, count: int) -> None:
 
 
 def put_int32s(out: bytearray, values: list[int]) -> None:
-    """Append an int32 array with its length."""
+    """Append an int32 array, prefixed with its length."""
     count = len(values)
     if count < _FEW:
         out += _pack_few_int32s[count](count, *values)

@@ -1,7 +1,7 @@
-"""Avro's rules of schema resolution.
+"""Checks Avro schemas for compatibility, following Avro's schema resolution rules.
 
-In addition, a change of a logical type must not change what values mean, as from milliseconds to
-microseconds.
+In addition, changing a logical type must not change what the values mean, as going from milliseconds to
+microseconds would.
 """
 
 from collections.abc import Iterator
@@ -19,7 +19,7 @@ _PROMOTIONS: Final = {
     "string": ("bytes",),
     "bytes": ("string",),
 }
-"""Avro's type promotions: for a writer's type, the other types that can read it."""
+"""Avro's type promotions, which map a writer's type to the other types that can read it."""
 _NEW_FIELD: Final = "Keep the type, and add a new field with a default."
 _NO_DEFAULT: Final = Rule(
     "READER_FIELD_MISSING_DEFAULT_VALUE",
@@ -64,7 +64,7 @@ _SIZE: Final = Rule(
 
 
 def compare(reader: Type, writer: Type, budget: Budget) -> list[Conflict]:
-    """Return why `reader` can't read all data of `writer`."""
+    """Return the reasons why `reader` can't read everything that `writer` can write."""
     return _Comparison(budget).conflicts(reader, writer, reader.simple_name or "the schema")
 
 
@@ -91,7 +91,7 @@ class _Comparison:
             yield _TYPE.at(path, ours=reader, theirs=writer)
         elif not _has_name_of(reader, writer):
             yield _NAME.at(path, ours=reader, theirs=writer)
-        elif (ours := _meaning(reader)) and (theirs := _meaning(writer)) and not _keeps(ours, theirs):
+        elif (ours := _meaning(reader)) and (theirs := _meaning(writer)) and not _keeps_meaning(ours, theirs):
             yield _MEANING.at(path, ours=" ".join(map(str, ours)), theirs=" ".join(map(str, theirs)))
         else:
             yield from self._compare_contents(reader, writer, path)
@@ -117,25 +117,27 @@ class _Comparison:
         self._budget.spend(len(names) // 10)
         if written := next((writer.fields[name] for name in names if name in writer.fields), None):
             yield from self.conflicts(field.type, written.type, path)
-        elif "default" not in field.attributes or not self._is_value(field.attributes["default"], field.type):
+        elif "default" not in field.attributes or not self._is_valid_default(
+            field.attributes["default"], field.type
+        ):
             yield _NO_DEFAULT.at(path)
 
-    def _is_value(self, value: Any, type_: Type) -> bool:
-        """Return whether JSON is a valid default.
+    def _is_valid_default(self, value: Any, type_: Type) -> bool:
+        """Return whether a JSON value is a valid default for a type.
 
-        Registries accept invalid defaults, but readers fail with them.
+        Registries accept invalid defaults, but readers then fail on them.
         """
         symbols = type_.attributes["symbols"] if type_.kind == "enum" else ()
         self._budget.spend(1 + len(type_.fields) // 10 + len(symbols) // 100)
         match type_.kind, value:
             case "union", _:
-                return any(self._is_value(value, branch) for branch in type_.inner)
+                return any(self._is_valid_default(value, branch) for branch in type_.inner)
             case ("array", list()) | ("map", dict()):
                 items = value.values() if isinstance(value, dict) else value
-                return all(self._is_value(item, type_.inner[0]) for item in items)
+                return all(self._is_valid_default(item, type_.inner[0]) for item in items)
             case "record", dict():
                 return all(
-                    self._is_value(value[name], field.type)
+                    self._is_valid_default(value[name], field.type)
                     if name in value
                     else "default" in field.attributes
                     for name, field in type_.fields.items()
@@ -144,12 +146,12 @@ class _Comparison:
 
 
 def _branch_for(writer: Type, union: Type) -> Type | None:
-    """Return the union branch that a reader uses: the writer's type, or the first compatible branch."""
-    able = [
+    """Return the branch that a reader picks: the writer's own type, or else the first compatible one."""
+    candidates = [
         branch for branch in union.inner if _can_read_kind(branch, writer) and _has_name_of(branch, writer)
     ]
     return min(
-        able, key=lambda branch: (branch.kind, branch.name) != (writer.kind, writer.name), default=None
+        candidates, key=lambda branch: (branch.kind, branch.name) != (writer.kind, writer.name), default=None
     )
 
 
@@ -162,7 +164,7 @@ def _has_name_of(reader: Type, writer: Type) -> bool:
 
 
 def _meaning(type_: Type) -> tuple[Any, ...]:
-    """Return the logical type with its parameters, or () without one."""
+    """Return the logical type with its parameters, or () if there is no logical type."""
     name = type_.attributes.get("logicalType")
     attributes = type_.attributes
     if name == "decimal":
@@ -170,7 +172,7 @@ def _meaning(type_: Type) -> tuple[Any, ...]:
     return () if name is None else (name,)
 
 
-def _keeps(ours: tuple[Any, ...], theirs: tuple[Any, ...]) -> bool:
-    """Return whether two logical types are compatible. They may only differ in a higher decimal precision."""
+def _keeps_meaning(ours: tuple[Any, ...], theirs: tuple[Any, ...]) -> bool:
+    """Return whether two logical types are the same, except that our decimal precision may be higher."""
     has_precisions = isinstance(ours[-1], int) and isinstance(theirs[-1], int)
     return ours == theirs or (has_precisions and ours[:-1] == theirs[:-1] and ours[-1] > theirs[-1])

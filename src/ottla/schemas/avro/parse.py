@@ -1,4 +1,4 @@
-"""Checks an Avro schema, and resolves its names."""
+"""Parses and validates an Avro schema, and resolves its names."""
 
 import re
 from collections import Counter
@@ -12,9 +12,10 @@ from ottla.schemas.json_text import read_json
 from ottla.schemas.parsed import Dependencies, Parsed
 
 _NAME: Final = re.compile(r"[^\W\d]\w*")
-"""A valid name. Like Java's library, this accepts letters that are not ASCII."""
+"""Matches a valid name. Like the Java library, it accepts non-ASCII letters."""
 _NAME_LENGTH_MAX: Final = 1_000
-"""Maximum length of a full name. It limits memory, because each type has a copy of its namespace."""
+"""The maximum length of a full name. This bounds memory use, because each type keeps a copy of its
+namespace."""
 _INNER_KEYS: Final = {"array": "items", "map": "values"}
 _TEXT_OR_NOT_FINITE: Final = re.compile(r'"(?:[^"\\]++|\\.)*+"?|(NaN|-?Infinity)', re.DOTALL)
 
@@ -26,13 +27,14 @@ def parse(text: str, dependencies: Dependencies) -> Parsed:
         _Parser(named).type_of(_read(dependency), "")
     parser = _Parser(named)
     root = parser.type_of(_read(text), "")
+
     referenced = named.keys() - parser.defined
     plain, normalized = (write(root, referenced, is_sorted=is_sorted) for is_sorted in (False, True))
     return Parsed("AVRO", plain, normalized, plain, normalized, root.name or None, root)
 
 
 def _read(text: str) -> Any:
-    """Parse the JSON of a schema. Like Java's library, accept NaN and Infinity without quotes."""
+    """Parse a schema's JSON. Like the Java library, we accept unquoted NaN and Infinity."""
     return read_json(_TEXT_OR_NOT_FINITE.sub(lambda found: f'"{found[1]}"' if found[1] else found[0], text))
 
 
@@ -63,8 +65,8 @@ class _Parser:
     def _find(self, name: str, namespace: str) -> Type:
         if name in PRIMITIVES:
             return Type(name)
-        if found := self._named.get(full_name(name, namespace)) or self._named.get(name):
-            return found
+        if type_ := self._named.get(full_name(name, namespace)) or self._named.get(name):
+            return type_
         raise InvalidSchema(
             f"the type {shown(name)} is not defined. Define it before its first use, or add a reference."
         )
@@ -75,14 +77,17 @@ class _Parser:
         name = full_name(_required(schema, "name", str), namespace)
         if len(name) > _NAME_LENGTH_MAX:
             raise InvalidSchema(f"the name {shown(name)} has more than {_NAME_LENGTH_MAX} characters.")
+
         kind = "record" if schema["type"] == "error" else schema["type"]
         defined = Type(kind, _without(schema, "type", "name", "namespace", "fields"), name)
         _check_names("The names of types", [defined.simple_name])
         if name in self.defined or name in PRIMITIVES:
             raise InvalidSchema(f"the type {shown(name)} is defined twice. The second time, write its name.")
+
         self.defined.add(name)
         self._named[name] = defined
         defined.aliases = frozenset(full_name(alias, defined.namespace) for alias in _aliases(schema))
+
         if kind == "record":
             fields = [self._field(field, defined.namespace) for field in _required(schema, "fields", list)]
             _check_names(f"The fields of {shown(name)}", [field.name for field in fields])

@@ -1,4 +1,4 @@
-"""The types of a parsed Avro schema. Named types can form cycles."""
+"""The model of a parsed Avro schema, in which named types can form cycles."""
 
 from dataclasses import dataclass, field
 from typing import Any, Final
@@ -9,18 +9,18 @@ NAMED: Final = ("record", "enum", "fixed")
 
 @dataclass(eq=False, repr=False)
 class Type:
-    """One type. Each attribute after `kind` applies only to some kinds."""
+    """An Avro type. Each attribute after `kind` only applies to some kinds."""
 
     kind: str
     """A primitive, `record`, `enum`, `fixed`, `array`, `map` or `union`."""
     attributes: dict[str, Any] = field(default_factory=dict)
-    """The attributes that have no field below, such as `symbols`, `size` and `logicalType`."""
+    """The attributes that don't have their own field below, such as `symbols`, `size` and `logicalType`."""
     name: str = ""
-    """The full name."""
+    """The full name of a named type, including its namespace."""
     aliases: frozenset[str] = frozenset()
     fields: "dict[str, Field]" = field(default_factory=dict)
     inner: "list[Type]" = field(default_factory=list)
-    """The branches of a union, or the one type of an array's items or of a map's values."""
+    """A union's branches, or a single-item list with an array's item type or a map's value type."""
 
     @property
     def simple_name(self) -> str:
@@ -38,7 +38,7 @@ class Type:
 
 @dataclass(eq=False, repr=False)
 class Field:
-    """A field of a record."""
+    """A field in an Avro record."""
 
     name: str
     type: Type

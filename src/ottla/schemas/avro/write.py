@@ -1,4 +1,4 @@
-"""Serializes a parsed Avro schema as Java's library does, so that equal schemas give equal strings."""
+"""Serializes a parsed Avro schema as the Java library does, so equal schemas yield equal strings."""
 
 from collections.abc import Collection
 from typing import Any, Final
@@ -17,11 +17,11 @@ _OWN: Final = {
     "enum": {"aliases", "doc", "symbols"},
     "fixed": {"aliases", "doc", "size"},
 }
-"""The reserved attributes that a kind of type keeps. Java's library drops the others."""
+"""The reserved attributes that each kind of type keeps. The Java library drops the rest."""
 
 
 def write(root: Type, referenced: Collection[str], *, is_sorted: bool) -> str:
-    """Return a type as JSON. The `referenced` types appear by name, without their definition."""
+    """Serialize a type as JSON. The `referenced` types appear by name only, without a definition."""
     written = set(referenced)
 
     def to_json(type_: Type, namespace: str) -> Any:
@@ -29,8 +29,9 @@ def write(root: Type, referenced: Collection[str], *, is_sorted: bool) -> str:
             return [to_json(branch, namespace) for branch in type_.inner]
         if type_.name in written:
             return type_.simple_name if type_.namespace == namespace else type_.name
+
         head = {"type": type_.kind}
-        more = _of_type(type_)
+        more = _type_attributes(type_)
         if type_.name:
             written.add(type_.name)
             head["name"] = type_.simple_name
@@ -40,7 +41,7 @@ def write(root: Type, referenced: Collection[str], *, is_sorted: bool) -> str:
                 {
                     "name": field.name,
                     "type": to_json(field.type, type_.namespace),
-                    **ordered(_of_field(field)),
+                    **ordered(_field_attributes(field)),
                 }
                 for field in type_.fields.values()
             ]
@@ -56,7 +57,7 @@ def write(root: Type, referenced: Collection[str], *, is_sorted: bool) -> str:
     return write_json(to_json(root, ""))
 
 
-def _of_type(type_: Type) -> dict[str, Any]:
+def _type_attributes(type_: Type) -> dict[str, Any]:
     foreign = _RESERVED - _OWN.get(type_.kind, set())
     attributes = {key: value for key, value in type_.attributes.items() if key not in foreign}
     if type_.kind == "enum" and attributes.get("default") is None:
@@ -64,7 +65,7 @@ def _of_type(type_: Type) -> dict[str, Any]:
     return _without_empty_parts(attributes, type_.namespace)
 
 
-def _of_field(field: Field) -> dict[str, Any]:
+def _field_attributes(field: Field) -> dict[str, Any]:
     attributes = dict(field.attributes)
     if (order := str(attributes.pop("order", "ascending")).lower()) != "ascending":
         attributes["order"] = order
@@ -72,7 +73,7 @@ def _of_field(field: Field) -> dict[str, Any]:
 
 
 def _without_empty_parts(attributes: dict[str, Any], namespace: str) -> dict[str, Any]:
-    """Keep `doc` only as a string, and name each alias once, without the `namespace` of its type."""
+    """Drop a `doc` that isn't a string, and deduplicate the aliases, stripping `namespace` from them."""
     if not isinstance(attributes.get("doc"), str):
         attributes.pop("doc", None)
     aliases = [
@@ -83,7 +84,7 @@ def _without_empty_parts(attributes: dict[str, Any], namespace: str) -> dict[str
 
 
 def _sorted_value(key: str, value: Any) -> Any:
-    """Normalize the value of an attribute: sort the parts whose order does not matter."""
+    """Normalize an attribute's value by sorting the parts whose order doesn't matter."""
     if key == "aliases" and isinstance(value, list):
         return sorted(value, key=str)
     is_type = key in ("fields", "items", "values")

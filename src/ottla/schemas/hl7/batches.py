@@ -1,4 +1,4 @@
-"""Finds the messages in a file or a frame, with or without the batch segments FHS, BHS, BTS and FTS."""
+"""Splits a file or frame into messages, with or without the batch segments FHS, BHS, BTS and FTS."""
 
 import re
 from itertools import pairwise
@@ -18,7 +18,7 @@ PADDING: Final = b"\r\n \t\0\x1a\x0b\x1c"
 
 
 def boundaries(data: bytes) -> list[int]:
-    """Return the positions after 0 at which a message or a batch segment begins."""
+    """Return the positions where a message or batch segment starts, other than position 0."""
     return [boundary.start() for boundary in _BOUNDARY.finditer(data)]
 
 
@@ -32,14 +32,14 @@ def is_batch(data: bytes) -> bool:
 
 
 def split_messages(data: bytes) -> list[bytes]:
-    """Return the bytes of each message. A single message keeps the blank lines before it."""
+    """Split the data into messages. A lone message keeps any blank lines that precede it."""
     pieces = [data[start:end] for start, end in pairwise([0, *boundaries(data + b"\r"), len(data)])]
     messages = [piece for piece in pieces if not is_envelope(piece)]
     return messages if len(messages) > 1 or is_batch(data) else [data]
 
 
 def parse_single(data: bytes, encoding: str, *, overrides: bool) -> Message:
-    """Like `Message.parse`, but also refuse a second message that begins within a line."""
+    """Like `Message.parse`, but also reject a second message that starts in the middle of a line."""
     message = Message.parse(data, encoding, overrides=overrides)
     if data.count(f"MSH{message.delimiters.characters}".encode()) > 1:
         raise Hl7Error(_JOINED)

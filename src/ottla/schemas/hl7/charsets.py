@@ -1,4 +1,4 @@
-"""The character sets of MSH-18 (HL7's table 0211)."""
+"""Maps the character sets named in MSH-18 (HL7 table 0211) to Python encodings."""
 
 import codecs
 import re
@@ -10,10 +10,10 @@ _WIDE: Final = {
     "BIG5": "big5",
     "GB18030": "gb18030",
     "GB180302000": "gb18030",
-    "ISOIR159": "iso2022_jp_1",  # includes the next one, so it comes first
+    "ISOIR159": "iso2022_jp_1",  # a superset of the next one, so it must come first
     "ISOIR87": "iso2022_jp",
 }
-"""In these sets, the second byte of a character can look like a delimiter."""
+"""Multi-byte character sets, in which the second byte of a character can look like a delimiter."""
 _CODECS: Final = {
     **{f"{iso}8859{part}": f"iso8859-{part}" for part in (*range(1, 10), 13, 15) for iso in ("", "ISO")},
     **{f"{name}{page}": f"cp{page}" for page in range(1250, 1259) for name in ("CP", "WINDOWS")},
@@ -31,13 +31,15 @@ _REPETITIONS: Final = re.compile(r"[\w /-]+", re.ASCII)
 
 
 def declared_encoding(header: str) -> str | None:
-    """Return Python's name for the character set of an MSH segment, or None for ASCII.
+    """Return the Python encoding that an MSH segment declares, or None for ASCII.
 
-    The segment may be decoded as Latin-1. An unknown name gives `ascii`, so that no other byte is guessed.
+    The segment may have been decoded as Latin-1. An unknown name yields `ascii`, so that we never guess at
+    the meaning of other bytes.
     """
     fields = header.split(header[3], 40)[17:]
     if not any(fields):
         return None
+
     names = [[_PUNCTUATION.sub("", name).upper() for name in _REPETITIONS.findall(field)] for field in fields]
     if wide := [name for name in _WIDE if any(name in field for field in names)]:
         return _WIDE[wide[0]]
@@ -46,13 +48,13 @@ def declared_encoding(header: str) -> str | None:
 
 
 def charset_name(encoding: str) -> str | None:
-    """Return the text of MSH-18 for one of Python's encodings, or None if it has no such name."""
+    """Return the MSH-18 value for a Python encoding, or None if there isn't one."""
     name = "UNICODE UTF-8" if encoding == "utf-8" else encoding.replace("iso8859-", "8859/").upper()
     return name if _PUNCTUATION.sub("", name) in _CODECS else None
 
 
 def decode(data: bytes, declared: str | None, default: str) -> tuple[str, str]:
-    """Return the text of a message, and an encoding that gives the same bytes again. Raises Hl7Error."""
+    """Decode a message, returning its text and an encoding that reproduces its bytes. Raises Hl7Error."""
     encoding = declared or default
     try:
         text = data.decode(encoding)

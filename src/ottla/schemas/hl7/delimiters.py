@@ -1,4 +1,4 @@
-"""The delimiters of a message (MSH-1 and MSH-2), and the escape sequences that stand for them."""
+"""A message's delimiters (MSH-1 and MSH-2), and the escape sequences that stand for them."""
 
 import re
 from functools import lru_cache
@@ -12,17 +12,19 @@ _FORMATTING: Final = r"[HN]|[CM][0-9A-Fa-f]{4,6}|Z[0-9A-Za-z]+|\.(?:sp|fi|nf|in|
 
 
 class Delimiters:
-    r"""The characters such as `|^~\&`. Old senders omit the last ones, and HL7 2.7 adds `#`."""
+    r"""A set of delimiters, such as `|^~\&`. Old senders omit the last few, and HL7 2.7 adds `#`."""
 
     def __init__(self, characters: str) -> None:
         """Read the delimiters from the characters of MSH-1 and MSH-2. Raises Hl7Error."""
-        is_wrong = any(char.isalnum() or char.isspace() or not char.isprintable() for char in characters)
-        if is_wrong or not 3 <= len(set(characters)) == len(characters) <= 6:
+        is_invalid = any(char.isalnum() or char.isspace() or not char.isprintable() for char in characters)
+        if is_invalid or not 3 <= len(set(characters)) == len(characters) <= 6:
             raise Hl7Error("MSH-1 and MSH-2 must be different delimiters, such as |^~\\&.")
+
         self.characters = characters
         self.field, self.component, self.repetition = tuple(characters[:3])
         self.escape_character = characters[3:4]
         self.subcomponent = characters[4:5]
+
         self._meanings = {**dict(zip("FSRETP", characters, strict=False)), ".br": "\n"}
         mark = self.escape_character
         names = {char: name for name, char in self._meanings.items() if name != "P"}
@@ -45,6 +47,7 @@ class Delimiters:
             parts = self._formatting.split(text)
             parts[::2] = [part.translate(self._escapes) for part in parts[::2]]
             return "".join(parts)
+
         escaped = text.translate(self._escapes)
         if not self.escape_character and escaped != text:
             raise Hl7Error("A value contains a delimiter, and MSH-2 has no escape character.")

@@ -1,4 +1,4 @@
-"""Changes the values at one path of a message, and keeps MSH-18 true."""
+"""Edits the values at one path in a message, and keeps the character set in MSH-18 accurate."""
 
 from dataclasses import replace
 from typing import Final
@@ -20,21 +20,23 @@ def check_editable(path: str) -> None:
 
 
 def with_value(message: Message, path: str, value: str) -> Message:
-    """Return a copy in which `value` replaces the whole part that the path names. Raises Hl7Error."""
+    """Return a copy of the message with the whole part at `path` set to `value`. Raises Hl7Error."""
     if not value.isascii() and message.encoding == "utf-8" and not message.header.field(18).endswith("8"):
-        message = message.in_encoding("utf-8")  # MSH-18 has implied ASCII
+        message = message.in_encoding("utf-8")  # MSH-18 implied ASCII until now
     return _with_text(message, path, message.delimiters.escape(value))
 
 
 def with_copy(message: Message, path: str, source: str) -> Message:
-    """Like `with_value`, for the whole part at the path `source`.
+    """Like `with_value`, but copy the whole part at the path `source`.
 
-    A smaller target gets only the first repetition, component or subcomponent of that part.
+    If the target is at a deeper level, it receives only the first repetition, component or subcomponent of
+    that part.
     """
     place = parse_path(source)
     segments = message.all(place.segment)
     if place.is_delimiter or len(segments) < place.occurrence:
         return with_value(message, path, message.get(source))
+
     text = segments[place.occurrence - 1].field(place.field)
     depth = max(place.depth, parse_path(path, allows_every=True).depth)
     for delimiter, number in _levels(message, place)[:depth]:
@@ -48,22 +50,25 @@ def _with_text(message: Message, path: str, text: str) -> Message:
     if (place.segment, place.field) == ("MSH", 18):
         encoding = declared_encoding("MSH" + "|" * 17 + text) or "ascii"
         return Message.parse(message.in_encoding(encoding, text).to_bytes())
+
     segments = list(message.segments)
     indexes = [index for index, segment in enumerate(segments) if segment.fields[0] == place.segment]
     if text and len(indexes) < place.occurrence:
         raise Hl7Error(f"The message has no segment for {path}.")
+
     levels = _levels(message, place)[: place.depth]
     for index in indexes[_selection(place.occurrence)]:
         fields = segments[index].fields + [""] * (place.field + 1 - len(segments[index].fields))
         fields[place.field] = _with_part(fields[place.field], levels, text)
         segments[index] = Segment(fields, segments[index].end)
+
     edited = replace(message, segments=segments)
-    edited.to_bytes()  # its character set must have the new characters
+    edited.to_bytes()  # raises if the character set can't encode the new value
     return edited
 
 
 def _levels(message: Message, place: FieldPath) -> list[tuple[str, int]]:
-    """Return the delimiter and the path's number for each level below a field."""
+    """Return the delimiter, and the number that the path selects, for each level below a field."""
     return [
         (message.delimiters.repetition, place.repetition),
         (message.delimiters.component, place.component),
@@ -81,6 +86,7 @@ def _with_part(text: str, levels: list[tuple[str, int]], value: str) -> str:
     delimiter, number = levels[0]
     if not delimiter:
         raise Hl7Error("The path names a subcomponent, and MSH-2 has no delimiter for it.")
+
     parts = text.split(delimiter)
     parts += [""] * (number - len(parts))
     selected = _selection(number)

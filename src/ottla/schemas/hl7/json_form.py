@@ -1,6 +1,6 @@
 """Converts an HL7 message to readable JSON, and back to the same bytes.
 
-Empty parts are left out, except an empty last part, which is needed to restore trailing delimiters.
+Empty parts are omitted, except for an empty last part, which is needed to restore trailing delimiters.
 """
 
 import re
@@ -17,7 +17,7 @@ from ottla.schemas.hl7.shapes import shaped, unshaped
 
 _UNNAMED: Final = Name("")
 _GAPS_MAX: Final = 2**22
-"""Maximum number of empty parts that the field and component numbers in one message's JSON may imply."""
+"""The maximum number of empty parts that the field and component numbers in one message's JSON may imply."""
 _EXPONENT_MAX: Final = 400
 _NOT_PARTS: Final = ("segment", "end", "spelling", "field_separator", "encoding_characters")
 _SEGMENT_NAME: Final = re.compile("[A-Z][A-Z0-9]{2}")
@@ -27,21 +27,24 @@ _SHAPE: Final = (
 
 
 def to_json(message: Message) -> dict[str, Any]:
-    """Return the JSON of a message, as dicts, lists and strings."""
+    """Convert a message to its JSON form, as dicts, lists and strings."""
     form = _Form(message.delimiters, message.encoding)
     end = message.header.end
     result: dict[str, Any] = {"segments": [form.read_segment(segment, end) for segment in message.segments]}
+
     if end != "\r":
         result["end"] = end
     if message.start:
         result["start"] = message.start
-    if message.encoding != (_declared(message.header, message.start) or "utf-8") or _belies_ascii(message):
+    if message.encoding != (_declared(message.header, message.start) or "utf-8") or _falsely_declares_ascii(
+        message
+    ):
         result["encoding"] = message.encoding
     return result
 
 
 def from_json(value: Mapping[str, Any]) -> Message:
-    """Build a message from its JSON, which a program may have created or changed. Raises Hl7Error."""
+    """Build a message from its JSON form, which a program may have created or edited. Raises Hl7Error."""
     try:
         header = value["segments"][0]
         start = value.get("start", "")
@@ -51,20 +54,26 @@ def from_json(value: Mapping[str, Any]) -> Message:
         first = _Form(delimiters, "utf-8").write_segment(header, "\r")
         encoding = _declared(first, start) or value.get("encoding") or "utf-8"
         check_encoding(encoding)
+
         form = _Form(delimiters, encoding)
         segments = [form.write_segment(segment, value.get("end", "\r")) for segment in value["segments"]]
         names = [segment.fields[0] for segment in segments]
-        is_wrong = start.strip(f"\ufeff{BLANKS}") or not all(segment.end for segment in segments[:-1])
-        if is_wrong or names[0] != "MSH" or "MSH" in names[1:]:
+        is_invalid = start.strip(f"\ufeff{BLANKS}") or not all(segment.end for segment in segments[:-1])
+        if is_invalid or names[0] != "MSH" or "MSH" in names[1:]:
             raise Hl7Error(_SHAPE)
     except (LookupError, TypeError, AttributeError, ValueError):
         raise Hl7Error(_SHAPE) from None
+
     message = Message(segments, delimiters, encoding, start)
-    return message.in_encoding(encoding) if "encoding" not in value and _belies_ascii(message) else message
+    return (
+        message.in_encoding(encoding)
+        if "encoding" not in value and _falsely_declares_ascii(message)
+        else message
+    )
 
 
 def is_json_form(value: object) -> bool:
-    """Return whether a value is meant to be the JSON of a message."""
+    """Return whether a value appears to be a message in JSON form."""
     match value:
         case {"segments": [{"segment": "MSH"}, *_]}:
             return True
@@ -82,8 +91,8 @@ def as_message(value: object) -> Message:
     raise Hl7Error(_SHAPE)
 
 
-def _belies_ascii(message: Message) -> bool:
-    """Return whether MSH-18 names ASCII, although the message has other characters."""
+def _falsely_declares_ascii(message: Message) -> bool:
+    """Return whether MSH-18 declares ASCII even though the message contains other characters."""
     names_ascii = bool(message.header.field(18)) and _declared(message.header, message.start) is None
     return names_ascii and not message.to_text().isascii()
 
@@ -95,13 +104,13 @@ def _declared(header: Segment, start: str) -> str | None:
 
 
 class _Form:
-    """Converts the segments of one message. Level 0 has components, and level 1 has subcomponents."""
+    """Converts one message's segments to and from JSON. Level 0 is components, and 1 subcomponents."""
 
     def __init__(self, delimiters: Delimiters, encoding: str) -> None:
         self._delimiters = delimiters
         self._encoding = encoding
         self._gaps = 0
-        self._levels = (delimiters.component, delimiters.subcomponent or "\r")  # no value has a CR
+        self._levels = (delimiters.component, delimiters.subcomponent or "\r")  # CR never occurs in a value
         self._escape = delimiters.escape_character or "\r"
         self._is_special = re.compile(f"[\n\x0b\x1c{re.escape(delimiters.characters[1:5])}]").search
         self._may_differ = re.compile(f"[\n\x0b\x1c{re.escape(self._escape)}]").search
@@ -110,6 +119,7 @@ class _Form:
         fields = segment.fields
         spelling = {}
         result: dict[str, Any] = {"segment": fields[0]}
+
         names = SEGMENT_NAMES.get(fields[0], NO_NAMES).by_number
         first = 1
         last = len(fields) - 1
@@ -117,6 +127,7 @@ class _Form:
             result["field_separator"] = fields[1]
             result["encoding_characters"] = fields[2]
             first = 3
+
         for number, field in enumerate(fields[first:], first):
             if not field and number < last:
                 continue
@@ -129,6 +140,7 @@ class _Form:
             result |= shaped(key, value, name)
             if self._may_differ(field) and (self._escape == "\r" or self._write_field(value, name) != field):
                 spelling[key] = field
+
         if spelling:
             result["spelling"] = spelling
         if segment.end != usual_end:
@@ -147,6 +159,7 @@ class _Form:
         component, subcomponent = self._levels
         if names is None and subcomponent not in text and (level or component not in text):
             return self._delimiters.unescape(text, self._encoding) if self._escape in text else text
+
         parts = text.split(self._levels[level]) if text else []
         known = (names or NO_NAMES).by_number
         result: dict[str, Any] = {}
@@ -162,6 +175,7 @@ class _Form:
         spelling = value.get("spelling", {})
         if not _SEGMENT_NAME.fullmatch(segment) or end.strip(BLANKS) or end[:1] not in "\r\n":
             raise Hl7Error(_SHAPE)
+
         names = SEGMENT_NAMES.get(segment, NO_NAMES)
         fields = {}
         for key, field in unshaped(value).items():
@@ -169,6 +183,7 @@ class _Form:
                 name = names.by_number.get(number := _number(key, names), _UNNAMED)
                 is_spelled = key in spelling and self._is_spelling_of(spelling[key], field, name)
                 fields[number] = spelling[key] if is_spelled else self._write_field(field, name)
+
         if segment == "MSH":
             fields |= {1: self._delimiters.field, 2: self._delimiters.characters[1:]}
         return Segment([segment, *self._in_order(fields)], end)
@@ -192,6 +207,7 @@ class _Form:
             return "" if value is None else self._delimiters.escape(str(value))
         if self._levels[level] == "\r":
             raise Hl7Error("A value has subcomponents, and MSH-2 has no delimiter for them.")
+
         known = names or NO_NAMES
         parts = {
             _number(key, known): self._write(part, None, level + 1) for key, part in unshaped(value).items()

@@ -1,4 +1,4 @@
-"""Parses an HL7 v2 message, and writes it back byte for byte. It knows no message types."""
+"""Parses HL7 v2 messages of any type, and writes them back byte for byte."""
 
 import codecs
 import re
@@ -13,7 +13,7 @@ from ottla.schemas.hl7.names import SEGMENT_NAMES
 
 BLANKS: Final = "\r\n \t\0\x1a"
 EVERY: Final = 0
-"""The occurrence or repetition of a path with `[*]`."""
+"""Stands for `[*]` in a path, which selects every occurrence or repetition."""
 _HEADER: Final = re.compile(rb"(\xef\xbb\xbf)?([\r\n \t]*)(MSH[!-~][^\r\n]*)")
 _PATH: Final = re.compile(
     r"([A-Z][A-Z0-9]{2})(?:\[([1-9]\d*|\*)\])?-([1-9]\d*)"
@@ -33,9 +33,10 @@ class FieldPath(NamedTuple):
     component: int
     subcomponent: int
     is_whole: bool
-    """Whether the path means the field with all its repetitions and components, as `OBX-5.*` does."""
+    """Whether the path selects the whole field, with all its repetitions and components, as `OBX-5.*`
+    does."""
     depth: int
-    """The smallest part that the path names: 0 is the field, and 3 is a subcomponent."""
+    """The deepest level that the path names, from 0 for the field to 3 for a subcomponent."""
 
     @property
     def is_delimiter(self) -> bool:
@@ -49,6 +50,7 @@ def parse_path(text: str, *, allows_every: bool = False) -> FieldPath:
         raise ValueError("A field has a name such as PID-7, PID-5.1, PID-3[2].4.1 or OBX[2]-5")
     if "[*]" in text and not allows_every:
         raise ValueError("[*] works only in a path that is set. Write a number")
+
     occurrence, field, repetition, component, subcomponent = (
         EVERY if number == "*" else int(number or 1) for number in found.groups()[1:6]
     )
@@ -57,12 +59,12 @@ def parse_path(text: str, *, allows_every: bool = False) -> FieldPath:
 
 
 class Segment(NamedTuple):
-    """One line of a message."""
+    """A segment, which is one line of a message."""
 
     fields: list[str]
-    """The raw fields, with delimiters and escapes.
+    """The raw fields, still containing their delimiters and escape sequences.
 
-    `fields[0]` is the name, and `fields[3]` of PID is PID-3.
+    `fields[0]` is the segment's name, so `fields[3]` of a PID segment is PID-3.
     """
     end: str = "\r"
 
@@ -72,7 +74,7 @@ class Segment(NamedTuple):
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Message:
-    r"""A message whose first segment is MSH.
+    r"""A parsed HL7 message, whose first segment is always MSH.
 
     Example:
         ```python
@@ -85,21 +87,24 @@ class Message:
     delimiters: Delimiters
     encoding: str = "utf-8"
     start: str = ""
-    """A byte order mark and blank lines before MSH."""
+    """Any byte order mark and blank lines that precede the MSH segment."""
 
     @classmethod
     def parse(cls, data: bytes, default_encoding: str = "utf-8", *, overrides: bool = False) -> Self:
         """Parse a message from bytes. Raises Hl7Error.
 
         Args:
-            default_encoding: Applies if MSH-18 is empty or ASCII. With `utf-8`, other bytes are Latin-1.
-            overrides: Whether `default_encoding` applies despite MSH-18, which is then corrected.
+            default_encoding: Used if MSH-18 is empty or ASCII. With `utf-8`, a message that isn't valid UTF-8
+                is read as Latin-1.
+            overrides: Use `default_encoding` regardless of MSH-18, and correct MSH-18 to match.
         """
         if (header := _HEADER.match(data)) is None:
             raise Hl7Error("The message does not begin with the segment MSH.", SEGMENT_SEQUENCE_ERROR)
+
         declared = "utf-8" if header[1] else declared_encoding(header[3].decode("latin-1"))
         default = codecs.lookup(default_encoding).name
         text, encoding = decode(data, default if overrides and not header[1] else declared, default)
+
         start, found, rest = text.partition("MSH")
         segments = _split(found + rest)
         message = cls(segments, delimiters_of("".join(segments[0].fields[1:3])), encoding, start)
@@ -107,7 +112,7 @@ class Message:
 
     @classmethod
     def from_text(cls, text: str) -> Self:
-        """Parse a message from a string. Its encoding is that of MSH-18, or UTF-8. Raises Hl7Error."""
+        """Parse a string, taking the encoding from MSH-18 or defaulting to UTF-8. Raises Hl7Error."""
         header = _HEADER.match(text[:4096].encode(errors="replace"))
         declared = header and not header[1] and declared_encoding(header[3].decode("latin-1"))
         return cls.parse(_encode(text, declared or "utf-8"))
@@ -121,10 +126,11 @@ class Message:
         return [segment for segment in self.segments if segment.fields[0] == name]
 
     def get(self, path: str) -> str:
-        """Return the string at a `FieldPath`, or "". A number that the path omits is 1, as in HAPI."""
+        """Return the string at a `FieldPath`, or "". As in HAPI, omitted numbers default to 1."""
         name, occurrence, number, repetition, component, subcomponent, is_whole, _ = parse_path(path)
         segments = self.all(name)
         field = segments[occurrence - 1].field(number) if occurrence <= len(segments) else ""
+
         if name == "MSH" and number <= 2:
             return field
         if is_whole:
@@ -139,13 +145,13 @@ class Message:
         )
 
     def with_header_field(self, number: int, field: str) -> Self:
-        """Return a copy in which one field of MSH is replaced."""
+        """Return a copy of the message with one MSH field replaced."""
         fields = self.header.fields + [""] * (number + 1 - len(self.header.fields))
         fields[number] = field
         return replace(self, segments=[Segment(fields, self.header.end), *self.segments[1:]])
 
     def in_encoding(self, encoding: str, name: str | None = None) -> Self:
-        """Return a copy with this encoding, and with its name in MSH-18. One without a name becomes UTF-8."""
+        """Return a copy in this encoding with MSH-18 to match, or in UTF-8 if it has no HL7 name."""
         name = charset_name(encoding) if name is None else name
         if name is None:
             return self.in_encoding("utf-8")
@@ -162,12 +168,12 @@ class Message:
         return "".join([self.start, join(["MSH", *header[2:]]), end, *lines])
 
     def to_bytes(self) -> bytes:
-        """Encode the message. Raises Hl7Error if its character set lacks a character."""
+        """Encode the message. Raises Hl7Error if its character set can't represent a character."""
         return _encode(self.to_text(), self.encoding)
 
 
 def _split(text: str) -> list[Segment]:
-    """Split a message into segments. A line feed that no segment follows is part of the field's value."""
+    """Split a message into segments. A line feed belongs to the value unless a segment follows it."""
     separator = text[3]
     parts = [*_LINE_END.split(text), ""]
     lines: list[list[str]] = []
@@ -179,6 +185,7 @@ def _split(text: str) -> list[Segment]:
             raise Hl7Error(reason, SEGMENT_SEQUENCE_ERROR)
         elif line:
             lines[-1] += line, end
+
     segments = [Segment("".join(line[:-1]).split(separator), line[-1]) for line in lines]
     if any(segment.fields[0] == "MSH" for segment in segments[1:]):
         raise Hl7Error("There are several messages. Send each by itself.", SEGMENT_SEQUENCE_ERROR)
@@ -189,7 +196,8 @@ def _split(text: str) -> list[Segment]:
 def _is_segment(line: str, separator: str, *, end_before: str, header_end: str) -> bool:
     """Return whether a line starts a segment.
 
-    After a bare line feed, a line such as `NEG|||F` can also continue the previous value.
+    This can be ambiguous: after a bare line feed, a line such as `NEG|||F` may just continue the previous
+    value.
     """
     if not _NAME.match(line) or line[3:4] not in (separator, ""):
         return False

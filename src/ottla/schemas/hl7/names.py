@@ -1,7 +1,7 @@
-"""Names for the fields of common segments, and for the components of common types, as of HL7 2.5.1.
+"""JSON names for the fields of common segments and the components of common types (HL7 2.5.1).
 
-Each string lists the names in order. `:CX` gives the type, `*` marks a list, and `-` is a part without a
-name.
+Each string lists the names in order. A suffix such as `:CX` gives the type, `*` marks a list, and `-` stands
+for an unnamed part.
 """
 
 from typing import Final, NamedTuple
@@ -50,12 +50,12 @@ class Name(NamedTuple):
 
     key: str
     parts: "Names | None" = None
-    """The names of the components. If they are given, the value is always a JSON object."""
+    """The names of the components. If these are given, the value is always a JSON object."""
     is_list: bool = False
 
 
 class Names:
-    """The fields of a segment, or the components of a type."""
+    """The JSON names for a segment's fields, or for a type's components."""
 
     def __init__(self, text: str = "") -> None:
         words = {number: word for number, word in enumerate(text.split(), 1) if word != "-"}

@@ -1,7 +1,7 @@
-"""Gives each field and component one shape in JSON, whatever a sender puts into it.
+"""Keeps the JSON shape of each field and component fixed, whatever a sender puts in it.
 
-Content that does not fit the shape moves to a neighbouring key. So the surname `de Mar&de&Mar` becomes
-`{"family": "de Mar", "family_parts": {"2": "de", "3": "Mar"}}`.
+Content that doesn't fit the shape moves to a neighbouring key. For example, the surname `de Mar&de&Mar`
+becomes `{"family": "de Mar", "family_parts": {"2": "de", "3": "Mar"}}`.
 """
 
 from collections.abc import Mapping
@@ -14,7 +14,7 @@ REPETITIONS: Final = "_repetitions"
 
 
 def shaped(key: str, value: Any, name: Name) -> dict[str, Any]:
-    """Return the entries for a value: its own key, and the neighbouring keys that it needs."""
+    """Return the JSON entries for a value: its own key, plus any neighbouring keys that it needs."""
     if isinstance(value, str):
         return {key: value}
     if isinstance(value, list) and not name.is_list:
@@ -36,7 +36,7 @@ def unshaped(entries: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _split(value: Any) -> tuple[Any, Any]:
-    """Return the first string of a value, and the other parts. A list gives two lists."""
+    """Split a value into its first string and its remaining parts. A list is split into two lists."""
     if isinstance(value, str):
         return value, {}
     if isinstance(value, list):

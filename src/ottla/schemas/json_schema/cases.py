@@ -1,4 +1,4 @@
-"""Splits what a JSON Schema allows into cases, each with one type and without alternatives."""
+"""Splits the values that a JSON Schema allows into cases, each with one type and no alternatives."""
 
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
@@ -8,27 +8,28 @@ from ottla.schemas.conflicts import Budget
 from ottla.schemas.json_schema.nodes import ANYTHING, TYPES, Node, Parts, enum_of, parts_of, type_of
 
 _ALL_VALUES: Final = {"null": enum_of([None]), "boolean": enum_of([False, True])}
-_OF_OBJECTS: Final = {"allOf", "properties", "required", "additionalProperties", "patternProperties"}
-"""A schema with only these keywords allows every value that is no object."""
+_OBJECT_KEYWORDS: Final = {"allOf", "properties", "required", "additionalProperties", "patternProperties"}
+"""A schema that only uses these keywords allows every value that isn't an object."""
 _COMPILATION_STEPS: Final = 1_000
-"""The cost of compiling a pattern. It is high enough that all patterns of one request fit into the cache."""
+"""The cost of compiling a pattern. It is set high enough that all of one request's patterns fit in the
+cache."""
 
 
 class Case(NamedTuple):
-    """A set of values. It can be larger than what the schema allows, but never smaller."""
+    """A set of values. It may include more values than the schema allows, but never fewer."""
 
     budget: Budget
     parts: Parts
     type: str
     """The JSON type of the values. Here, `number` means only the numbers that are not integers."""
     json: str | None = None
-    """The JSON of `value`, if the case has only this value."""
+    """The JSON text of `value`, if that is the case's only value."""
     value: Any = None
     excluded: Parts = ()
-    """Nodes that allow none of the values: the other branches of each `oneOf`."""
+    """Nodes that none of the case's values match, namely the other branches of each `oneOf`."""
 
     def all(self, keyword: str) -> list[Any]:
-        """Return the values that the parts have for a keyword."""
+        """Return a keyword's value from each part that uses it."""
         return [part[keyword] for part in self.parts if keyword in part]
 
     @property
@@ -37,9 +38,9 @@ class Case(NamedTuple):
 
     @property
     def tags(self) -> set[str]:
-        """The properties that OpenAPI's `discriminator` names. Writers always set them, even if optional."""
-        found = (part.source.get("discriminator") for part in self.parts)
-        return {str(tag.get("propertyName")) for tag in found if isinstance(tag, dict)}
+        """The properties named by OpenAPI's `discriminator`, which writers set even if optional."""
+        discriminators = (part.source.get("discriminator") for part in self.parts)
+        return {str(tag.get("propertyName")) for tag in discriminators if isinstance(tag, dict)}
 
     @property
     def declared(self) -> list[str]:
@@ -56,9 +57,9 @@ class Case(NamedTuple):
 
 
 def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = frozenset()) -> Iterator[Case]:
-    """Yield cases that cover all values that all `nodes` allow.
+    """Yield cases that together cover every value that satisfies all of `nodes`.
 
-    `done` identifies the lists of alternatives that are already split.
+    `done` holds the ids of the lists of alternatives that have already been split.
     """
     parts = parts_of(nodes, budget)
     budget.spend(1 + len(parts))
@@ -68,7 +69,7 @@ def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = froze
         untyped = {
             index
             for index, branch in enumerate(branches)
-            if is_exclusive and all(part.keys() <= _OF_OBJECTS for part in parts_of([branch], budget))
+            if is_exclusive and all(part.keys() <= _OBJECT_KEYWORDS for part in parts_of([branch], budget))
         }
         for index, branch in enumerate(branches):
             others = (*branches[:index], *branches[index + 1 :]) if is_exclusive else ()
@@ -78,6 +79,7 @@ def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = froze
                 if case.type == "object" or not has_only_objects:
                     yield case._replace(excluded=(*case.excluded, *others))
         return
+
     enums = [part["enum"] for part in parts if "enum" in part]
     for type_ in TYPES:
         if all(type_ in part.get("type", TYPES) for part in parts):
@@ -92,27 +94,27 @@ def cases_of(nodes: Iterable[Node], budget: Budget, done: frozenset[int] = froze
 
 
 def of_property(node: Node, name: str, budget: Budget, *, is_certain: bool) -> list[Node]:
-    """Return the schemas that a node has for a property.
+    """Return the subschemas of `node` that apply to a property.
 
     If a pattern can't be evaluated, its schema is included unless `is_certain` is set.
     """
     patterns = node.get("patternProperties", {})
     results = [(matches(pattern, name, budget), schema) for pattern, schema in patterns.items()]
-    found = [schema for result, schema in results if result or (result is None and not is_certain)]
+    matching = [schema for result, schema in results if result or (result is None and not is_certain)]
     if name in node.get("properties", ()):
-        return [node["properties"][name], *found]
+        return [node["properties"][name], *matching]
     is_matched = any(result or (result is None and is_certain) for result, _ in results)
-    return found if is_matched else [*found, node.get("additionalProperties", ANYTHING)]
+    return matching if is_matched else [*matching, node.get("additionalProperties", ANYTHING)]
 
 
 def of_item(node: Node, index: int) -> Node:
     prefix = node.get("prefixItems", ())
-    found: Node = prefix[index] if index < len(prefix) else node.get("items", ANYTHING)
-    return found
+    item: Node = prefix[index] if index < len(prefix) else node.get("items", ANYTHING)
+    return item
 
 
 def matches(pattern: str, text: str, budget: Budget) -> bool | None:
-    """Search in linear time. Returns None for a pattern that needs backtracking, or is invalid."""
+    """Search `text` in linear time. Returns None if the pattern is invalid or needs backtracking."""
     budget.spend_once(pattern, _COMPILATION_STEPS)
     compiled = _compiled(pattern)
     budget.spend(1 if compiled is None else 1 + len(text) * compiled.programsize // 1_000)
@@ -121,7 +123,7 @@ def matches(pattern: str, text: str, budget: Budget) -> bool | None:
 
 @lru_cache(300)
 def _compiled(pattern: str) -> Any:
-    import re2  # the extra `schemas` doesn't include it, because only a registry compares schemas
+    import re2  # not in the `schemas` extra, since only a registry compares schemas
 
     options = re2.Options()
     options.log_errors = False

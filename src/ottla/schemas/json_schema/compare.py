@@ -1,7 +1,7 @@
-"""Decides whether a reader's JSON Schema allows every value that a writer's allows.
+"""Decides whether a reader's JSON Schema allows every value that a writer's schema allows.
 
-The result "compatible" is always right. Keywords that are hard to compare, such as `not`, are compared only
-with the same keyword of the other schema.
+The check is conservative, so a result of "compatible" is always right. Keywords that are hard to reason
+about, such as `not`, are only compared with the same keyword in the other schema.
 """
 
 from collections.abc import Iterable, Iterator
@@ -21,14 +21,15 @@ _PAIRWISE: Final = {
     "contains": ("array",),
     **dict.fromkeys(("propertyNames", "dependentRequired", "dependentSchemas"), ("object",)),
 }
-"""Keywords that are compared with the same keyword of the writer, and the JSON types that they apply to."""
+"""The keywords that are compared with the same keyword in the writer, mapped to the JSON types that they
+apply to."""
 _STRING: Final = Node(type=frozenset({"string"}))
 _UNEVALUATED: Final = {"object": "unevaluatedProperties", "array": "unevaluatedItems"}
-"""Keywords whose meaning depends on all other keywords of their node, by type."""
+"""For each type, the keyword whose meaning depends on all the other keywords in its node."""
 
 
 def compare(reader: Node, writer: Node, budget: Budget, *, is_lenient: bool) -> list[Conflict]:
-    """Return why `reader` does not allow all data of `writer`."""
+    """Return the reasons why `reader` doesn't allow everything that `writer` allows."""
     return _Comparison(budget, is_lenient).conflicts(reader, [writer], "$")
 
 
@@ -49,11 +50,11 @@ class _Comparison:
         def compare_cases() -> Iterator[Conflict]:
             if reader and not any(self._is_equal(reader, part) for part in parts):
                 for case in cases_of(parts, self._budget):
-                    yield from self._of_case(reader, case, path)
+                    yield from self._compare_case(reader, case, path)
 
         return self._assumptions.conflicts((reader, parts), compare_cases)
 
-    def _of_case(self, reader: Node, case: Case, path: str) -> list[Conflict]:
+    def _compare_case(self, reader: Node, case: Case, path: str) -> list[Conflict]:
         pair = reader, case.parts, case.type, case.json
         return self._assumptions.conflicts(pair, lambda: self._compare(reader, case, path))
 
@@ -62,35 +63,39 @@ class _Comparison:
         if case.type not in reader.get("type", TYPES):
             yield rules.TYPE.at(path, type=case.type)
             return
+
         if "enum" in reader and case.json not in reader["enum"]:
             yield rules.VALUE.at(path, value=case.json or f"any {case.type}")
         for keyword in LIMITS.get(case.type, ()):
             if keyword in reader and not keeps_limit(case, keyword, reader[keyword]):
                 yield rules.LIMIT.at(path, limit=f"{keyword}: {reader[keyword]}")
         for subschema in reader.get("allOf", ()):
-            yield from self._of_case(subschema, case, path)
+            yield from self._compare_case(subschema, case, path)
         for keyword in ("anyOf", "oneOf"):
             if keyword in reader and not any(
                 self._is_equal(reader[keyword], part.get(keyword)) for part in case.parts
             ):
-                yield from self._of_branches(reader[keyword], case, path, is_exclusive=keyword == "oneOf")
-        if case.type == "object":
-            yield from self._of_properties(reader, case, path)
-        elif case.type == "array":
-            yield from self._of_items(reader, case, path)
-        yield from self._of_pairwise(reader, case, path)
+                yield from self._compare_branches(
+                    reader[keyword], case, path, is_exclusive=keyword == "oneOf"
+                )
 
-    def _of_items(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
+        if case.type == "object":
+            yield from self._compare_properties(reader, case, path)
+        elif case.type == "array":
+            yield from self._compare_items(reader, case, path)
+        yield from self._compare_pairwise(reader, case, path)
+
+    def _compare_items(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
         for index in range(1 + max(len(node.get("prefixItems", ())) for node in (reader, *case.parts))):
             writers = (of_item(part, index) for part in case.parts)
             yield from self.conflicts(of_item(reader, index), writers, f"{path}[]")
 
-    def _of_branches(
+    def _compare_branches(
         self, branches: list[Node], case: Case, path: str, *, is_exclusive: bool
     ) -> list[Conflict]:
         closest: list[Conflict] = []
         for branch in sorted(branches, key=lambda branch: not self._can_overlap(branch, case)):
-            if not (conflicts := self._of_case(branch, case, path)):
+            if not (conflicts := self._compare_case(branch, case, path)):
                 is_checked = is_exclusive and not self._is_lenient
                 others = branches.copy()
                 others.remove(branch)
@@ -98,12 +103,13 @@ class _Comparison:
             closest = closest or conflicts
         return closest or [rules.TYPE.at(path, type=case.type)]
 
-    def _of_properties(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
+    def _compare_properties(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
         required = case.required
         declared = dict.fromkeys(case.declared)
         self._budget.spend(len(reader.get("required", ())) // 10)
         for name in sorted(reader.get("required", frozenset()) - required):
             yield rules.REQUIRED.at(f"{path}.{name}")
+
         for name in declared | reader.get("properties", {}):
             self._budget.spend(len(case.parts))
             writers = case.of_property(name)
@@ -119,16 +125,16 @@ class _Comparison:
                         (rules.OPEN_WRITER if is_unknown else rules.CLOSED_READER).at(f"{path}.{name}")
                     ]
                 yield from conflicts
-        yield from self._of_other_properties(reader, case, path)
+        yield from self._compare_undeclared(reader, case, path)
 
-    def _of_other_properties(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
+    def _compare_undeclared(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
         """Compare the properties that neither schema declares.
 
-        None stands for properties without a pattern.
+        A pattern of None stands for the properties that don't match any pattern.
         """
         patterns = reader.get("patternProperties", {})
         for pattern, ours in [*patterns.items(), (None, reader.get("additionalProperties", ANYTHING))]:
-            for writers in product(*(_of_others(part, pattern, patterns) for part in case.parts)):
+            for writers in product(*(_undeclared_schemas(part, pattern, patterns) for part in case.parts)):
                 self._budget.spend(len(patterns))
                 is_open = not parts_of(writers, self._budget)
                 if not (is_open and self._is_lenient and case.declared):
@@ -137,7 +143,7 @@ class _Comparison:
                         [rules.CLOSED.at(path)] if conflicts and (is_open or ours is NOTHING) else conflicts
                     )
 
-    def _of_pairwise(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
+    def _compare_pairwise(self, reader: Node, case: Case, path: str) -> Iterator[Conflict]:
         for keyword, types in _PAIRWISE.items():
             writers = (part for part in case.parts if keyword in part)
             is_used = case.type in types and keyword in reader
@@ -148,7 +154,7 @@ class _Comparison:
             yield rules.CHANGED.at(path, keyword=keyword)
 
     def _is_implied(self, keyword: str, reader: Node, writer: Node, path: str) -> bool:
-        """Return whether all values that satisfy the writer's keyword satisfy the reader's."""
+        """Return whether every value that satisfies the writer's keyword also satisfies the reader's."""
 
         def allows(wider: Node, *narrower: Node) -> bool:
             return not self.conflicts(wider, narrower, path)
@@ -177,13 +183,14 @@ class _Comparison:
         return bool(ours == theirs)
 
     def _is_ambiguous(self, others: Iterable[Node], case: Case, path: str) -> bool:
-        """Return whether a value of the case can also match one of the `others` branches of a `oneOf`.
+        """Return whether one of the case's values could also match another branch of a `oneOf`.
 
-        It can't if it would then have matched two branches of the writer's `oneOf` too.
+        It can't if it would then also have matched two branches of the writer's `oneOf`.
         """
         overlapping = [branch for branch in others if self._can_overlap(branch, case)]
         if not overlapping or self._is_checking_ambiguity:  # a nested check could assume its own result
             return bool(overlapping)
+
         self._is_checking_ambiguity = True
         is_ambiguous = any(
             all(self.conflicts(excluded, [*case.parts, branch], path) for excluded in case.excluded)
@@ -193,7 +200,7 @@ class _Comparison:
         return is_ambiguous
 
     def _can_overlap(self, reader: Node, case: Case, *, is_nested: bool = False) -> bool:
-        """Return False only if the reader allows no value of the case, judged by types and discriminators."""
+        """Return False only if types or discriminators show that `reader` rejects the whole case."""
         for ours in cases_of([reader], self._budget):
             if ours.type != case.type or (ours.json and case.json and ours.json != case.json):
                 continue
@@ -208,7 +215,7 @@ class _Comparison:
         return any(self._can_overlap(reader, nested, is_nested=True) for nested in cases)
 
     def _is_equal(self, ours: Any, theirs: Any) -> bool:
-        """Return whether nodes, or the values of a keyword, are equal except for annotations."""
+        """Return whether two nodes or keyword values are equal, ignoring annotations."""
         if isinstance(ours, Node) and isinstance(theirs, Node):
             differs = [rules.CHANGED.at("")]
             return not self._equalities.conflicts(
@@ -223,7 +230,7 @@ class _Comparison:
         return bool(ours == theirs)
 
 
-def _of_others(writer: Node, pattern: str | None, read_patterns: dict[str, Node]) -> list[Node]:
+def _undeclared_schemas(writer: Node, pattern: str | None, read_patterns: dict[str, Node]) -> list[Node]:
     """Return the writer's schemas that can apply to an undeclared property that matches `pattern`."""
     own = writer.get("patternProperties", {})
     if pattern in own:

@@ -1,4 +1,4 @@
-"""Decides whether all values of a case satisfy a limit such as `maximum`, `minLength` or `pattern`."""
+"""Decides whether all of a case's values satisfy a limit such as `maximum` or `pattern`."""
 
 from fractions import Fraction
 from math import ceil, floor, inf
@@ -33,6 +33,7 @@ def keeps_limit(case: Case, keyword: str, limit: Any) -> bool:
             return case.json is not None and bool(matches(limit, case.value, case.budget))
         case "format" | "contentEncoding" | "uniqueItems":
             return not limit
+
     sizes = [*own, *([] if case.json is None else [len(case.value)])]
     if keyword.startswith("min"):
         return bool(max([0, *sizes, len(case.required) * (case.type == "object")]) >= limit)
@@ -40,12 +41,13 @@ def keeps_limit(case: Case, keyword: str, limit: Any) -> bool:
 
 
 def _is_above(case: Case, limit: float, *, sign: int, is_strict: bool) -> bool:
-    """Return whether all numbers are above a limit. With `sign` -1, whether they are below it."""
+    """Return whether all of the case's numbers are above `limit`, or below it if `sign` is -1."""
     name = "Minimum" if sign > 0 else "Maximum"
     inclusive = [sign * bound for bound in (*case.all(name.lower()), *[case.value] * (case.json is not None))]
     exclusive = [sign * bound for bound in case.all(f"exclusive{name}")]
     if case.type == "integer":
         inclusive = [*map(ceil, inclusive), *(floor(bound) + 1 for bound in exclusive)]
+
     lowest = max(inclusive, default=-inf)
     bound = sign * limit
     return bool(

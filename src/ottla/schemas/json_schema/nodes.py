@@ -1,4 +1,4 @@
-"""A parsed JSON Schema as a graph of nodes. Each node has only the validation keywords of draft 2020-12."""
+"""A parsed JSON Schema, as a graph of nodes that only use draft 2020-12's validation keywords."""
 
 from collections.abc import Iterable, Mapping
 from types import MappingProxyType
@@ -11,12 +11,12 @@ TYPES: Final = ("null", "boolean", "integer", "number", "string", "array", "obje
 
 
 class Node(dict[str, Any]):
-    """A schema's keywords, with nodes as subschemas.
+    """A schema's keywords, with each subschema represented by another node.
 
     The parser stores `$ref` as an entry of `allOf`, and `const` as an `enum` with one value.
 
-    A `$ref` to the schema of a draft itself is the keyword `metaschema`, with the name of that draft. Nodes
-    can form cycles, so they are equal only to themselves.
+    A `$ref` to a draft's own metaschema is stored as the keyword `metaschema`, with the name of that draft.
+    Because nodes can form cycles, they are compared by identity.
     """
 
     source: Mapping[str, Any] = MappingProxyType({})
@@ -30,19 +30,19 @@ class Node(dict[str, Any]):
 ANYTHING: Final = Node()
 NOTHING: Final = Node(type=frozenset())
 Parts = tuple[Node, ...]
-"""Nodes that all apply to one value."""
+"""A group of nodes that all apply to the same value."""
 
 
 def parts_of(nodes: Iterable[Node], budget: Budget) -> Parts:
-    """Flatten the nodes and their `allOf`, and leave out nodes that restrict nothing."""
-    found = list(dict.fromkeys(nodes))
-    known = set(found)
-    for node in found:  # also visits the nodes that the loop appends
+    """Flatten the nodes and their `allOf` lists, dropping any node that doesn't restrict anything."""
+    parts = list(dict.fromkeys(nodes))
+    seen = set(parts)
+    for node in parts:  # the list grows as we iterate
         budget.spend(len(node.get("allOf", ())) // 2)
-        new = [part for part in dict.fromkeys(node.get("allOf", ())) if part not in known]
-        known.update(new)
-        found += new
-    return tuple(part for part in found if part.keys() - {"allOf"})
+        new = [part for part in dict.fromkeys(node.get("allOf", ())) if part not in seen]
+        seen.update(new)
+        parts += new
+    return tuple(part for part in parts if part.keys() - {"allOf"})
 
 
 def type_of(value: Any) -> str:
@@ -54,6 +54,6 @@ def type_of(value: Any) -> str:
 
 
 def enum_of(values: Iterable[Any]) -> dict[str, Any]:
-    """Index values by their JSON. In JSON Schema, 1 equals 1.0 but differs from true."""
+    """Index values by their JSON text. In JSON Schema, 1 equals 1.0 but differs from true."""
     exact = (int(value) if type_of(value) == "integer" else value for value in values)
     return {write_json(value, is_sorted=True): value for value in exact}

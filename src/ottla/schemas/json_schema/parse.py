@@ -1,4 +1,4 @@
-"""Checks a JSON Schema, and resolves each `$ref` among its references. Nothing is ever fetched."""
+"""Parses a JSON Schema, resolving each `$ref` against its references without ever fetching one."""
 
 import re
 from collections.abc import Callable
@@ -45,6 +45,7 @@ def parse(text: str, dependencies: Dependencies) -> Parsed:
         parser.add(read_json(dependency), name)
     parser.add(schema, "")
     root = parser.resolve(schema)
+
     plain = write_json(schema)
     normalized = write_json(schema, is_sorted=True)
     title = schema.get("title") if isinstance(schema, dict) else None
@@ -57,7 +58,7 @@ class _Scope(NamedTuple):
     base: str
     """The URI against which a `$ref` is resolved."""
     is_old_draft: bool
-    """Whether the draft is 7 or older, where the keywords beside a `$ref` have no effect."""
+    """Whether this is draft 7 or older, which ignores any keywords next to a `$ref`."""
 
 
 class _Parser:
@@ -75,8 +76,9 @@ class _Parser:
 
     def resolve(self, schema: Any) -> Node:
         root = self._node(schema)
-        for subschema in self._pending:  # also visits the schemas that the loop appends
+        for subschema in self._pending:  # the list grows as we iterate
             self._fill(self._nodes[id(subschema)], subschema)
+
         in_place = ("allOf", "anyOf", "oneOf")
         graph = {
             node: [child for key in in_place for child in node.get(key, ())] for node in self._nodes.values()
@@ -88,7 +90,7 @@ class _Parser:
         return root
 
     def _index(self, schema: Any, scope: _Scope, *, has_keywords: bool = True) -> None:
-        """Note the scope of each object, and the objects that have a URI of their own."""
+        """Record each object's scope, and index the objects that have their own URI."""
         if isinstance(schema, list):
             for item in schema:
                 self._index(item, scope)
@@ -126,19 +128,21 @@ class _Parser:
         for key in keywords:
             if (value := self._keyword(keywords, key)) is not None:
                 node[key] = value
+
         if "const" in keywords:
             targets.append(Node(enum=enum_of([keywords["const"]])))
         if targets:
             node["allOf"] = [*node.get("allOf", ()), *targets]
 
     def _keyword(self, schema: dict[str, Any], key: str) -> Any:
-        """Return the value of a keyword for its node, or None if it restricts nothing."""
+        """Return the value to store for a keyword, or None if it doesn't restrict anything."""
         readers: dict[str, Callable[[], Any]] = {
             "type": lambda: _types(schema[key]),
             "enum": lambda: enum_of(_typed(schema, key, "array")),
             "required": lambda: _names(schema[key]),
             "dependentRequired": lambda: {k: _names(v) for k, v in _typed(schema, key, "object").items()},
         }
+
         if key in _SCHEMAS:
             return self._node(schema[key])
         if key in _LISTS:
@@ -150,7 +154,7 @@ class _Parser:
         return _typed(schema, key, _PLAIN[key]) if key in _PLAIN else readers.get(key, lambda: None)()
 
     def _target(self, ref: str, scope: _Scope) -> Node:
-        for uri in (_joined(scope.base, ref), ref):  # the name of a reference is what `$ref` says
+        for uri in (_joined(scope.base, ref), ref):  # a reference's name may match `$ref` verbatim
             document, fragment = urldefrag(uri) if "#" in uri else (uri, "")
             if uri in self._by_uri:
                 return self._node(self._by_uri[uri])
@@ -165,14 +169,14 @@ class _Parser:
 
 
 def _as_newest_draft(schema: dict[str, Any]) -> dict[str, Any]:
-    """Return the keywords of older drafts under the names that they have now."""
+    """Translate keywords from older drafts to their current names."""
     newest = dict(schema)
     if isinstance(schema.get("items"), list):
         newest |= {"prefixItems": schema["items"], "items": schema.get("additionalItems", True)}
     for exclusive, inclusive in (("exclusiveMinimum", "minimum"), ("exclusiveMaximum", "maximum")):
         if isinstance(schema.get(exclusive), bool) and newest.pop(exclusive) and inclusive in schema:
             newest[exclusive] = newest.pop(inclusive)
-    if isinstance(schema.get("required"), bool):  # draft 3, whose validators are gone
+    if isinstance(schema.get("required"), bool):  # draft 3 syntax, which validators no longer support
         del newest["required"]
     if "dependencies" in schema:
         pairs = _typed(schema, "dependencies", "object").items()

@@ -1,4 +1,4 @@
-"""The rules of compatibility between JSON Schemas."""
+"""The compatibility rules for JSON Schemas, with their error messages."""
 
 from typing import Final
 

@@ -1,1 +1,1 @@
-"""Parses, prints and compares the files of Protocol Buffers."""
+"""Parses, prints and compares Protocol Buffers `.proto` files."""

@@ -1,11 +1,11 @@
 """Recognizes a `.proto` file as the same schema after Java's libraries have rewritten it.
 
-A Java client does not register the text that its author wrote. It prints the compiled schema again, with
-these differences:
+A Java client doesn't register the text that the author wrote. Instead, it prints the compiled schema back
+out, with these differences:
 
-- A `map<K, V>` field becomes a nested message with `option map_entry = true`. `protoc` refuses this option,
-  so `mark_map_entries` hides it before the compilation, and `restore_map_entries` sets it afterwards.
-- Imports, extensions, oneofs and nested messages can have another order. `canonical` sorts them.
+- A `map<K, V>` field becomes a nested message with `option map_entry = true`. `protoc` rejects this option,
+  so `mark_map_entries` hides it before compilation, and `restore_map_entries` sets it again afterwards.
+- Imports, extensions, oneofs and nested messages may be in a different order, so `canonical` sorts them.
 """
 
 import re
@@ -19,7 +19,7 @@ _MARK: Final = "this_message_is_a_map_entry"
 
 
 def mark_map_entries(text: str) -> str:
-    """Replace `option map_entry`, which Java writes and `protoc` refuses, by a reserved name."""
+    """Replace `option map_entry`, which Java writes but `protoc` rejects, with a reserved name."""
     return _MAP_ENTRY.sub(lambda option: f'reserved "{_MARK}";' if option[1] == "true" else "", text)
 
 
@@ -32,7 +32,7 @@ def restore_map_entries(file: Any) -> None:
 
 
 def canonical(file: Any, *, normalizes: bool) -> Any:
-    """Return a copy that is equal for all spellings. It is only for comparisons.
+    """Return a copy that is identical for all spellings of the schema. Only use it for comparisons.
 
     With `normalizes`, the order of imports and fields does not matter either. Messages always keep their
     order, because a record identifies its message type by index.
@@ -40,6 +40,7 @@ def canonical(file: Any, *, normalizes: bool) -> Any:
     copy = FileDescriptorProto.FromString(file.SerializeToString())
     _order_imports(copy, normalizes=normalizes)
     copy.extension.sort(key=lambda field: (field.extendee, field.number))
+
     for message in _messages(copy.message_type):
         _order_fields(message, normalizes=normalizes)
         # Map entries go last, by name. The sort is stable, so the other messages keep their order.
@@ -51,7 +52,7 @@ def canonical(file: Any, *, normalizes: bool) -> Any:
 
 
 def _order_imports(file: Any, *, normalizes: bool) -> None:
-    """Move public imports after the others. They are marked in their names, because their indexes change."""
+    """Move public imports to the end, marking them by name because sorting changes their indexes."""
     for index in file.public_dependency:
         file.dependency[index] = f"public {file.dependency[index]}"
     file.ClearField("public_dependency")
@@ -59,7 +60,7 @@ def _order_imports(file: Any, *, normalizes: bool) -> None:
 
 
 def _order_fields(message: Any, *, normalizes: bool) -> None:
-    """Move the fields of oneofs after the other fields, as Java writes them.
+    """Move oneof fields after the other fields, which is how Java writes them.
 
     Old Java libraries write `optional name` as the oneof `_name`, so these two forms become equal.
     """
@@ -68,6 +69,7 @@ def _order_fields(message: Any, *, normalizes: bool) -> None:
         for field in message.field
         if field.HasField("oneof_index")
     }
+
     names = sorted(oneof.name for oneof in message.oneof_decl)
     message.oneof_decl.sort(key=lambda oneof: oneof.name)
     for field in message.field:

@@ -1,4 +1,4 @@
-"""Decides whether a reader's `.proto` file reads all messages of a writer's file without losing values."""
+"""Decides whether a reader's `.proto` file can read a writer's messages without losing values."""
 
 from collections.abc import Iterator
 from typing import Any, Final
@@ -17,7 +17,7 @@ _WIDER: Final = {
     "enum": ("int32", "int64"),
     "string": ("bytes",),
 }
-"""For each writer's type, the reader's types that read all its values unchanged."""
+"""Maps each writer type to the other reader types that can read all of its values unchanged."""
 _NEW_FIELD: Final = "Keep the field, and add one with a new number."
 _TYPE: Final = Rule(
     "FIELD_KIND_CHANGED",
@@ -76,7 +76,7 @@ _PACKAGE: Final = Rule(
 
 
 def compare(reader: File, writer: File, budget: Budget) -> Iterator[Conflict]:
-    """Yield why `reader` can't read all messages of `writer`."""
+    """Yield the reasons why `reader` can't read every message that `writer` defines."""
     ours = reader.descriptor
     theirs = writer.descriptor
     if ours.package != theirs.package:
@@ -90,7 +90,7 @@ def compare(reader: File, writer: File, budget: Budget) -> Iterator[Conflict]:
 
 class _Comparison:
     def __init__(self, pool: Any, budget: Budget) -> None:
-        """`pool` has the reader's file and its imports."""
+        """Create a comparison, where `pool` contains the reader's file and its imports."""
         self._pool = pool
         self._budget = budget
         self.assumptions = ComparisonCache(budget)
@@ -103,14 +103,14 @@ class _Comparison:
             except KeyError:
                 yield _MESSAGE.at(theirs.full_name)
             else:
-                yield from self._of_message(ours, theirs)
+                yield from self._compare_message(ours, theirs)
                 yield from self.of_scope(theirs.nested_types)
 
-    def _of_message(self, ours: Any, theirs: Any) -> list[Conflict]:
+    def _compare_message(self, ours: Any, theirs: Any) -> list[Conflict]:
         pair = ours.full_name, theirs.full_name
-        return self.assumptions.conflicts(pair, lambda: self._of_fields(ours, theirs))
+        return self.assumptions.conflicts(pair, lambda: self._compare_fields(ours, theirs))
 
-    def _of_fields(self, reader: Any, writer: Any) -> Iterator[Conflict]:
+    def _compare_fields(self, reader: Any, writer: Any) -> Iterator[Conflict]:
         self._budget.spend(len(reader.fields))
         for ours in reader.fields:
             path = ours.full_name
@@ -121,17 +121,18 @@ class _Comparison:
             elif ours.is_required and (theirs is None or not theirs.is_required):
                 yield _REQUIRED.at(path)
             elif theirs is not None:
-                yield from self._of_field(ours, theirs)
+                yield from self._compare_field(ours, theirs)
+
         for oneof in reader.oneofs:
             written = [found for f in oneof.fields if (found := writer.fields_by_number.get(f.number))]
             if len({(member.containing_oneof or member).name for member in written}) > 1:
                 yield _ONEOF.at(oneof.full_name, fields=", ".join(member.name for member in written))
         for oneof in writer.oneofs:
-            if len(oneof.fields) > 1:  # `optional` is a oneof with one field
+            if len(oneof.fields) > 1:  # an `optional` field is a oneof with a single member
                 lost = (member for member in oneof.fields if member.number not in reader.fields_by_number)
                 yield from (_MEMBER.at(member.full_name) for member in lost)
 
-    def _of_field(self, ours: Any, theirs: Any) -> Iterator[Conflict]:
+    def _compare_field(self, ours: Any, theirs: Any) -> Iterator[Conflict]:
         read = _kind(ours)
         written = _kind(theirs)
         is_closed = read == "enum" and ours.enum_type.is_closed and not _has_numbers(ours, theirs)
@@ -144,13 +145,15 @@ class _Comparison:
         elif theirs.is_repeated and not ours.is_repeated:
             yield _REPEATED.at(ours.full_name)
         elif ours.message_type is not None:
-            yield from self._of_message(ours.message_type, theirs.message_type)
+            yield from self._compare_message(ours.message_type, theirs.message_type)
         elif read == written == "enum":
             pair = ours.enum_type.full_name, theirs.enum_type.full_name, "enum"
-            yield from self.assumptions.conflicts(pair, lambda: _of_values(ours.enum_type, theirs.enum_type))
+            yield from self.assumptions.conflicts(
+                pair, lambda: _compare_enums(ours.enum_type, theirs.enum_type)
+            )
 
 
-def _of_values(reader: Any, writer: Any) -> Iterator[Conflict]:
+def _compare_enums(reader: Any, writer: Any) -> Iterator[Conflict]:
     for theirs in writer.values:
         if (ours := reader.values_by_name.get(theirs.name)) is not None and ours.number != theirs.number:
             yield _ENUM_NUMBER.at(f"{reader.full_name}.{ours.name}", ours=ours.number, theirs=theirs.number)
@@ -164,15 +167,15 @@ def _kind(field: Any) -> str:
 def _name(field: Any) -> str | None:
     """Return the name of a field's message type.
 
-    A map entry is named after its field, so it may be renamed.
+    Map fields return None, because a map entry is named after its field, which may be renamed.
     """
     return None if field.message_type is None or _kind(field) == "map" else str(field.message_type.full_name)
 
 
 def _has_numbers(ours: Any, theirs: Any) -> bool:
-    """Return whether the reader's enum has all the writer's values.
+    """Return whether the reader's enum defines all of the writer's values.
 
-    A closed proto2 enum drops unknown values.
+    This matters because a closed proto2 enum drops unknown values.
     """
     written = theirs.enum_type
     if written is None or not written.is_closed:

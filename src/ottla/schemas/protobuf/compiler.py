@@ -1,6 +1,6 @@
 """Runs `protoc` in a child process, so that a hostile file can't harm the caller.
 
-`schemas` has no other I/O.
+This is the only I/O in the `schemas` package.
 """
 
 import binascii
@@ -22,7 +22,7 @@ from ottla.schemas.parsed import Dependencies
 from ottla.schemas.protobuf.canonical_form import mark_map_entries, restore_map_entries
 
 FILE_NAME: Final = "default"
-"""The name under which a schema is compiled. A registered schema has no file name."""
+"""The file name that a schema is compiled under, since a registered schema doesn't have one."""
 _TIMEOUT_S: Final = 10
 _ERRORS_MAX: Final = 5
 _RELATIVE_PATH: Final = re.compile(r"(?:\w[\w.+-]{0,200}/){0,30}\w[\w.+-]{0,200}", re.ASCII)
@@ -39,11 +39,9 @@ sys.exit(run_main([os.fsencode(argument) for argument in sys.argv[1:]]))
 
 
 def compile_file(text: str, dependencies: Dependencies) -> list[Any]:
-    """Return the `FileDescriptorProto` of all imported files, and last that of `text`.
+    """Compile `text`, returning a `FileDescriptorProto` for each imported file, and then for itself.
 
-    Raises InvalidSchema.
-
-    Each schema can also be a descriptor in base64.
+    Any of the schemas may also be a base64-encoded descriptor. Raises InvalidSchema.
     """
     tools = _folder_of("grpc_tools")
     google_types = _folder_of("google.type")
@@ -57,19 +55,21 @@ def compile_file(text: str, dependencies: Dependencies) -> list[Any]:
         *(f"-I{include}" for include in includes),
     ]
     command += ["--descriptor_set_in=in", "--descriptor_set_out=out", "--include_imports", FILE_NAME]
+
     try:
         with TemporaryDirectory(prefix="ottla-") as directory:
             _write(Path(directory), [*dependencies, (FILE_NAME, text)])
-            done = subprocess.run(
+            process = subprocess.run(
                 command, cwd=directory, capture_output=True, timeout=_TIMEOUT_S, check=False
             )
-            if done.returncode != 0:
-                raise InvalidSchema(_reason(done.stderr.decode(errors="replace")))
+            if process.returncode != 0:
+                raise InvalidSchema(_reason(process.stderr.decode(errors="replace")))
             files = list(FileDescriptorSet.FromString(Path(directory, "out").read_bytes()).file)
     except (subprocess.TimeoutExpired, DecodeError):
         raise InvalidSchema("it is too large or nested too deeply to be compiled.") from None
     except OSError as error:
         raise Refusal(Code.STORE_ERROR, f"Protobuf's compiler can't run: {error.strerror}.") from None
+
     for file in files:
         restore_map_entries(file)
     return files
@@ -95,6 +95,7 @@ def _write(directory: Path, files: Dependencies) -> None:
             file.name = name
             serialized.file.append(file)
             continue
+
         path = directory / "files" / name
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -116,4 +117,5 @@ def _folder_of(package: str) -> Path:
     spec = find_spec(package)
     if spec is None or not spec.submodule_search_locations:
         raise ModuleNotFoundError(name=package)
-    return Path(os.path.abspath(next(iter(spec.submodule_search_locations))))  # noqa: PTH100  # keeps links
+    # Preserves symlinks.
+    return Path(os.path.abspath(next(iter(spec.submodule_search_locations))))  # noqa: PTH100

@@ -1,4 +1,4 @@
-"""Checks a `.proto` file, which is given as text or as its descriptor in base64."""
+"""Parses and validates a `.proto` file, given either as text or as a base64-encoded descriptor."""
 
 from base64 import b64encode
 from typing import Any, NamedTuple
@@ -13,12 +13,12 @@ from ottla.schemas.protobuf.write import write
 
 
 class File(NamedTuple):
-    """A compiled file."""
+    """A compiled `.proto` file."""
 
     descriptor: Any
-    """Its `FileDescriptor`, in a pool of its own."""
+    """The file's `FileDescriptor`, in its own descriptor pool."""
     serialized: str
-    """Its `FileDescriptorProto` in base64."""
+    """The file's `FileDescriptorProto`, encoded as base64."""
 
 
 def parse(text: str, dependencies: Dependencies) -> Parsed:
@@ -27,14 +27,16 @@ def parse(text: str, dependencies: Dependencies) -> Parsed:
     The stored text keeps its comments, but they are not part of the schema's identity.
     """
     files = compile_file(text, dependencies)
-    if serialized_file(text) is not None:  # many clients read only text
+    if serialized_file(text) is not None:  # many clients can only read text
         text = write(files[-1], _pool_of(files))
         files = compile_file(text, dependencies)
+
     file = files[-1]
     descriptor = _pool_of(files).FindFileByName(FILE_NAME)
     if not (file.message_type or file.enum_type or file.extension or file.service or file.dependency):
         raise InvalidSchema("it defines no message.")
     name = ".".join(filter(None, (file.package, file.message_type[0].name))) if file.message_type else None
+
     identity = _base64(canonical(file, normalizes=False))
     normalized = _base64(canonical(file, normalizes=True))
     return Parsed("PROTOBUF", text, text, identity, normalized, name, File(descriptor, _base64(file)))

@@ -14,7 +14,7 @@ Lines = Iterator[str]
 
 
 def write(file: Any, pool: Any) -> str:
-    """Return the source of `file`. `pool` has the imported files, which define the custom options."""
+    """Return the source text of `file`. `pool` contains its imports, which define any custom options."""
     return "".join(f"{line}\n" for line in _Writer(file, pool).file_lines())
 
 
@@ -34,6 +34,7 @@ class _Writer:
             kind = "public " * (index in file.public_dependency) + "weak " * (index in file.weak_dependency)
             yield f"import {kind}{_quoted(name)};"
         yield from self._statements(file)
+
         for line in self._definitions(file, file.message_type, file.extension):
             yield from ("", line) if line[0].isalpha() else (line,)
         for service in file.service:
@@ -41,7 +42,7 @@ class _Writer:
             yield from _block(f"service {service.name}", self._statements(service), methods)
 
     def _definitions(self, scope: Any, messages: Any, fields: Any) -> Lines:
-        """Write what a file or message defines.
+        """Write the definitions in a file or message.
 
         The message type of a map or a group is written as part of its field, and not separately.
         """
@@ -62,6 +63,7 @@ class _Writer:
         yield from self._reserved(message, 1)
         for span in message.extension_range:
             yield f"extensions {span.start} to {span.end - 1}{_brackets(self._options(span))};"
+
         written: set[int] = set()
         for field in message.field:
             if (index := _oneof_index(field)) is None:
@@ -115,7 +117,7 @@ class _Writer:
 
     def _options(self, described: Any) -> Lines:
         options = described.options
-        try:  # only the class of this pool knows the custom options
+        try:  # only this pool's class knows about the custom options
             class_ = GetMessageClass(self._pool.FindMessageTypeByName(options.DESCRIPTOR.full_name))
         except KeyError:
             class_ = type(options)

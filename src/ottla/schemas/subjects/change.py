@@ -1,4 +1,4 @@
-"""What a command returns, and the check that all commands share."""
+"""The return type of registry commands, and the read-only check that they all share."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ Result = TypeVar("Result")
 
 @dataclass(frozen=True)
 class SubjectChange(Generic[Result]):
-    """The records and the result of a command.
+    """A command's result, together with the records that must be written to carry it out.
 
     The result is valid once all records are committed, unless another record was written in between.
     """

@@ -1,4 +1,4 @@
-"""Applies a level of compatibility to the versions of a subject."""
+"""Checks a new schema against a subject's earlier versions, according to its compatibility level."""
 
 from collections.abc import Iterator, Sequence
 from itertools import islice
@@ -16,7 +16,7 @@ from ottla.schemas.subjects.parser import Parser
 def incompatibilities(
     parser: Parser, new: SchemaDefinition, earlier: Sequence[Version], config: Config
 ) -> list[str]:
-    """Return why a schema is incompatible with the `earlier` versions (oldest first).
+    """Return the reasons why a schema is incompatible with the `earlier` versions (oldest first).
 
     Raises InvalidSchema.
     """
@@ -28,10 +28,11 @@ def incompatibilities(
             for version in earlier
             if version.property_of(config.group) == new.property_of(config.group)
         ]
+
     for old in config.compared(earlier):
         try:
             old_parsed = parser.parse(old)
-        except InvalidSchema as error:  # another registry has accepted it
+        except InvalidSchema as error:  # a different registry accepted it
             return [f"It can't be compared with version {old.version}. {error} Delete that version."]
         if texts := list(
             islice(conflicts_with(parsed, old_parsed, old.version, config, budget), CONFLICTS_MAX)
@@ -41,7 +42,7 @@ def incompatibilities(
 
 
 def conflicts_with(new: Parsed, old: Parsed, number: int, config: Config, budget: Budget) -> Iterator[str]:
-    """Yield why a schema is incompatible with the version with this number. Raises InvalidSchema."""
+    """Yield the reasons why `new` is incompatible with `old`, version `number`. Raises InvalidSchema."""
     for reader, writer, direction in ((new, old, "BACKWARD"), (old, new, "FORWARD")):
         if config.level.startswith(("FULL", direction)):
             for conflict in compare(reader, writer, budget, is_lenient=config.is_lenient):

@@ -1,4 +1,4 @@
-"""The configuration and the mode of a subject, or of all subjects."""
+"""Registry configuration and modes, which can be set per subject or globally."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Literal, NamedTuple, TypeVar, get_args
@@ -16,13 +16,14 @@ _POLICIES: Final = ("STRICT", "LENIENT")
 
 
 class Config(NamedTuple):
-    """The effective settings of a subject."""
+    """A subject's effective settings."""
 
     level: str
     is_lenient: bool
     normalizes: bool
     group: str | None
-    """The name of a metadata property. Only versions with the same value of this property are compared."""
+    """The name of a metadata property. If set, versions are only compared if they have the same value for
+    it."""
 
     @classmethod
     def of(cls, stored: Mapping[str, Any]) -> "Config":
@@ -30,14 +31,14 @@ class Config(NamedTuple):
         return cls(stored[LEVEL], is_lenient, bool(stored.get("normalize")), stored.get("compatibilityGroup"))
 
     def compared(self, versions: Sequence[Item]) -> Sequence[Item]:
-        """Return the versions with which a new one is compared, the newest first."""
+        """Return the versions that a new schema must be compared with, newest first."""
         return (
             [] if self.level == "NONE" else versions[::-1][: None if self.level.endswith("TRANSITIVE") else 1]
         )
 
 
 def checked_config(given: Mapping[str, Any]) -> dict[str, Any]:
-    """Validate the settings of a request, and return them as they are stored. Raises Refusal."""
+    """Validate the settings in a request, and return them in their stored form. Raises Refusal."""
     stored: dict[str, Any] = {}
     for key, value in given.items():
         match key, value:
@@ -55,6 +56,7 @@ def checked_config(given: Mapping[str, Any]) -> dict[str, Any]:
                     f"The registry can't apply {shown(key)} with this value. It has compatibility, "
                     "compatibilityPolicy, compatibilityGroup (a string) and normalize (true or false).",
                 )
+
     if not stored:
         raise Refusal(
             Code.INVALID_CONFIG, 'The configuration is empty. Send {"compatibility": "FULL"}, for example.'
@@ -63,7 +65,7 @@ def checked_config(given: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def checked_mode(given: object) -> str:
-    """Validate and return the mode of a request. Raises Refusal."""
+    """Validate the mode in a request, and return it in upper case. Raises Refusal."""
     return _choice("mode", given, MODES, Code.INVALID_MODE)
 
 

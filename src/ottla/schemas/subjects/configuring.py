@@ -1,4 +1,4 @@
-"""Reads and changes configurations and modes. If `subject` is None, the global setting is meant."""
+"""Reads and changes configurations and modes. A `subject` of None means the global setting."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -24,10 +24,10 @@ def find_config(state: State, subject: str | None, *, is_inherited: bool = False
 
 def set_config(state: State, subject: str | None, given: Mapping[str, Any]) -> SubjectChange[dict[str, Any]]:
     """Change the given settings. Raises Refusal."""
-    keys = checked_config(given)
+    settings = checked_config(given)
     check_writable(state, subject)
-    shown = {key.removesuffix("Level"): value for key, value in keys.items()}
-    return SubjectChange(shown, [config_record(subject, state.configs.get(subject, {}) | keys)])
+    shown = {key.removesuffix("Level"): value for key, value in settings.items()}
+    return SubjectChange(shown, [config_record(subject, state.configs.get(subject, {}) | settings)])
 
 
 def delete_config(state: State, subject: str | None) -> SubjectChange[dict[str, Any]]:
@@ -39,14 +39,14 @@ def delete_config(state: State, subject: str | None) -> SubjectChange[dict[str, 
 
 
 def find_mode(state: State, subject: str | None, *, is_inherited: bool = False) -> str:
-    """Return the mode of a subject. Raises Refusal."""
+    """Return a subject's mode. Raises Refusal."""
     if subject is not None and subject not in state.modes and not is_inherited:
         raise Refusal(Code.NO_MODE, f"Subject '{subject}' does not have subject-level mode configured")
     return state.mode(subject)
 
 
 def set_mode(state: State, subject: str | None, given: object, *, is_forced: bool) -> SubjectChange[str]:
-    """Change the mode of a subject. Raises Refusal."""
+    """Set a subject's mode. Raises Refusal."""
     mode = checked_mode(given)
     is_starting_import = mode == "IMPORT" != state.mode(subject)
     subjects = state.subjects() if subject is None else [subject]
@@ -57,7 +57,7 @@ def set_mode(state: State, subject: str | None, given: object, *, is_forced: boo
 
 
 def delete_mode(state: State, subject: str | None) -> SubjectChange[str]:
-    """Delete the mode of a subject, and return the previous mode. Raises Refusal."""
+    """Delete a subject's mode, and return the previous mode. Raises Refusal."""
     if subject is not None and subject not in state.modes:
         raise Refusal(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
     return SubjectChange(state.modes.get(subject, "READWRITE"), state.tombstones(mode_record(subject, None)))

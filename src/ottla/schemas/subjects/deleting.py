@@ -1,4 +1,4 @@
-"""Deletes versions. A soft delete keeps their records readable, and must precede a permanent delete."""
+"""Deletes schema versions. A soft delete, which keeps their data readable, must always come first."""
 
 from collections.abc import Sequence
 
@@ -16,13 +16,14 @@ _NOT_SOFT_DELETED = "was not deleted first before being permanently deleted"
 
 
 def delete_subject(state: State, subject: str, *, is_permanent: bool) -> SubjectChange[list[int]]:
-    """Delete all versions, and return their numbers. Raises Refusal."""
+    """Delete all of a subject's versions, and return their numbers. Raises Refusal."""
     versions = find_versions(state, subject, with_deleted=True)
     live = state.versions(subject)
     if is_permanent and live:
         raise Refusal(Code.SUBJECT_NOT_SOFT_DELETED, f"Subject '{subject}' {_NOT_SOFT_DELETED}")
     if not is_permanent and not live:
         raise Refusal(Code.SUBJECT_SOFT_DELETED, f"Subject '{subject}' {_SOFT_DELETED}")
+
     deleted = live or versions
     return SubjectChange([version.version for version in deleted], _delete(state, deleted, is_permanent))
 
@@ -42,22 +43,25 @@ def _delete(state: State, versions: Sequence[Version], is_permanent: bool) -> li
     subject = versions[0].subject
     numbers = {version.version for version in versions}
     check_writable(state, subject)
+
     for version in versions:
-        for user in state.referring_to(version):
-            is_also_deleted = user.subject == subject and user.version in numbers
-            if not is_also_deleted and (is_permanent or not user.is_deleted):
+        for referrer in state.referring_to(version):
+            is_also_deleted = referrer.subject == subject and referrer.version in numbers
+            if not is_also_deleted and (is_permanent or not referrer.is_deleted):
                 raise Refusal(
                     Code.REFERENCE_EXISTS,
                     f"One or more references exist to the schema {{magic=1,keytype=SCHEMA,subject={subject},"
-                    f"version={version.version}}}. Delete the schema with the id {user.id} first.",
+                    f"version={version.version}}}. Delete the schema with the id {referrer.id} first.",
                 )
+
     if not is_permanent:
         return [records.version_record(structs.replace(version, is_deleted=True)) for version in versions]
+
     changes = [records.last_id_record(state.last_id)]
     changes += [
         tombstone for version in versions for tombstone in state.tombstones(records.tombstone(version))
     ]
-    if len(versions) == len(state.versions(subject, with_deleted=True)):  # no version is left
+    if len(versions) == len(state.versions(subject, with_deleted=True)):  # no versions will remain
         changes += state.tombstones(records.config_record(subject, None)) * (subject in state.configs)
         changes += state.tombstones(records.mode_record(subject, None)) * (subject in state.modes)
     return changes

@@ -1,4 +1,4 @@
-"""Finds subjects, versions and ids, or refuses with Confluent's errors."""
+"""Looks up subjects, versions and ids, raising Confluent's errors if they don't exist."""
 
 from typing import Final
 
@@ -11,7 +11,7 @@ _RESERVED: Final = ("__GLOBAL", "__EMPTY", ".", "..", "")
 
 
 def subject_name(given: str) -> str:
-    """Return a subject without the prefix of the default context. Raises Refusal."""
+    """Validate a subject name, and strip the default context's prefix from it. Raises Refusal."""
     name = given.removeprefix(":.:")
     if name.startswith(":."):
         raise Refusal(Code.INVALID_SUBJECT, "This registry has no contexts. Leave out the prefix `:.NAME:`.")
@@ -21,7 +21,7 @@ def subject_name(given: str) -> str:
 
 
 def version_number(given: str) -> int:
-    """Return the version in a path, or LATEST. Raises Refusal."""
+    """Parse the version from a URL path, returning a number or LATEST. Raises Refusal."""
     if given.strip().lower() in ("latest", str(LATEST)):
         return LATEST
     if not (given.isascii() and given.isdecimal() and len(given) < 12 and 0 < int(given) <= NUMBER_MAX):
@@ -34,7 +34,7 @@ def version_number(given: str) -> int:
 
 
 def find_versions(state: State, subject: str, *, with_deleted: bool = False) -> list[Version]:
-    """Return at least one version, the oldest first. Raises Refusal."""
+    """Return a subject's versions, oldest first. Raises Refusal if there are none."""
     if versions := state.versions(subject, with_deleted=with_deleted):
         return versions
     raise Refusal(Code.SUBJECT_NOT_FOUND, f"Subject '{subject}' not found.")
@@ -42,9 +42,9 @@ def find_versions(state: State, subject: str, *, with_deleted: bool = False) -> 
 
 def find_version(state: State, subject: str, number: int, *, with_deleted: bool = False) -> Version:
     """Return one version of a subject. Raises Refusal."""
-    found = state.version(subject, number)
-    if found is not None and (with_deleted or not found.is_deleted):
-        return found
+    version = state.version(subject, number)
+    if version is not None and (with_deleted or not version.is_deleted):
+        return version
     versions = find_versions(state, subject, with_deleted=with_deleted)
     if number == LATEST:
         return versions[-1]
@@ -52,7 +52,7 @@ def find_version(state: State, subject: str, number: int, *, with_deleted: bool 
 
 
 def find_id(state: State, id_or_guid: int | str) -> list[Version]:
-    """Return all versions with an id, also the soft deleted ones. Raises Refusal."""
+    """Return every version with this id or GUID, including soft-deleted ones. Raises Refusal."""
     if versions := state.with_id(id_or_guid):
         return versions
     raise Refusal(Code.SCHEMA_NOT_FOUND, f"Schema {id_or_guid} not found")

@@ -10,7 +10,7 @@ from ottla.schemas.subjects.state import State
 
 _DEPENDENCIES_MAX: Final = 500
 _LENGTH_MAX: Final = 4 * 2**20
-"""Maximum length of a schema together with all its dependencies."""
+"""The maximum combined length of a schema and all of its dependencies."""
 _CACHE_LENGTH_MAX: Final = 2 * _LENGTH_MAX
 _ENTRY_LENGTH: Final = 10_000
 """The overhead of a cache entry, in characters."""
@@ -41,10 +41,12 @@ class Parser:
         source = _Source(schema.kind, schema.text, tuple(self._dependencies(schema).items()))
         if source.length > _LENGTH_MAX:
             raise InvalidSchema(f"with its references, it has more than {_LENGTH_MAX} characters.")
+
         if (parsed := self._cache.pop(source, None)) is None:
             parsed = parse(*source)
             self._cached_length += source.length
         self._cache[source] = parsed
+
         while self._cached_length > _CACHE_LENGTH_MAX:
             oldest = next(iter(self._cache))
             del self._cache[oldest]
@@ -52,11 +54,11 @@ class Parser:
         return parsed
 
     def is_same(self, version: Version, parsed: Parsed, *, normalize: bool) -> bool:
-        """Return whether the text of a version is this schema. Another registry may have stored it."""
+        """Return whether a version's text, possibly stored by another registry, is the same schema."""
         if version.kind != parsed.kind:
             return False
         try:
-            if version.guid not in self._hashes:  # a subject can have more versions than the cache holds
+            if version.guid not in self._hashes:  # a subject's versions may not all fit in the cache
                 stored = self.parse(version)
                 self._hashes[version.guid] = hash(stored.identity), hash(stored.normalized_identity)
             identity = _identity(parsed, normalize)
@@ -66,14 +68,15 @@ class Parser:
             return False
 
     def _dependencies(self, schema: SchemaDefinition) -> dict[str, str]:
-        """Return the text of each reference by name.
+        """Return the text of every direct and indirect reference, by name.
 
-        If two references have the same name, the reference that is fewer imports away is used.
+        If two references have the same name, the one that is fewer imports away wins.
         """
         nearest = {reference.name: reference for reference in schema.references}
         texts: dict[str, str] = {}
         stack = [(name, False) for name in reversed(nearest)]
         entered: set[str] = set()
+
         while stack:
             name, is_complete = stack.pop()
             found = self._state.version(nearest[name].subject, nearest[name].version)

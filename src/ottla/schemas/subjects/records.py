@@ -1,6 +1,6 @@
-"""The records of the topic `_schemas`.
+"""The records that are stored in the `_schemas` topic.
 
-Keys must match the keys of other registries byte for byte, or compaction would not replace their records.
+Our keys must match other registries' keys byte for byte, or compaction wouldn't replace their records.
 """
 
 from collections.abc import Mapping
@@ -11,11 +11,11 @@ from msgspec import json, to_builtins
 from ottla.schemas.schema import Version
 
 LAST_ID_SUBJECT: Final = "__last_id"
-"""The subject of a NOOP record, which other registries ignore."""
+"""The subject of the NOOP record that stores the last id. Other registries ignore this record."""
 
 
 class Record(NamedTuple):
-    """A record of `_schemas`. A record without a value is a tombstone."""
+    """A record in the `_schemas` topic. A record without a value is a tombstone."""
 
     key: bytes
     value: bytes | None

@@ -1,4 +1,4 @@
-"""All subjects of a registry. Only `apply` changes them, and other threads may read meanwhile."""
+"""The state of all of a registry's subjects. Other threads may read it while `apply` updates it."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -10,7 +10,7 @@ from ottla.schemas.subjects.config import LEVEL, LEVELS, MODES, Config
 from ottla.schemas.subjects.records import LAST_ID_SUBJECT, Record
 
 Place = tuple[str, int]
-"""A subject and a version."""
+"""A subject name and a version number."""
 
 
 class _Key(Struct, frozen=True):
@@ -24,35 +24,36 @@ class _WithId(Struct):
 
 
 class UnknownRecord(Exception):
-    """A record is damaged, or belongs to a feature that this registry does not have."""
+    """A record is corrupt, or belongs to a feature that this registry doesn't support."""
 
 
 class State:
-    """The versions, configurations and modes of all subjects. Methods return copies of collections."""
+    """Every subject's versions, configuration and mode. Methods return copies of any collections."""
 
     def __init__(self, level: str = "BACKWARD") -> None:
-        """`level` is the default compatibility level."""
+        """Create an empty state, with `level` as the default compatibility level."""
         self.default_config = {LEVEL: level}
         self.configs: dict[str | None, dict[str, Any]] = {}
-        """Settings by subject. Here and in `modes`, the key None holds the global value."""
+        """The settings for each subject. Here and in `modes`, the key None holds the global value."""
         self.modes: dict[str | None, str] = {}
         self.last_id = 0
-        """The highest id that was ever assigned."""
+        """The highest id that has ever been assigned."""
         self._subjects: dict[str, dict[int, Version]] = {}
         self._by_id: dict[int | str, dict[Place, Version]] = {}
-        """Versions by id and by GUID."""
+        """The versions, indexed both by id and by GUID."""
         self._by_referenced: dict[Place, dict[Place, Version]] = {}
         self._spellings: dict[_Key, tuple[bytes, ...]] = {}
-        """All encodings of each live record key. Registries differ in the order of fields and in `magic`."""
+        """Every encoding that we have seen of each live record key. Registries differ in field order and in
+        `magic`."""
 
     def subjects(self) -> list[str]:
-        """Return the names of all subjects, also of the soft deleted ones."""
+        """Return the names of all subjects, including soft-deleted ones."""
         return sorted(self._subjects.copy())
 
     def versions(self, subject: str, *, with_deleted: bool = False) -> list[Version]:
-        """Return the versions of a subject, the oldest first."""
-        found = sorted(self._subjects.get(subject, {}).copy().items())
-        return [version for _, version in found if with_deleted or not version.is_deleted]
+        """Return a subject's versions, oldest first."""
+        numbered = sorted(self._subjects.get(subject, {}).copy().items())
+        return [version for _, version in numbered if with_deleted or not version.is_deleted]
 
     def version(self, subject: str, number: int) -> Version | None:
         return self._subjects.get(subject, {}).get(number)
@@ -74,7 +75,7 @@ class State:
         return list(self._by_referenced.get((version.subject, version.version), {}).copy().values())
 
     def stored_config(self, subject: str | None) -> dict[str, Any]:
-        """Return the settings of a subject, with the global settings as defaults."""
+        """Return a subject's settings, falling back to the global settings."""
         return self.default_config | self.configs.get(None, {}) | self.configs.get(subject, {})
 
     def config(self, subject: str) -> Config:
@@ -87,7 +88,7 @@ class State:
     def apply(self, record: Record) -> None:
         """Apply a record to the state.
 
-        Raises UnknownRecord. The only effect of such a record is that its schema id is reserved.
+        Raises UnknownRecord if the record can't be applied. Its only effect is then to reserve its schema id.
         """
         try:
             key = json.decode(record.key, type=_Key)
@@ -99,6 +100,7 @@ class State:
                 self._apply_other(key, record.value and json.decode(record.value, type=dict))
         except (MsgspecError, RecursionError, UnicodeError):
             raise UnknownRecord("It does not have the format of a schema registry.") from None
+
         others = tuple(spelling for spelling in self._spellings.get(key, ()) if spelling != record.key)
         if spellings := others if record.value is None else (*others, record.key):
             self._spellings[key] = spellings
@@ -106,7 +108,7 @@ class State:
             self._spellings.pop(key, None)
 
     def _apply_version(self, key: _Key, value: bytes | None) -> None:
-        if value is not None:  # topics can have data with this id, even if the rest is unknown
+        if value is not None:  # reserve the id even if the rest is invalid, as topics may use it
             self.last_id = max(self.last_id, json.decode(value, type=_WithId, strict=False).id)
         new = None if value is None else json.decode(value, type=Version, strict=False)
         if new is not None and (new.subject, new.version) != (key.subject, key.version):
@@ -142,10 +144,11 @@ class State:
             self._replace(version, None if is_permanent else structs.replace(version, is_deleted=True))
 
     def _replace(self, old: Version | None, new: Version | None) -> None:
-        """Replace a version in all indexes. Add before removing, so that other threads never miss it."""
+        """Replace a version in every index, adding before removing so that readers never miss it."""
         added = [] if new is None else self._entries(new)
         for index, key, place in added:
             index.setdefault(key, {})[place] = new
+
         for index, key, place in [] if old is None else self._entries(old):
             if index.get(key, {}).get(place) is old:
                 del index[key][place]
@@ -153,7 +156,7 @@ class State:
                     del index[key]
 
     def _entries(self, version: Version) -> list[tuple[dict[Any, dict[Any, Any]], Any, Any]]:
-        """Return each index that has a version, with its outer and its inner key."""
+        """Return each index that lists a version, with the version's outer and inner keys."""
         place = version.subject, version.version
         return [
             (self._subjects, *place),
