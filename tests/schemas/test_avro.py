@@ -66,7 +66,7 @@ def test_a_conflict_names_its_field_and_its_rule(reader: Any, writer: Any, expec
         (enum("A", "A"), "`A` appears twice"),
         (enum("A", default="B"), "not one of its symbols"),
         ({"type": "array"}, '"items" must be a type'),
-        ({"type": "record", "name": "R", "fields": [5]}, '"name" must be a text'),
+        ({"type": "record", "name": "R", "fields": [5]}, '"name" must be a string'),
         (5, "is not a type"),
     ],
 )

@@ -136,7 +136,7 @@ class Supervisor:
         except Exit as carrier:
             self._fail(carrier.error)
         except Exception as error:  # noqa: BLE001  # re-raised when the `async with` block exits
-            _log.error("A consumer has failed, so all consumers stop: %s", loggable(error))
+            _log.error("Stopping all consumers because one of them failed: %s", loggable(error))
             self._fail(error)
         self.stop()
 

@@ -62,5 +62,5 @@ class Budget:
         if self._steps < 0:
             raise InvalidSchema(
                 "it is too complex to be compared with the earlier versions. Use fewer alternatives, "
-                "or a level of compatibility that is not transitive."
+                "or a non-transitive compatibility level."
             )

@@ -38,7 +38,7 @@ _RECHECK_MS: Final = 500
 _REFUSED_PAUSE_S: Final = 30
 _CLOCK_SKEW_MS: Final = 60_000
 _REFUSED: Final = (
-    "Dead letters in %s can't be replayed, and no record can be skipped: %s %s needs Read on this topic, and "
+    "Can't replay dead letters in %s, or skip records: %s %s needs Read permission on this topic, and "
     "Create, Read and Write on the topic %s."
 )
 _Result = TypeVar("_Result")

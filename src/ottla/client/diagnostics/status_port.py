@@ -34,7 +34,7 @@ class StatusPort:
         )
         self._health = health
         self._metrics = metrics
-        self._background = Background(lambda error: _log.error("A probe has failed", exc_info=error))
+        self._background = Background(lambda error: _log.error("A probe request failed", exc_info=error))
         self._server: asyncio.Server | None = None
 
     @asynccontextmanager

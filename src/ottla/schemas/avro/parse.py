@@ -135,7 +135,7 @@ def _aliases(schema: dict[str, Any]) -> list[str]:
 def _required(schema: Any, key: str, expected: type) -> Any:
     value = schema.get(key) if isinstance(schema, dict) else None
     if value is None or isinstance(value, bool) or not isinstance(value, expected):
-        form = {str: "a text", list: "a list", int: "an integer"}.get(expected, "a type")
+        form = {str: "a string", list: "a list", int: "an integer"}.get(expected, "a type")
         raise InvalidSchema(f'"{key}" must be {form} in {shown(schema)}.')
     return value
 

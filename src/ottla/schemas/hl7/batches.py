@@ -12,7 +12,7 @@ _BOUNDARY: Final = re.compile(
     rb"(?:(?:MSH|FHS|BHS)(?:\||([^\w\s])(?!\1)[^\w\s]{3})|[BF]TS(?:[|\r\n]|([^\w\s])\d{0,10}(?:\2|[\r\n])))"
 )
 """Matches a header with its delimiters or a trailer with its count, but not text like `FHS: 140 bpm`."""
-_JOINED: Final = "A line has the beginning of another message. End each message with a carriage return."
+_JOINED: Final = "A line contains the start of another message. End each message with a carriage return."
 _ENVELOPE: Final = re.compile(rb"(?:\xef\xbb\xbf)?(?:(?:FHS|BHS|BTS|FTS)(?:[^\w \r\n][^\r\n]*)?)?")
 PADDING: Final = b"\r\n \t\0\x1a\x0b\x1c"
 

@@ -213,7 +213,7 @@ def _joined(base: str, ref: str) -> str:
 def _typed(schema: dict[str, Any], key: str, expected: str) -> Any:
     actual = type_of(schema[key])
     if actual != expected and (actual, expected) != ("integer", "number"):
-        raise InvalidSchema(f'"{key}" must have the type {expected}, and is {shown(schema[key])}.')
+        raise InvalidSchema(f'"{key}" must have the type {expected}, but is {shown(schema[key])}.')
     return schema[key]
 
 
@@ -226,5 +226,5 @@ def _types(given: Any) -> frozenset[str]:
 
 def _names(given: Any) -> frozenset[str]:
     if not isinstance(given, list) or not all(isinstance(name, str) for name in given):
-        raise InvalidSchema(f"required properties are a list of names, not {shown(given)}.")
+        raise InvalidSchema(f"required properties must be a list of names, not {shown(given)}.")
     return frozenset(given)

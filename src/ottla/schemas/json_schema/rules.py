@@ -14,7 +14,7 @@ VALUE: Final = Rule(
     "ENUM_ARRAY_NARROWED",
     "{writer} can write {value}, which {reader} does not list.",
     "Keep all values.",
-    "Consumers of earlier versions would refuse it. Add a new optional property instead.",
+    "Consumers of earlier versions would reject it. Add a new optional property instead.",
 )
 LIMIT: Final = Rule(
     "LIMIT_NARROWED",
@@ -50,13 +50,13 @@ CLOSED: Final = Rule(
 )
 AMBIGUOUS: Final = Rule(
     "ONE_OF_AMBIGUOUS",
-    'data of {writer} can match several branches of the "oneOf" of {reader}, which is then invalid.',
+    'data from {writer} can match several "oneOf" branches in {reader}, which makes it invalid.',
     'Use "anyOf", or give each branch a required property with its own "const".',
     f"Keep the branches unchanged, or {_LENIENT}.",
 )
 CHANGED: Final = Rule(
     "KEYWORD_CHANGED",
-    "the keyword {keyword} of {reader} may refuse data that {writer} allows.",
+    "the keyword {keyword} of {reader} may reject data that {writer} allows.",
     "Keep it unchanged, relax it, or remove it.",
     "Keep it unchanged.",
 )

@@ -110,7 +110,7 @@ def _reason(output: str) -> str:
     lines = [line for line in output.splitlines() if not _NO_ERROR.search(line)][:_ERRORS_MAX]
     text = " ".join(re.sub(rf"^(?:files/)?{FILE_NAME}:(\d+):\d+:", r"line \1:", line)[:300] for line in lines)
     advice = " Register each imported file, and add a reference with its name." * ("not found" in text)
-    return (text or "Protobuf's compiler has failed.") + advice
+    return (text or "Protobuf's compiler failed.") + advice
 
 
 def _folder_of(package: str) -> Path:

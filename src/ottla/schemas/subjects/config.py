@@ -53,7 +53,7 @@ def checked_config(given: Mapping[str, Any]) -> dict[str, Any]:
             case _:
                 raise Refusal(
                     Code.INVALID_CONFIG,
-                    f"The registry can't apply {shown(key)} with this value. It has compatibility, "
+                    f"The registry can't apply {shown(key)} with this value. It supports compatibility, "
                     "compatibilityPolicy, compatibilityGroup (a string) and normalize (true or false).",
                 )
 

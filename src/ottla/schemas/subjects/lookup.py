@@ -14,7 +14,9 @@ def subject_name(given: str) -> str:
     """Validate a subject name, and strip the default context's prefix from it. Raises Refusal."""
     name = given.removeprefix(":.:")
     if name.startswith(":."):
-        raise Refusal(Code.INVALID_SUBJECT, "This registry has no contexts. Leave out the prefix `:.NAME:`.")
+        raise Refusal(
+            Code.INVALID_SUBJECT, "This registry doesn't support contexts. Remove the prefix `:.NAME:`."
+        )
     if name in _RESERVED or not name.isprintable() or len(name) > _SUBJECT_LENGTH_MAX:
         raise Refusal(Code.INVALID_SUBJECT, f"The specified subject {shown(ascii(name)[1:-1])} is not valid.")
     return name

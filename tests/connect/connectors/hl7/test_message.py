@@ -136,5 +136,5 @@ def test_a_wildcard_sets_every_segment_or_repetition(field: str, expected: str) 
 
 
 def test_a_single_value_path_rejects_a_wildcard() -> None:
-    with pytest.raises(ConfigException, match="only in a path that is set"):
+    with pytest.raises(ConfigException, match="only allowed in a path that is being set"):
         SetHl7Field.from_properties({"field": "OBX-5", "value.from": "OBX[*]-3"})
