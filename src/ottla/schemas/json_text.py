@@ -32,4 +32,6 @@ def write_json(value: Any, *, is_sorted: bool = False) -> str:
 
 
 def _children(value: Any) -> Any:
-    return value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    if isinstance(value, dict):
+        return value.values()
+    return value if isinstance(value, list) else ()

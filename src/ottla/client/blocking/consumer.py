@@ -54,7 +54,7 @@ class Consumer(BlockingClient[consumer.Consumer[Key, Value]], Generic[Key, Value
     @reading_configured_by(ConsumerSettings)
     def __init__(self, topics: Topics[Key, Value], settings: ConsumerSettings) -> None:
         super().__init__(consumer.Consumer(topics, **vars(settings)))
-        self._stream = self._client._stream  # noqa: SLF001  both classes are one consumer
+        self._stream = self._client._stream  # noqa: SLF001  # the wrapper shares the client's internals
         self._queue = self._stream.queue
         self._deserialize = blocking_deserializer(self._client._topics)  # noqa: SLF001
         self._callbacks = Callbacks(self._caller)

@@ -220,7 +220,7 @@ class Producer(BlockingClient[producer.Producer]):
 
         async def begin() -> None:  # a KeyboardInterrupt can hide the call's success from the caller
             nonlocal has_begun
-            await self._client._begin_block()  # noqa: SLF001  both classes are one producer
+            await self._client._begin_block()  # noqa: SLF001  # the wrapper shares the client's internals
             has_begun = True
 
         async def recover(error: BaseException) -> bool:

@@ -43,7 +43,7 @@ class ShareConsumer(BlockingClient[share_consumer.ShareConsumer[Key, Value]], Ge
     @reading_configured_by(ShareConsumerSettings)
     def __init__(self, topics: Topics[Key, Value], settings: ShareConsumerSettings) -> None:
         super().__init__(share_consumer.ShareConsumer(topics, **vars(settings)))
-        self._deliveries = self._client._deliveries  # noqa: SLF001  both classes are one consumer
+        self._deliveries = self._client._deliveries  # noqa: SLF001  # shares the client's internals
         self._deserialize = blocking_deserializer(self._client._topics)  # noqa: SLF001
         self._callbacks = Callbacks(self._caller)
         self._client._state.caller_thread = self._callbacks  # noqa: SLF001

@@ -53,7 +53,7 @@ class DeadLetterStatus:
 
     state: State
     reader: str = ""
-    origin: TopicPartition = TopicPartition("", -1)  # noqa: RUF009  it is immutable
+    origin: TopicPartition = TopicPartition("", -1)  # noqa: RUF009  # immutable, so safe to share
     """The record's source partition. Together with `reader`, it determines which process handles a requested
     replay."""
     obstacle: ReplayObstacle | None = None

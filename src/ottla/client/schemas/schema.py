@@ -51,9 +51,8 @@ def parsed(schema: ResolvedSchema) -> Parsed:
 
 def readable_lines(kind: Kind | None, text: str) -> list[str]:
     """Split a schema into lines for display, pretty-printing it if it is JSON."""
-    return (
-        text if kind == "PROTOBUF" else json.dumps(json.loads(text), indent=2, ensure_ascii=False)
-    ).splitlines()
+    readable = text if kind == "PROTOBUF" else json.dumps(json.loads(text), indent=2, ensure_ascii=False)
+    return readable.splitlines()
 
 
 class SchemaId(NamedTuple):

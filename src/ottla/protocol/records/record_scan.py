@@ -51,7 +51,7 @@ class RecordScan:
         has_large_records = self._size > count * _LARGE_RECORD_BYTES
         self._window_bytes: i64 = _SMALL_WINDOW_BYTES if has_large_records else _WINDOW_BYTES
 
-    def advance(self) -> i64:  # noqa: C901  one loop with local variables is faster
+    def advance(self) -> i64:  # noqa: C901  # a single loop over local variables is faster
         """Scan the next few thousand records and headers, and return how many. Raises InvalidRecord."""
         steps: i64 = 0
         position = self._at

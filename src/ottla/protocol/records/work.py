@@ -58,7 +58,7 @@ class Job(Generic[T]):
         """Do the work and store its outcome. This may be called from any thread."""
         try:
             self._outcome = (self._work(unlimited()),)
-        except Exception as error:  # noqa: BLE001  `result` raises it
+        except Exception as error:  # noqa: BLE001  # re-raised by `result`
             self._outcome = error
 
     def result(self) -> T:

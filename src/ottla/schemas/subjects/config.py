@@ -32,9 +32,10 @@ class Config(NamedTuple):
 
     def compared(self, versions: Sequence[Item]) -> Sequence[Item]:
         """Return the versions that a new schema must be compared with, newest first."""
-        return (
-            [] if self.level == "NONE" else versions[::-1][: None if self.level.endswith("TRANSITIVE") else 1]
-        )
+        if self.level == "NONE":
+            return []
+        newest_first = versions[::-1]
+        return newest_first if self.level.endswith("TRANSITIVE") else newest_first[:1]
 
 
 def checked_config(given: Mapping[str, Any]) -> dict[str, Any]:

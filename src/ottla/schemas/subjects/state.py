@@ -102,7 +102,8 @@ class State:
             raise UnknownRecord("It does not have the format of a schema registry.") from None
 
         others = tuple(spelling for spelling in self._spellings.get(key, ()) if spelling != record.key)
-        if spellings := others if record.value is None else (*others, record.key):
+        spellings = others if record.value is None else (*others, record.key)
+        if spellings:
             self._spellings[key] = spellings
         else:
             self._spellings.pop(key, None)
