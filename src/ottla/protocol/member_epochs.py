@@ -9,5 +9,5 @@ LEAVING: Final = -1
 LEAVING_FOR_RESTART: Final = -2
 """The epoch that a static member sends in its last heartbeat if it intends to return.
 
-The group keeps such a member, and its assignment, until it returns or its session expires.
+The group keeps the member at this epoch, along with its assignment, until it returns or its session expires.
 """

@@ -1,4 +1,4 @@
-"""Describes why a reader schema can't read a writer schema's data, and how to change it safely."""
+"""Describes why a reader schema can't read a writer schema's data, and how to change schemas safely."""
 
 from typing import Final, NamedTuple
 

@@ -30,7 +30,8 @@ _BATCH_MAX: Final = 100
 _BATCH_BYTES_MAX: Final = 2**22
 _UNFINISHED_MAX: Final = 2_000
 _UNFINISHED_BYTES_MAX: Final = 2**25
-"""A process stops loading replays while its unfinished ones reach this size, or the count above."""
+"""A process stops loading replays while it has this many bytes of unfinished ones, or `_UNFINISHED_MAX` of
+them."""
 _SKIPS_CHECK_S: Final = 2
 _IDLE_MS: Final = 10_000
 _RECHECK_MS: Final = 500
@@ -274,7 +275,7 @@ class _ReplayFinder:
     def _drop_duplicates(self, replays: list[Replay]) -> list[Replay]:
         """Keep at most one replay per record, dropping those that the reader already has.
 
-        Source records are exempt, because they have no offset.
+        Records from source connectors are exempt, because they have no offset.
         """
         places = set(self._target.requests.replays)
         new = []
@@ -285,7 +286,7 @@ class _ReplayFinder:
         return new
 
     async def _continue_resend(self, resend: Resend) -> list[Replay]:
-        """Return a resend's next records as replays, or close the request if it can't continue."""
+        """Return a resend's next records as replays, or close it if it is complete or hits an obstacle."""
         states = self.states
         records = await next_records(self._cluster, resend, states.entries)
         if isinstance(records, ReplayObstacle):

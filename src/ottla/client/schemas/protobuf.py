@@ -67,7 +67,7 @@ class Protobuf(RegisteredSerde[M]):
         return other.schema == self.schema and other.is_for_content(self._place(), self.schema)
 
     def _name_at(self, file: Any, path: list[int]) -> str:
-        """Return the full name of the message at `path`, or "". Allows for writers that count maps."""
+        """Return the full name of the message at `path`, or "". The writer may have counted map entries."""
         own = self._message.DESCRIPTOR
         counts_maps = path == path_of(own, counts_maps=True) != path_of(own)
         try:

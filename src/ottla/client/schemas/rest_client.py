@@ -173,7 +173,7 @@ class RegistryClient:
             status, response = self._send(request)
         except (OSError, HTTPException, ValueError) as error:  # callers take ValueError for invalid data
             reason = error.reason if isinstance(error, URLError) else error
-            is_temporary = not isinstance(reason, ValueError)  # for example, an untrusted certificate
+            is_temporary = not isinstance(reason, ValueError)  # an untrusted certificate is a ValueError
             text = f"The schema registry {url} can't be reached: {reason}"
             if url.startswith("https") and (advice := _tls_advice(reason)):
                 raise RegistryAccessError(text, advice, is_temporary=is_temporary) from error

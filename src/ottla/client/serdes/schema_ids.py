@@ -17,7 +17,7 @@ _NUMBER: Final = Struct(">bi")
 _GUID_MAGIC = b"\1"
 _GUID_SIZE = 17
 _ID_MAX: Final = 2**24
-"""If the id would be higher than this, we assume that the data is binary, and just happens to start with a
+"""If the id would be this high or higher, we assume that the data is binary, and just happens to start with a
 zero byte."""
 
 

@@ -67,7 +67,7 @@ def span_lists(data: bytes, count: int) -> Iterator[list[RecordSpan]]:
 
 
 def in_lists(read: Callable[[int, int], tuple[list[T], int]], count: int, size: int) -> Iterator[list[T]]:
-    """Yield `count` records, a few hundred at a time. Raises InvalidRecord unless they fill `size`.
+    """Yield `count` records, a few hundred at a time. Raises InvalidRecord unless they fill `size` bytes.
 
     `read` takes a position and a count, and returns those records and the position after them.
     """

@@ -42,7 +42,7 @@ class FrameMemory:
 
 
 def _is_free(buffer: bytearray) -> bool:
-    """Return whether the buffer has no views, by exploiting that views prevent it from being resized."""
+    """Return whether the buffer has no views. Python refuses to resize a buffer that has any."""
     try:
         buffer.append(0)
     except BufferError:

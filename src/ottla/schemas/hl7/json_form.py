@@ -104,7 +104,7 @@ def _declared(header: Segment, start: str) -> str | None:
 
 
 class _Form:
-    """Converts one message's segments to and from JSON. Level 0 is components, and 1 subcomponents."""
+    """Converts one message's segments to and from JSON. Components are level 0, and subcomponents level 1."""
 
     def __init__(self, delimiters: Delimiters, encoding: str) -> None:
         self._delimiters = delimiters

@@ -151,7 +151,7 @@ class Message:
         return replace(self, segments=[Segment(fields, self.header.end), *self.segments[1:]])
 
     def in_encoding(self, encoding: str, name: str | None = None) -> Self:
-        """Return a copy in this encoding with MSH-18 to match, or in UTF-8 if it has no HL7 name."""
+        """Return a copy in `encoding`, with MSH-18 to match. An encoding with no HL7 name becomes UTF-8."""
         name = charset_name(encoding) if name is None else name
         if name is None:
             return self.in_encoding("utf-8")

@@ -17,7 +17,7 @@ _DTM: Final = re.compile(
 
 
 def parse_dtm(text: str) -> datetime:
-    """Parse a DTM value that is at least day-precise, such as `20260211` or `20260211213015.25-0500`.
+    """Parse a DTM value with at least a full date, such as `20260211` or `20260211213015.25-0500`.
 
     The offsets `Z` and `-05:00` aren't standard, but are common enough to accept. Omitted parts of the time
     are zero, and the result is naive if the value has no offset. Raises ValueError.

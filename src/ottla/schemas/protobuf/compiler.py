@@ -39,7 +39,7 @@ sys.exit(run_main([os.fsencode(argument) for argument in sys.argv[1:]]))
 
 
 def compile_file(text: str, dependencies: Dependencies) -> list[Any]:
-    """Compile `text`, returning a `FileDescriptorProto` for each imported file, and then for itself.
+    """Compile `text`, and return a `FileDescriptorProto` for each imported file, then one for `text`.
 
     Any of the schemas may also be a base64-encoded descriptor. Raises InvalidSchema.
     """

@@ -1,4 +1,4 @@
-"""Deletes schema versions. A soft delete, which keeps their data readable, must always come first."""
+"""Deletes schema versions. A soft delete keeps their data readable, and must precede a permanent delete."""
 
 from collections.abc import Sequence
 

@@ -1,4 +1,4 @@
-"""The state of all of a registry's subjects. Other threads may read it while `apply` updates it."""
+"""The state of a registry's subjects. Only `apply` changes it, and other threads may read it concurrently."""
 
 from collections.abc import Iterable
 from typing import Any
