@@ -1,4 +1,12 @@
-"""Kafka Connect for Python: write connectors that move data between Kafka and other systems."""
+"""Kafka Connect for Python: write connectors that move data between Kafka and other systems.
+
+Subclass `Source` to import records into Kafka, or `Sink` to export them. A connector's annotated attributes
+are its settings, and the exceptions that it raises (`Retry`, `DataError`, `ConnectError`) tell the task how
+to recover. `Converter`, `Transformation` and `Predicate` are the other kinds of plugin.
+
+The plugin API is defined in `api`. To see how plugins are run, start with `worker.run_worker`, then read
+`herder`, which manages connectors, and `tasks`, which moves the records.
+"""
 
 from ottla.config.config_exception import ConfigException
 from ottla.config.settings import Secret, setting

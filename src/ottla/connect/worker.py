@@ -1,4 +1,4 @@
-"""A worker: the herder, its REST interface, and the processes of its tasks."""
+"""Runs a Connect worker, which consists of the herder, the REST API and the task processes."""
 
 import asyncio
 import logging
@@ -22,23 +22,25 @@ from ottla.connect.tasks.clients import check_worker_settings
 from ottla.web.cluster_wait import serve_when_cluster_is_ready
 
 Connectors = Sequence[tuple[Mapping[str, str], TargetState | None]]
-"""The properties of connectors, each with its initial state."""
+"""The connectors to create at startup, as pairs of properties and initial state."""
 _log = logging.getLogger("ottla.connect")
 
 
 async def run_worker(
     config: WorkerConfig, connectors: Connectors, stop: asyncio.Event, on_ready: Callable[[str], None]
 ) -> None:
-    """Run a worker until `stop` is set. `on_ready` gets the address of its REST interface.
+    """Run a worker until `stop` is set, calling `on_ready` with the REST API's URL once it is up.
 
-    Raises ConfigException, ConnectError and KafkaError if the worker can't start.
+    Raises ConfigException, ConnectError or KafkaError if the worker can't start.
     """
     work = asyncio.create_task(serve_when_cluster_is_ready(lambda: _serve(config, connectors, on_ready)))
     stopping = asyncio.create_task(stop.wait())
     await asyncio.wait([work, stopping], return_when=asyncio.FIRST_COMPLETED)
+
     stopping.cancel()
     if work.cancel():
         _log.info("Kafka Connect stopping")
+
     await asyncio.wait([work])
     if not work.cancelled():
         work.result()
@@ -50,12 +52,15 @@ async def _serve(config: WorkerConfig, connectors: Connectors, on_ready: Callabl
     for directory in config.plugin_path:
         if not await asyncio.to_thread(Path(directory).exists):
             raise invalid("plugin.path", directory, "There is no such directory")
+
     herder = Herder(config, ProcessHost(config))
     rules = config.key_rules() | await _converter_rules(config, herder.state.plugins)
     check_keys(config.title, config.properties, rules)
+
     async with serving(herder) as url, herder.running(url):
         for properties, target in connectors:
             await herder.put_connector(properties["name"], properties, may_replace=True, target=target)
+
         await herder.state.changes.until(lambda: herder.state.plan or herder.failure.done())
         if not herder.failure.done():
             _log.info("Kafka Connect started")
@@ -64,7 +69,7 @@ async def _serve(config: WorkerConfig, connectors: Connectors, on_ready: Callabl
 
 
 async def _converter_rules(config: WorkerConfig, plugins: Catalog) -> KeyRules:
-    """Return the rules for the settings of the worker's converters. Raises ConfigException."""
+    """Return the rules for checking the worker's converter settings. Raises ConfigException."""
     rules: KeyRules = {}
     for kind in ("key", "value", "header"):
         name = getattr(config, f"{kind}_converter")

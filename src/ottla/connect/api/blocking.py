@@ -1,4 +1,4 @@
-"""A synchronous view of a source's task, for a plain `run` method and for callbacks in other threads."""
+"""A blocking wrapper around a source task, for synchronous `run` methods and threaded callbacks."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
@@ -15,9 +15,9 @@ Result = TypeVar("Result")
 
 
 class BlockingTask:
-    """The synchronous version of `SourceTask`, for any thread except the event loop's.
+    """The synchronous version of `SourceTask`. Use it from any thread except the event loop's.
 
-    The methods raise TaskStopped when the task stops.
+    Its methods raise TaskStopped once the task starts shutting down.
 
     Java: `SourceTaskContext`.
 
@@ -50,7 +50,7 @@ class BlockingTask:
         self._call(self._task.enqueue, record, on_durable)
 
     def send(self, record: SourceRecord) -> None:
-        """Write a record, and return when it is durable."""
+        """Write a record, and block until it is durable."""
         self._call(self._task.send, record)
 
     def offer(self, record: SourceRecord) -> bool:
@@ -98,11 +98,13 @@ class BlockingTask:
 
         if self._loop is None or running_loop() is self._loop:
             raise ConnectError("In an `async` method, use `await self.task...` instead of `self.blocking`.")
+
         with self._lock:
             if self._stopped.is_set():
                 raise TaskStopped
             future = asyncio.run_coroutine_threadsafe(call(), self._loop)
             self._calls.add(future)
+
         try:
             return future.result()
         except CancelledError:
@@ -113,7 +115,7 @@ class BlockingTask:
 
 
 def running_loop() -> asyncio.AbstractEventLoop | None:
-    """Return the event loop of this thread, if it has one."""
+    """Return the event loop that is running in this thread, or None."""
     try:
         return asyncio.get_running_loop()
     except RuntimeError:

@@ -1,4 +1,4 @@
-"""Calls the methods of a connector, whether they are asynchronous or block."""
+"""Invokes connector methods, which may be either asynchronous or blocking."""
 
 import asyncio
 from collections.abc import Callable
@@ -14,7 +14,7 @@ Result = TypeVar("Result")
 
 
 class UncaughtStopIteration(RuntimeError):
-    """A plain method has raised StopIteration, which a future can't hold."""
+    """Wraps a StopIteration raised by a synchronous method, since a future can't carry one."""
 
 
 class Caller:
@@ -27,7 +27,7 @@ class Caller:
         self._thread = ThreadPoolExecutor(1, "connector")
 
     async def call(self, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
-        """Return the result of a method. If the call is cancelled, a plain method still runs to its end.
+        """Call a method and return its result. Cancellation doesn't interrupt a synchronous method.
 
         An error that does not derive from `Exception`, such as SystemExit, becomes a ConnectError.
         """
@@ -51,7 +51,7 @@ class Caller:
 def _is_default(method: object) -> bool:
     """Return whether a method is inherited from the base class.
 
-    Such methods do not block, and need no thread.
+    The default implementations never block, so they don't need to run in a thread.
     """
     return getattr(method, "__module__", None) == Source.__module__
 
@@ -69,5 +69,5 @@ def _call_plain(method: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
     except BaseException as error:
         if isinstance(error, Exception):
             raise
-        # The original error would stop the event loop.
+        # Wrap the error, because it would otherwise stop the event loop.
         raise ConnectError(explain(error)) from error

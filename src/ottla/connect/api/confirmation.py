@@ -1,4 +1,4 @@
-"""Confirms the offsets that a built-in sink has stored in its target, after a restore of the cluster."""
+"""Confirms the offsets that a built-in sink stored in its target before the cluster was restored."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -12,7 +12,11 @@ from ottla.protocol.uuid import is_restored
 
 
 class ConfirmedOffset(NamedTuple):
-    """The target keeps the lost records from `offset` up to `previous`, and gets the new records too."""
+    """A stored offset that was confirmed after a restore.
+
+    The target keeps the records that Kafka lost, from `offset` up to `previous`, and also receives the new
+    records at those offsets.
+    """
 
     topic: str
     partition: int
@@ -22,13 +26,13 @@ class ConfirmedOffset(NamedTuple):
 
 @dataclass
 class Confirmation:
-    """Decides on the offsets of one sink. It also stands in for the sink's task."""
+    """Computes a sink's replacement offsets, and stands in for its task while they are stored."""
 
     connector: str
     cluster_id: str
     allows: Callable[[Path], bool]
     ends: Mapping[TopicPartition, Sequence[int]]
-    """For each partition of the sink, its restored ends, from the first restore to the last."""
+    """The end offset of each of the sink's partitions after every restore, oldest first."""
     confirmed: dict[TopicPartition, ConfirmedOffset] = field(default_factory=dict)
 
     def confirm(self, partition: TopicPartition, stored: StoredOffset) -> StoredOffset | None:
@@ -45,4 +49,4 @@ class ConfirmingSink(Protocol):
     """A sink that can replace its stored offsets."""
 
     def confirm_offsets(self, confirmation: Confirmation) -> MaybeAsync[None]:
-        """Store the results of `confirmation.confirm`. The sink is not open, and its tasks may be running."""
+        """Store the results of `confirmation.confirm`. The sink isn't open, but its tasks may be running."""

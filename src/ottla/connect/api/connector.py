@@ -1,7 +1,7 @@
-"""The base classes of connectors.
+"""The base classes for source and sink connectors.
 
-Each method that a connector overrides may be `async`, or plain. Plain methods may block: all of them run in
-one thread of the task.
+You can override each method with either an `async` or a plain function. Plain methods are allowed to block,
+because the task runs them all in one dedicated thread.
 """
 
 from abc import ABC, abstractmethod
@@ -48,7 +48,7 @@ class Connector(Plugin, ABC):
         return properties
 
     def unused_settings(self) -> Sequence[str]:
-        """Return the settings that have no effect because of other settings, to list in one warning."""
+        """Return the settings that other settings make redundant. They are reported in one warning."""
         return ()
 
     @abstractmethod
@@ -76,7 +76,7 @@ class Connector(Plugin, ABC):
 
 
 class Source(Connector):
-    """Reads records from another system. Override `poll`, or `run` if that system pushes its records.
+    """Reads records from an external system. Override `poll`, or `run` if the system pushes data.
 
     Java: `SourceConnector` and `SourceTask`.
 
@@ -99,7 +99,7 @@ class Source(Connector):
     can_resume_exactly: ClassVar[bool] = False
     """Whether the source can resume exactly after a stored offset. Required for exactly-once delivery."""
     poll_interval_ms: ClassVar[int] = 200
-    """The delay after a `poll` that returns no records."""
+    """How long to wait before polling again when `poll` returns no records."""
 
     @property
     def task(self) -> SourceTask:
@@ -119,7 +119,7 @@ class Source(Connector):
     def split(self, tasks_max: int) -> MaybeAsync[Sequence[Mapping[str, str]]]:
         """Return the settings for each task.
 
-        Default: one task, because several would read the same records.
+        The default is a single task, because multiple tasks would all read the same records.
         """
         return [{}]
 
@@ -133,36 +133,40 @@ class Source(Connector):
     def run(self) -> MaybeAsync[None]:
         """Pass records to `self.task.send` or `enqueue` until cancelled. Replaces `poll`.
 
-        A plain `run` uses `self.blocking`, and returns when `self.blocking.wait_for_stop` does. After Retry,
-        the source is reopened, and `run` is called again. If `run` returns before the task stops, the task
-        shows a warning, and does not call `run` again.
+        A plain `run` should use `self.blocking`, and return once `self.blocking.wait_for_stop` reports a
+        shutdown. If `run` raises Retry, the task reopens the source and calls `run` again. If `run` returns
+        before the task stops, the task shows a warning and does not call it again.
         """
         raise NotImplementedError
 
     async def drain(self) -> None:
         """Called when the task stops: stop receiving, and send or enqueue the records already received.
 
-        Override this method if senders do not resend unacknowledged records. The task then keeps running
-        while its worker can't reach the group, so another worker may run the same task at the same time. Its
-        producer never times out, and uses transactions only with `can_resume_exactly`. The source is not
-        reopened after Retry, because it would lose those records.
+        Override this method if senders do not resend unacknowledged records. Doing so changes how the task
+        behaves. It keeps running while its worker can't reach the group, so another worker may run the same
+        task at the same time. Its producer never times out, and uses transactions only with
+        `can_resume_exactly`. Finally, the source is not reopened after Retry, because that would discard the
+        records it has received.
         """
 
     @property
     def has_backlog(self) -> bool:
-        """With `drain`, whether received records await writing. If so, a rebalance won't stop the task."""
+        """Whether received records are still waiting to be written, for sources that override `drain`.
+
+        A rebalance won't stop the task while this is true.
+        """
         return False
 
     def type_headers(self, record: SourceRecord) -> tuple[Header, ...]:
-        """Return headers that describe the types of a record, if a converter writes JSON without schemas.
+        """Return headers that describe a record's types when the converter writes schemaless JSON.
 
-        Called after the transformations, and must not block. Default: no headers.
+        This is called after the transformations, and must not block. By default, no headers are added.
         """
         del record
         return ()
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
-        """Raise ConnectError if an operator wants to set an offset that this source can't use (KIP-875).
+        """Validate an offset set by an operator (KIP-875). Raise ConnectError if it is unusable.
 
         Java: `SourceConnector.alterOffsets`.
         """
@@ -176,7 +180,7 @@ class SinkExtras(Connector):
 
     @property
     def accepts_replays(self) -> bool:
-        """Whether the sink can write replayed dead letters. Default: yes, unless it has `stored_offsets`.
+        """Whether the sink can write replayed dead letters. True unless it overrides `stored_offsets`.
 
         A sink that stores offsets must write a record with `is_replay` despite its old offset, and must not
         store that offset.
@@ -189,7 +193,7 @@ class SinkExtras(Connector):
         return None
 
     def batches(self, records: Sequence[SinkRecord]) -> MaybeAsync[Sequence[Sequence[SinkRecord]]]:
-        """With `commits_each_write`, divide records into one batch per `write`, and keep their order.
+        """With `commits_each_write`, split the records into one batch per `write`, preserving order.
 
         Records that aren't in any batch are skipped. By default, each record is its own batch.
         """
@@ -197,7 +201,7 @@ class SinkExtras(Connector):
 
 
 class Sink(SinkExtras):
-    """Writes records to another system. Only `write` is required.
+    """Writes records to an external system. Subclasses only need to implement `write`.
 
     Java: `SinkConnector` and `SinkTask`.
 
@@ -213,15 +217,15 @@ class Sink(SinkExtras):
     """
 
     commits_each_write: ClassVar[bool] = False
-    """Whether the task flushes and commits after each `write`, for a receiver that acts on each message.
+    """Whether the task flushes and commits after each `write`.
 
-    A shutdown or a crash then repeats at most the `write` in progress. Each `write` receives one record,
-    unless the sink overrides `batches`.
+    Enable this if the receiver acts on every message, so that a shutdown or a crash repeats at most the
+    `write` in progress. Each `write` receives a single record, unless the sink overrides `batches`.
     """
     keeps_partition_order: ClassVar[bool] = False
     """Whether a record awaiting a retry blocks its whole partition rather than just its key.
 
-    A sink that overrides `flush` or `stored_offsets` always keeps this order.
+    Sinks that override `flush` or `stored_offsets` always preserve partition order.
     """
 
     @property
@@ -242,10 +246,10 @@ class Sink(SinkExtras):
 
     @abstractmethod
     def write(self, records: Sequence[SinkRecord]) -> MaybeAsync[None]:
-        """Write records to the target, or to a buffer that `flush` writes.
+        """Write records to the target, or buffer them until the next `flush`.
 
-        Raise Retry if the target is unavailable. After any error, the task passes the records again one by
-        one, to find the one that caused it.
+        Raise Retry if the target is unavailable. After any error, the task retries the records one at a time
+        to find out which of them caused it.
 
         Java: `SinkTask.put`.
         """
@@ -281,9 +285,9 @@ class Sink(SinkExtras):
 
 
 class SelfReconnecting:
-    """Marks a built-in connector that recovers from an outage itself, and whose state `close` would lose."""
+    """Marks a built-in connector that reconnects by itself, because `close` would discard its state."""
 
 
 def has_state(sink: Sink) -> bool:
-    """Return whether a sink buffers records, or stores offsets."""
+    """Return whether a sink buffers records or stores its own offsets."""
     return type(sink).flush is not Sink.flush or type(sink).stored_offsets is not Sink.stored_offsets

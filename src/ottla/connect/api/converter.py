@@ -1,4 +1,4 @@
-"""The interface of converters."""
+"""The base class for converters."""
 
 from abc import ABC, abstractmethod
 from typing import Any, ClassVar
@@ -8,7 +8,7 @@ from ottla.connect.api.schema import Schema
 
 
 class Converter(Plugin, ABC):
-    """Converts between the keys, values or headers of records and the bytes in Kafka.
+    """Serializes record keys, values or headers to the bytes stored in Kafka, and back.
 
     Java: `Converter` and `HeaderConverter`.
 
@@ -27,7 +27,7 @@ class Converter(Plugin, ABC):
     has_schema_ids: ClassVar[bool] = False
     """Whether serialized data starts with a schema id.
 
-    If a record has its schema id in a header, the worker puts the id in front of the data.
+    If a record carries its schema id in a header instead, the worker prepends the id to the data.
     """
 
     def use_exact_numbers(self) -> None:

@@ -1,4 +1,4 @@
-"""The errors that plugins raise. The class of an error decides what the task does next."""
+"""Exceptions for plugins to raise. The exception's class determines how the task recovers."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -27,7 +27,7 @@ class ConnectError(Exception):
 
 
 class DataError(ConnectError):
-    """One record is invalid. With `errors.tolerance=all` it is skipped, or becomes a dead letter.
+    """A record is invalid. With `errors.tolerance=all`, it is skipped or becomes a dead letter.
 
     Java: `DataException`.
 
@@ -61,7 +61,7 @@ class RejectedByReceiver(DataError):
     """
 
     def __init__(self, message: str, *, code: str, response: bytes, attempts: int = 1) -> None:
-        """`attempts` is how often the receiver has refused the record, if the sink has retried."""
+        """Create the error. If the sink retried, `attempts` is how often the record was rejected."""
         super().__init__(message)
         self.code = code
         self.response = response
@@ -69,14 +69,15 @@ class RejectedByReceiver(DataError):
 
 
 class WriteRefused(ConnectError):
-    """The target refuses a write, because of the settings or because of the record, as with HTTP 403.
+    """The target denied a write, and either the settings or the record could be at fault (HTTP 403).
 
-    The record is never given up by itself. With a dead-letter topic it waits, and otherwise the task fails.
+    The record is never skipped automatically. It waits if there is a dead-letter topic; otherwise the task
+    fails.
     """
 
 
 class SchemaRefused(ConnectError):
-    """The registry refuses the schema of a record, because it is incompatible with an earlier one."""
+    """The registry rejected a record's schema as incompatible with an earlier version."""
 
 
 class Retry(ConnectError):
@@ -93,7 +94,10 @@ class Retry(ConnectError):
 
 
 class RetryAfterRefusal(Retry):
-    """The receiver has refused a record for now. If it is skipped, its dead letter has the response."""
+    """The receiver temporarily rejected a record.
+
+    If the record is later skipped, its dead letter includes the receiver's response.
+    """
 
     def __init__(self, message: str, refusal: RejectedByReceiver) -> None:
         super().__init__(message)
@@ -101,7 +105,7 @@ class RetryAfterRefusal(Retry):
 
 
 class RetryInOrder(Retry):
-    """An outage during which the record holds its whole partition, and not only its key."""
+    """An outage during which the failed record blocks its whole partition, rather than just its key."""
 
 
 class TaskStopped(ConnectError):
@@ -121,7 +125,7 @@ class TaskStopped(ConnectError):
 
 @contextmanager
 def as_connect_error() -> Iterator[None]:
-    """Convert unexpected errors to ConnectError, so that they fail one connector and not the worker."""
+    """Convert unexpected errors to ConnectError, so that they fail the connector but not the worker."""
     try:
         yield
     except (ConnectError, KafkaError, AssertionError):

@@ -1,9 +1,9 @@
-"""The advice for features that only Java's plugins have."""
+"""Advice for users who need a feature that only Java plugins provide."""
 
 from typing import Final
 
 JAVA_PACKAGES: Final = ("org.", "com.", "io.", "net.")
-"""The prefixes by which the name of a Java class is recognized."""
+"""Package prefixes that identify a name as a Java class."""
 USE_JAVA: Final = (
     "Run this connector in Apache Kafka's worker, on the same brokers, with another group.id and other "
     "storage topics: see docs/connect/java-connectors.md."

@@ -1,4 +1,4 @@
-"""The base of all classes that a configuration can name."""
+"""The base class for everything that a configuration can refer to by class name."""
 
 from collections.abc import Mapping
 from typing import ClassVar, Final
@@ -6,9 +6,9 @@ from typing import ClassVar, Final
 from ottla.config.key_rules import COMMENTS, KeyRules, applied, ignored, refused
 from ottla.config.settings import Configurable, definitions
 
-_OF_ALL_PLUGINS: Final[KeyRules] = {
+_COMMON_RULES: Final[KeyRules] = {
     **ignored(f"{start}*" for start in COMMENTS),
-    **ignored(["confluent.*"]),  # the licence, and the clients for its topic
+    **ignored(["confluent.*"]),  # the licence settings, including the licence topic's clients
     **refused("Use the plugin's own settings for TLS: docs/connect/settings.md.", "*ssl*", "*tls*"),
     **refused("To hide a field, use the transformation MaskField or ReplaceField.", "*mask*", "*encrypt*"),
     **refused("Fields can't be encrypted. Hide them with the transformation MaskField.", "csfle.enabled"),
@@ -42,12 +42,12 @@ class Plugin(Configurable):
 
 
 def plugin_rules(plugin: type[Plugin], properties: Mapping[str, str]) -> KeyRules:
-    """Return a plugin's rules for the keys of its `properties`."""
+    """Return the rules that decide whether each of a plugin's settings is applied, ignored or rejected."""
     aliases = {
         definition.other_key: definition.key for definition in definitions(plugin) if definition.other_key
     }
     return {
-        **_OF_ALL_PLUGINS,
+        **_COMMON_RULES,
         **ignored(plugin.ignored_keys),
         **plugin.refused_keys,
         **applied(definition.key for definition in definitions(plugin)),

@@ -1,4 +1,4 @@
-"""Guards the records that a source passes to its task."""
+"""Validates and copies the records that a source passes to its task."""
 
 import asyncio
 from collections.abc import Callable, Coroutine, Mapping
@@ -14,12 +14,13 @@ from ottla.connect.api.task import SourceTask
 
 POSITIONS: Final = "A source partition or offset must map strings to strings, numbers, booleans or None."
 _POSITIONS_LENGTH_MAX: Final = 150_000
-"""Limits the length of a source partition and offset, so that their escaped JSON fits into a record."""
+"""The combined length limit for a source partition and offset, so that their escaped JSON fits in a
+record."""
 _SCALARS: Final = frozenset((str, bytes, int, float, bool, type(None)))
 
 
 class GuardedTask:
-    """A `SourceTask` that refuses calls from other threads. Such a call could lose a record or hang."""
+    """A `SourceTask` proxy that rejects calls from other threads, which could hang or lose records."""
 
     def __init__(self, task: SourceTask, loop: asyncio.AbstractEventLoop | None) -> None:
         self._task = task
@@ -70,8 +71,9 @@ def check_positions(*positions: Position | None) -> None:
 
 def snapshot(record: SourceRecord) -> SourceRecord:
     """Return a copy of a record, so that the source can reuse its dicts and buffers."""
-    if not isinstance(record, SourceRecord):  # the task refuses it
+    if not isinstance(record, SourceRecord):  # the task will reject it later
         return record
+
     try:
         return record.replace(
             value=_copy(record.value),
@@ -80,7 +82,7 @@ def snapshot(record: SourceRecord) -> SourceRecord:
             source_partition=_copy(record.source_partition),
             source_offset=_copy(record.source_offset),
         )
-    except (RecursionError, TypeError):  # the converter decides whether the value is valid
+    except (RecursionError, TypeError):  # let the converter decide whether the value is valid
         return record
 
 

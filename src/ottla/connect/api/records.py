@@ -10,7 +10,7 @@ from ottla.connect.api.schema import Schema
 Position = Mapping[str, Any]
 """A source partition or a source offset. Its values are strings, numbers, booleans or None.
 
-Error messages include the source offset of a record, but omit the fields whose names begin with `_`.
+Error messages quote a record's source offset, but omit any fields whose names start with `_`.
 """
 
 
@@ -65,11 +65,11 @@ class Record(Struct, frozen=True, kw_only=True):
         return structs.replace(self, **changes)
 
     def __repr__(self) -> str:
-        return f"<{type(self).__name__} of {self.topic}>"  # the content must not reach a log by accident
+        return f"<{type(self).__name__} of {self.topic}>"  # keep the content out of logs
 
 
 class SourceRecord(Record, frozen=True, kw_only=True):
-    """A record that a source has read.
+    """A record produced by a source connector.
 
     Java: `SourceRecord`.
 
@@ -84,7 +84,7 @@ class SourceRecord(Record, frozen=True, kw_only=True):
     source_offset: Position | None = None
     """The position at which the source resumes after this record.
 
-    Stored after Kafka acknowledges the record.
+    The task stores it once Kafka has acknowledged the record.
     """
     rejection: str | None = None
     """Why the source could not parse the record. The reason must not quote the record's content.
@@ -93,7 +93,7 @@ class SourceRecord(Record, frozen=True, kw_only=True):
     `DataError`.
     """
     original: bytes | None = None
-    """The received bytes. A dead letter truncates these bytes if they are too large."""
+    """The raw bytes that the source received. They are truncated if they are too large for a dead letter."""
     is_topic_from_sender: bool = False
     """Whether an external sender chose `topic`.
 

@@ -1,7 +1,7 @@
-"""Connect's types, which are independent of a format such as JSON or Avro.
+"""Connect's type system, which is independent of serialization formats such as JSON or Avro.
 
-Values are plain Python: a struct is a `dict` with all its fields, an array a `list`, and a map a `dict`.
-The logical types are `Decimal`, `date`, `time`, and `datetime` in UTC.
+Values are plain Python objects: structs and maps are dicts, and arrays are lists. A struct's dict contains
+all of its fields. The logical types are `Decimal`, `date`, `time`, and `datetime` in UTC.
 """
 
 from collections.abc import Mapping
@@ -11,7 +11,7 @@ from typing import Final
 
 
 class Type(StrEnum):
-    """The kind of a value.
+    """The primitive and container types that a schema can have.
 
     Java: `Schema.Type`.
 
@@ -37,7 +37,7 @@ class Type(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Schema:
-    """The type of a key, a value or a field. Create it once, and use it for many records.
+    """Describes the type of a key, value or field. Create a schema once and reuse it across records.
 
     Java: `Schema`.
 
@@ -63,7 +63,7 @@ class Schema:
     """The schema for array elements or map values."""
 
     def __hash__(self) -> int:
-        """Leave out the mappings, which have no hash. `Annotated[T, schema] | None` needs this method."""
+        """Hash the schema without its unhashable mappings, so that `Annotated[T, schema] | None` works."""
         return hash((self.type, self.name))
 
     def as_optional(self) -> "Schema":
@@ -77,7 +77,7 @@ DATE_SCHEMA: Final = Schema(Type.INT32, name="org.apache.kafka.connect.data.Date
 TIME_SCHEMA: Final = Schema(Type.INT32, name="org.apache.kafka.connect.data.Time", version=1)
 """The schema of a `datetime.time`, in milliseconds."""
 TIMESTAMP_SCHEMA: Final = Schema(Type.INT64, name="org.apache.kafka.connect.data.Timestamp", version=1)
-"""The schema of a `datetime.datetime`, in milliseconds. A value without a time zone is in UTC."""
+"""The schema of a `datetime.datetime`, in milliseconds. Naive values are assumed to be in UTC."""
 
 
 def decimal_schema(scale: int) -> Schema:

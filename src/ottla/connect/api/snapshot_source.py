@@ -1,7 +1,8 @@
-"""The base of sources that take snapshots of tables on request.
+"""The base class for sources that can snapshot tables on request.
 
-A worker stores a request among the source's offsets, under a source partition of its own, and restarts the
-task. The task applies the request at its start, and deletes it. So a request outlasts a pause or a crash.
+The worker stores each request with the source's offsets, under its own source partition, and restarts the
+task. On startup, the task applies the request and then deletes it. This way, requests survive a pause or a
+crash.
 """
 
 import json
@@ -18,11 +19,11 @@ _ID: Final = "snapshot_request"
 
 
 class SnapshotRequest(msgspec.Struct, forbid_unknown_fields=True):
-    """An operator's request. Both actions end the warnings of its tables."""
+    """An operator's request to snapshot or dismiss tables. Either action clears their warnings."""
 
     action: Literal["snapshot", "dismiss"]
     tables: list[str]
-    """The names of the tables. Only `dismiss` may have none, which means all."""
+    """The table names. An empty list means all tables, and is only allowed for `dismiss`."""
 
     def __post_init__(self) -> None:
         if self.action == "snapshot" and not self.tables:
@@ -49,7 +50,7 @@ class SnapshotRequest(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class SnapshotSource(Source, SelfReconnecting):
-    """A source with one task, which applies each stored `SnapshotRequest` when it starts."""
+    """A single-task source that applies any stored `SnapshotRequest` on startup."""
 
     @abstractmethod
     async def check_request(self, request: SnapshotRequest) -> None:
@@ -57,15 +58,15 @@ class SnapshotSource(Source, SelfReconnecting):
 
     @abstractmethod
     def table_of(self, topic: str) -> str | None:
-        """Return the table whose records have this topic before all transformations, if there is one."""
+        """Return the table whose records go to this topic before any transformations, or None."""
 
     @abstractmethod
     def on_left_out(self, table: str) -> None:
-        """Called when a failed record of a table is tolerated."""
+        """Called when one of the table's records fails and is skipped under the error tolerance."""
 
 
 def stop_text(table: str, reason: str) -> str:
-    """Return the status of a task that can't deliver a row or a change. `reason` consists of sentences."""
+    """Return the status for a task that can't deliver a row or change. `reason` must be full sentences."""
     return (
         f"Capture has stopped at the table {table}, and goes on in order when the cause is fixed. {reason} "
         "To go on without this table, take it out of the captured tables. What is skipped is missing in "

@@ -1,4 +1,4 @@
-"""The calls of a source's `poll` and `run`, for tasks and for the test driver."""
+"""Invokes a source's `poll` and `run` methods. Shared by real tasks and the test driver."""
 
 import asyncio
 from collections.abc import AsyncIterable, Callable, Iterable
@@ -11,7 +11,7 @@ from ottla.connect.api.records import SourceRecord
 
 
 class SourceCalls:
-    """Gets the records of a source, and notes when its connection may be broken."""
+    """Fetches records from a source, and tracks whether its connection may be broken."""
 
     def __init__(self, source: Source, caller: Caller) -> None:
         self._source = source
@@ -19,10 +19,11 @@ class SourceCalls:
         holds_records = type(source).drain is not Source.drain
         self._is_reopened = not holds_records and not isinstance(source, SelfReconnecting)
         self.needs_reopening = False
-        """Whether the caller must close and open the source before the next call, and then reset this."""
+        """Whether the source must be closed and reopened before the next call. The caller resets this
+        flag."""
 
     async def poll(self) -> list[SourceRecord]:
-        """Return the records of one `poll`. A plain generator runs in the thread of the plain methods."""
+        """Poll once and return the records. A synchronous generator runs in the connector's thread."""
         records: list[SourceRecord] = []
         try:
             result: object = await self._caller.call(self._source.poll)
@@ -41,13 +42,15 @@ class SourceCalls:
                 )
         except Exception as error:
             self.needs_reopening = self._is_reopened
-            # Keep the records before an outage, because the source may not be able to read them again.
+            # Keep any records yielded before an outage, because the source may not be able to read them
+            # again.
             if not (records and isinstance(error, Retry)):
                 raise
+
         return records
 
     async def run(self) -> None:
-        """Call `run`. A plain `run` learns of a cancellation through `source.blocking`."""
+        """Call `run`. If it is synchronous, signal cancellation to it through `source.blocking`."""
         try:
             await self._caller.call(self._source.run)
         except asyncio.CancelledError:
@@ -60,4 +63,4 @@ class SourceCalls:
 
 async def _collect_async(generator: AsyncIterable[SourceRecord], records: list[SourceRecord]) -> None:
     async for record in generator:
-        records.append(snapshot(record))  # noqa: PERF401  # the records before an error count
+        records.append(snapshot(record))  # noqa: PERF401  # keep the records yielded before an error

@@ -1,4 +1,4 @@
-"""The interfaces through which a connector uses its task."""
+"""The interfaces through which a connector interacts with its task."""
 
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
@@ -10,7 +10,7 @@ from ottla.connect.api.records import Position, SinkRecord, SourceRecord
 
 
 class ConnectorTask(Protocol):
-    """One of the tasks that share the work of a connector."""
+    """The base interface for the tasks that share a connector's work."""
 
     connector: str
     """The name of the connector."""
@@ -68,10 +68,10 @@ class SourceTask(ConnectorTask, Protocol):
         """
 
     def offsets(self) -> list[tuple[Position, Position]]:
-        """Return all source partitions of the connector, each with its offset."""
+        """Return all of the connector's source partitions, paired with their offsets."""
 
     async def enqueue(self, record: SourceRecord, on_durable: Callable[[], object] | None = None) -> None:
-        """Add a record to the buffer, and wait only if the buffer is full.
+        """Add a record to the buffer, waiting only if the buffer is full.
 
         Args:
             on_durable: Called once the record can no longer be lost, so that you can acknowledge it.
@@ -79,7 +79,7 @@ class SourceTask(ConnectorTask, Protocol):
         """
 
     async def send(self, record: SourceRecord) -> None:
-        """Write a record, and return when it is durable. Concurrent calls share requests."""
+        """Write a record, and wait until it is durable. Concurrent calls share produce requests."""
 
     async def offer(self, record: SourceRecord) -> bool:
         """Like `send`, but raise DataError if the record is invalid, so that you can notify its sender.
@@ -117,11 +117,11 @@ class SinkTaskExtras(ConnectorTask, Protocol):
     """`SinkTask` methods for targets with special needs. Most sinks don't use them."""
 
     def postpone(self, record: SinkRecord, reason: str | None) -> None:
-        """Report during `write` that a record was not written, because it needs another record first.
+        """Report during `write` that a record was not written because it depends on another record.
 
         Also postpone the later records in its partition, with None as their `reason`. The task passes the
         postponed records to a later `write`, while other partitions continue. The record waits until it is
-        written, or an operator skips it. You may write the later records instead, at the risk of duplicates.
+        written or an operator skips it. You may write the later records instead, at the risk of duplicates.
         """
 
     def partition_count(self, topic: str) -> int:

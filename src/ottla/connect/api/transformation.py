@@ -1,4 +1,4 @@
-"""The interfaces of transformations and predicates (KIP-66, KIP-585)."""
+"""The base classes for transformations and predicates (KIP-66, KIP-585)."""
 
 from abc import ABC, abstractmethod
 
@@ -7,7 +7,7 @@ from ottla.connect.api.records import Record
 
 
 class Transformation(Plugin, ABC):
-    """A single message transform (SMT), which changes each record between a connector and Kafka.
+    """A single message transform (SMT), which modifies records on their way into or out of Kafka.
 
     A plain function with the signature of `apply` also works as a transformation.
 
@@ -25,7 +25,7 @@ class Transformation(Plugin, ABC):
 
     @abstractmethod
     def apply(self, record: Record) -> Record | None:
-        """Return a changed copy of the record, or None to drop it. Raises DataError."""
+        """Return a modified copy of the record, or None to drop it. Raises DataError."""
 
 
 class Predicate(Plugin, ABC):

@@ -1,4 +1,4 @@
-"""Finds the files with the credentials of a worker, which its connectors must not read."""
+"""Finds the worker's credential files, so that connectors can be denied access to them."""
 
 import os
 from collections.abc import Iterable, Iterator, Mapping
@@ -15,22 +15,24 @@ from ottla.net.jaas_file import login_modules
 from ottla.net.sasl.jaas import LoginModule, parse_jaas
 
 _SASL_FILES: Final = (".file", ".keytab", ".cache")
-"""Suffixes of the settings `sasl.*` that name a file."""
+"""Suffixes of the `sasl.*` settings whose value is a file path."""
 _MODULE_FILES: Final = ("keyTab", "ticketCache", "file")
-"""Suffixes of the options of login modules that name a file."""
+"""Suffixes of the login module options whose value is a file path."""
 
 
 def credential_files(properties: Mapping[str, str]) -> list[Path]:
-    """Return the key stores and the files for logins that these settings and the JAAS file name."""
+    """Return the key stores and credential files referenced by these settings and the JAAS file."""
     names = [system_property("java.security.auth.login.config", os.environ) or ""]
     with suppress(ConfigException):  # the client that needs the file reports the error
         for section in ("KafkaClient", "KafkaConnect"):
             names += _files_of_modules(login_modules(section, os.environ))
+
     for key, text in properties.items():
         with suppress(ConfigException, ValueError):  # the client that needs the setting reports the error
             names += _files_of_setting(key, text.strip())
+
     names = [name.removeprefix("FILE:") for name in names if name]
-    # A key store can be a directory, whose files can be links to other directories.
+    # A key store may be a directory, and its entries may be symlinks that point elsewhere.
     inside = (glob(f"{escape(name)}/*") for name in names)  # noqa: PTH207  # Path.glob can raise OSError
     return list(map(Path, chain(names, *inside)))
 

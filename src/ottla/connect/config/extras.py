@@ -1,4 +1,4 @@
-"""Ottla's plugins that are imported on first use, because their libraries are large or may be missing."""
+"""Bundled plugins that are imported lazily, because their dependencies are large or optional."""
 
 from importlib import import_module
 from typing import Final, NamedTuple
@@ -11,7 +11,7 @@ class Extra(NamedTuple):
 
     class_name: str
     location: str
-    """Module and class below `ottla.connect`, such as `connectors.mqtt.source.MqttSource`."""
+    """The class's dotted path relative to `ottla.connect`, such as `connectors.mqtt.source.MqttSource`."""
     extra: str | None = None
     """The name of the package extra, such as `mqtt` in `ottla[mqtt]`."""
 
@@ -23,7 +23,7 @@ class Extra(NamedTuple):
         """Import the plugin's class. Raises ImportError."""
         module, _, name = self.python_name.rpartition(".")
         plugin: type[Plugin] = getattr(import_module(module), name)
-        assert plugin.class_name == self.class_name, "the table has the name of the class"
+        assert plugin.class_name == self.class_name, "EXTRAS must match the plugin's class_name"
         return plugin
 
 

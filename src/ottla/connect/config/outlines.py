@@ -1,4 +1,4 @@
-"""Descriptions of plugins that the worker does not import itself, because an import can block or crash."""
+"""Describes plugins without importing them into the worker, since an import can block or crash."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import MISSING
@@ -18,7 +18,7 @@ _BASES: Final = (Source, Sink, Converter, Transformation, Predicate)
 
 
 class PluginDescriptor(NamedTuple):
-    """The names and settings of a plugin, without any reference to its module."""
+    """A plugin's names and settings, in a form that doesn't depend on its module."""
 
     base: type
     simple_name: str
@@ -27,7 +27,7 @@ class PluginDescriptor(NamedTuple):
     """The arguments of each `setting(...)` call, keyed by attribute name."""
 
     def stand_in(self) -> type[Plugin]:
-        """Return a class that has the names and the settings of the plugin."""
+        """Return a placeholder class with the same names and settings as the plugin."""
         settings = {attribute: setting(**arguments) for attribute, arguments in self.settings.items()}
         created: Any = type(self.simple_name, (self.base,), {**self.attributes, **settings})
         created.__abstractmethods__ = frozenset()
@@ -35,7 +35,7 @@ class PluginDescriptor(NamedTuple):
 
 
 def plugin_names(properties: Mapping[str, str]) -> set[str]:
-    """Return the names of all plugins in the configuration of a connector."""
+    """Return the names of all the plugins that a connector's configuration refers to."""
     return {
         name.strip()
         for key, name in properties.items()
@@ -45,27 +45,28 @@ def plugin_names(properties: Mapping[str, str]) -> set[str]:
 
 
 async def outline_named(worker: WorkerConfig, name: str) -> list[PluginDescriptor]:
-    """A job that returns the plugins with this name. Raises UnknownPlugin."""
-    found = []
+    """Describe the plugins with this name. Runs as a job, and raises UnknownPlugin if none match."""
+    descriptors = []
     errors = []
     for kind in KINDS:
         try:
-            found.append(_outline(worker.plugins.find(kind, name)))
+            descriptors.append(_describe(worker.plugins.find(kind, name)))
         except UnknownPlugin as error:
             errors.append(error)
-    if not found:
+
+    if not descriptors:
         raise errors[0]
-    return found
+    return descriptors
 
 
 async def outline_installed(worker: WorkerConfig) -> list[PluginDescriptor]:
-    """A job that returns the plugins of extras and of installed packages."""
+    """Describe the plugins provided by extras and installed packages. Runs as a job."""
     worker.plugins.import_extras()
-    found = [plugin for kind in KINDS for plugin in worker.plugins.all(kind)]
-    return [_outline(plugin) for plugin in found if plugin not in built_in()]
+    plugins = [plugin for kind in KINDS for plugin in worker.plugins.all(kind)]
+    return [_describe(plugin) for plugin in plugins if plugin not in built_in()]
 
 
-def _outline(plugin: type[Plugin]) -> PluginDescriptor:
+def _describe(plugin: type[Plugin]) -> PluginDescriptor:
     keys = definitions(plugin)
     attributes: dict[str, Any] = {
         "__module__": plugin.__module__,
@@ -80,16 +81,17 @@ def _outline(plugin: type[Plugin]) -> PluginDescriptor:
     }
     if issubclass(plugin, Converter):
         attributes["is_only_for_headers"] = bool(plugin.is_only_for_headers)
+
     base = next(candidate for candidate in _BASES if issubclass(plugin, candidate))
     return PluginDescriptor(
         base,
         plugin.__name__,
         attributes,
-        {definition.attribute: _arguments(definition) for definition in keys},
+        {definition.attribute: _setting_arguments(definition) for definition in keys},
     )
 
 
-def _arguments(key: Definition) -> dict[str, Any]:
+def _setting_arguments(key: Definition) -> dict[str, Any]:
     arguments: dict[str, Any] = {
         "key": key.key,
         "other_key": key.other_key,

@@ -1,7 +1,7 @@
-"""Finds the class that a configuration names: a built-in one, an entry point, or one in `plugin.path`.
+"""Looks up plugin classes by name, among the built-ins, entry points and modules in `plugin.path`.
 
-A configuration comes from the REST interface, so it can name only code that the operator has installed for
-Connect. It can't name any other module, or a function that such a module has merely imported.
+Configurations arrive through the REST API, so they may only refer to code that the operator installed for
+Connect. They can't refer to any other module, or to a function that a plugin module merely imports.
 """
 
 import logging
@@ -28,17 +28,17 @@ from ottla.connect.config.extras import EXTRAS, Extra
 from ottla.extras import install_advice
 
 ENTRY_POINTS: Final = "ottla.connect"
-"""The group of entry points in which installed packages name their plugins."""
+"""The entry point group in which installed packages register their plugins."""
 Kind = TypeVar("Kind", bound=Plugin)
 _log = logging.getLogger("ottla.connect")
 
 
 class UnknownPlugin(ConfigException):
-    """No class of the expected kind has this name, or its module can't be imported."""
+    """No plugin of the expected kind exists under this name, or its module can't be imported."""
 
 
 class Plugins:
-    """The plugins that a worker can use."""
+    """The registry of plugins available to a worker."""
 
     def __init__(
         self,
@@ -46,9 +46,13 @@ class Plugins:
         known: Sequence[type[Plugin]] = (),
         data_path: Sequence[str | Path] = (),
     ) -> None:
-        """`path` is `plugin.path`, whose modules are imported on first use. Tests add `known` classes.
+        """Create the registry.
 
-        `data_path` is `allowed.paths`. Other programs write there, so nothing is imported from there.
+        Args:
+            path: The `plugin.path` directories. Their modules are imported on first use.
+            known: Additional plugin classes, for tests.
+            data_path: The `allowed.paths` entries. Nothing is imported from them, because other programs can
+                write to them.
         """
         self._data_path = [Path(entry).resolve() for entry in data_path]
         self._path = [str(Path(entry).resolve()) for entry in path]
@@ -60,9 +64,9 @@ class Plugins:
         return Plugins, (self._path, self._known, self._data_path)
 
     def all(self, kind: Callable[..., Kind]) -> list[type[Kind]]:
-        """Return the plugins of a kind, such as `Source`.
+        """Return all plugins of the given kind, such as `Source`.
 
-        Plugins in `plugin.path` appear only after a configuration has named them.
+        Plugins in `plugin.path` are only listed once a configuration has referred to them.
         """
         return sorted(set(_of_kind(self._loaded(), kind)), key=lambda plugin: plugin.class_name)
 
@@ -77,7 +81,7 @@ class Plugins:
         return any(name in _names(plugin) for plugin in built_in())
 
     def find(self, kind: Callable[..., Kind], name: str) -> type[Kind]:
-        """Return a plugin by its full name, or by a short one such as `FileStreamSource`.
+        """Look up a plugin by its full name, or by an alias such as `FileStreamSource`.
 
         Raises UnknownPlugin.
         """
@@ -85,10 +89,12 @@ class Plugins:
             for plugin in _of_kind(candidates, kind):
                 if name in _names(plugin):
                     return plugin
+
         for abstract in [*self._known, *self._imported.values()]:
             if kind in abstract.__mro__ and name in _names(abstract):
                 missing = " and ".join(sorted(getattr(abstract, "__abstractmethods__", ())))
                 raise UnknownPlugin(f"Class {name} must define the method {missing}.")
+
         advice = f" This worker can't load Java classes. {USE_JAVA}" if name.startswith(JAVA_PACKAGES) else ""
         if name.rpartition(".")[2] == "FhirSink":
             advice = (
@@ -100,7 +106,7 @@ class Plugins:
         return [*self._known, *built_in(), *_installed(), *self._imported.values()]
 
     def _candidates(self, name: str) -> Iterator[list[type[Plugin]]]:
-        """Yield lists of classes that may have this name, from the cheapest lookup to the slowest."""
+        """Yield lists of candidate classes for this name, trying the cheapest lookups first."""
         yield [*self._known, *built_in()]
         yield [
             self._import_extra(extra)
@@ -125,14 +131,16 @@ class Plugins:
         if name not in self._imported and self._is_in_path(module_name):
             sys.path += [entry for entry in self._path if entry not in sys.path]
             try:
-                found = getattr(import_module(module_name), attribute, None)
+                plugin = getattr(import_module(module_name), attribute, None)
             except (Exception, SystemExit) as error:  # noqa: BLE001  # a module can raise anything
                 reason = str(error) if isinstance(error, SyntaxError | ImportError) else explain(error)
                 raise UnknownPlugin(f"The module {module_name} can't be imported: {reason}") from None
-            if isfunction(found) and found.__module__ == module_name:
-                found = _as_transformation(name, found)
-            if isinstance(found, type) and issubclass(found, Plugin) and found.__module__ == module_name:
-                self._imported[name] = found
+
+            if isfunction(plugin) and plugin.__module__ == module_name:
+                plugin = _as_transformation(name, plugin)
+            if isinstance(plugin, type) and issubclass(plugin, Plugin) and plugin.__module__ == module_name:
+                self._imported[name] = plugin
+
         return [self._imported[name]] if name in self._imported else []
 
     def _is_in_path(self, module_name: str) -> bool:
@@ -144,8 +152,9 @@ class Plugins:
             return False
         if any(self._is_data(Path(directory), module_name) for directory in self._path):
             return False
+
         package = module_name.partition(".")[0]
-        PathFinder.invalidate_caches()  # the file may be new
+        PathFinder.invalidate_caches()  # the file may have just been added
         others = [entry for entry in sys.path if str(Path(entry).resolve()) not in self._path]
         is_elsewhere = package in sys.stdlib_module_names or PathFinder.find_spec(package, others)
         return PathFinder.find_spec(package, self._path) is not None and not is_elsewhere
@@ -165,9 +174,9 @@ def built_in() -> list[type[Plugin]]:
 
 @cache
 def _installed() -> list[type[Plugin]]:
-    from importlib.metadata import entry_points  # slow, and rarely needed by a task
+    from importlib.metadata import entry_points  # slow to import, and tasks rarely need it
 
-    found = []
+    plugins = []
     for entry in entry_points(group=ENTRY_POINTS):
         try:
             loaded = entry.load()
@@ -175,8 +184,8 @@ def _installed() -> list[type[Plugin]]:
             _log.error("The plugin %s can't be imported: %s", entry.value, explain(error))
             continue
         name = entry.value.replace(":", ".")
-        found.append(_as_transformation(name, loaded) if isfunction(loaded) else loaded)
-    return found
+        plugins.append(_as_transformation(name, loaded) if isfunction(loaded) else loaded)
+    return plugins
 
 
 def _of_kind(candidates: Sequence[Any], kind: Callable[..., Kind]) -> list[type[Kind]]:
@@ -185,7 +194,7 @@ def _of_kind(candidates: Sequence[Any], kind: Callable[..., Kind]) -> list[type[
 
 
 def _names(plugin: type[Plugin]) -> set[str]:
-    """Return the full names of a plugin, and Kafka's aliases: the simple name, with and without its kind."""
+    """Return a plugin's full names, plus Kafka's aliases: its simple name with and without the suffix."""
     return _aliases(plugin.class_name, f"{plugin.__module__}.{plugin.__qualname__}")
 
 

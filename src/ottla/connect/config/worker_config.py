@@ -1,4 +1,4 @@
-"""The configuration of a worker, with the settings of Kafka's `connect-*.properties`."""
+"""Worker configuration, using the same settings as Kafka's `connect-*.properties` files."""
 
 import sys
 from collections.abc import Mapping
@@ -33,69 +33,75 @@ class WorkerConfig(ServiceConfig):
     settings_files: list[Path] = field(init=False, default_factory=list)
     """The files from which these settings were read."""
     listeners: list[str] = setting(default=["http://localhost:8083"])
-    """Addresses of the REST interface. Addresses other than localhost need TLS and authentication."""
+    """The addresses that the REST API listens on. Any address other than localhost requires TLS and
+    authentication."""
     rest_advertised_host_name: str | None = None
-    """The host name under which other workers reach this worker. Default: the listener's host."""
+    """The host name that other workers use to reach this one. Default: the listener's host."""
     rest_advertised_port: int | None = setting(default=None, type="INT")
-    """The port under which other workers reach this worker. Default: the listener's port."""
+    """The port that other workers use to reach this one. Default: the listener's port."""
     rest_advertised_listener: Literal["http", "https"] | None = None
     """The listener that other workers use. Default: the first one that is not on localhost."""
     rest_extension_classes: list[str] = setting(default=[])
-    """Kafka's `BasicAuthSecurityRestExtension`, which takes the password file from the JAAS file."""
+    """Accepts Kafka's `BasicAuthSecurityRestExtension`, which finds its password file through the JAAS
+    file."""
     admin_listeners: list[str] | None = None
-    """Addresses for `/admin/loggers`. Default: `listeners`. An empty list disables these paths."""
+    """The addresses that serve `/admin/loggers`. Default: `listeners`. An empty list disables these
+    endpoints."""
     access_control_allow_methods: list[str] = setting(default=[])
     """The HTTP methods that cross-origin requests may use. Default: GET, HEAD and POST."""
     key_converter: str = f"{_CONVERTERS}.json.JsonConverter"
-    """The format of keys in Kafka, unless a connector has its own."""
+    """The format of keys in Kafka, unless a connector overrides it."""
     value_converter: str = f"{_CONVERTERS}.json.JsonConverter"
-    """The format of values in Kafka, unless a connector has its own."""
+    """The format of values in Kafka, unless a connector overrides it."""
     header_converter: str = f"{_CONVERTERS}.storage.SimpleHeaderConverter"
-    """The format of headers in Kafka, unless a connector has its own."""
+    """The format of headers in Kafka, unless a connector overrides it."""
     plugin_path: list[str] = setting(default=[])
-    """Directories with Python modules that configurations may name, as in `lab.LabSource`."""
+    """The directories to search for plugin modules, which configurations refer to by names such as
+    `lab.LabSource`."""
     allowed_paths: list[str] = setting(default=[])
     """The directories and files that connectors and their config providers may use.
 
     The worker's own files are always excluded.
     """
     offset_storage_file_filename: Path | None = None
-    """The file in which a standalone worker stores the offsets of sources."""
+    """The file in which a standalone worker stores source offsets."""
     offset_flush_interval_ms: int = setting(default=60_000, at_least=1)
     """How often tasks commit their offsets."""
     offset_flush_timeout_ms: int = setting(default=5_000, at_least=1)
     """How long a commit waits for records and offsets to be written.
 
-    After a timeout, the next commit tries again.
+    If a commit times out, the next commit tries again.
     """
     config_reload_interval_ms: int = setting(default=60_000, at_least=1)
-    """How often the variables of connectors with `config.action.reload=restart` are read again."""
+    """How often to re-read config provider variables, for connectors with `config.action.reload=restart`."""
     task_shutdown_graceful_timeout_ms: int = setting(default=5_000, at_least=0)
-    """How long a task may take to stop. Then its process is killed."""
+    """How long a task may take to shut down before its process is killed."""
     task_restart_backoff_max_ms: int = setting(default=60_000, at_least=-1)
-    """The longest pause before a failed task starts again. The first pause is a second. -1: never restart."""
+    """The maximum back-off before a failed task is restarted. The back-off starts at one second. Use -1 to
+    disable restarts."""
     task_stuck_timeout_ms: int = setting(default=60_000, at_least=1)
-    """If a task waits this long for one operation or one record, its status reports that it is stalled."""
+    """How long a task may wait for a single operation or record before its status reports it as stalled."""
     task_memory_max_bytes: int = setting(default=1_073_741_824, at_least=1)
-    """The memory limit of a task's process. The task fails if it exceeds the limit."""
+    """The memory limit for each task process. A task that exceeds it fails."""
     override_policy: Literal["All", "None", "Principal", "Allowlist"] = setting(
         default="All", key="connector.client.config.override.policy"
     )
     """Which client settings a connector may override, as with `producer.override.acks`."""
     override_allowlist: list[str] = setting(default=[], key="connector.client.config.override.allowlist")
-    """The settings that the policy `Allowlist` allows, such as `linger.ms`."""
+    """The client settings that connectors may override under the `Allowlist` policy, such as `linger.ms`."""
     connector_tasks_max: int = setting(default=100, type="INT", at_least=1)
-    """The upper limit for `tasks.max`, because each task is a process. Larger values are capped."""
+    """The upper limit for `tasks.max`. Larger values are capped, because each task runs in its own
+    process."""
     topic_creation_enable: bool = True
     """Whether sources with `topic.creation.*` settings create their topics (KIP-158)."""
     topic_tracking_enable: bool = True
     """Whether the worker records which topics each connector uses (KIP-558)."""
     topic_tracking_allow_reset: bool = True
-    """Whether the REST interface may clear the topics of a connector."""
+    """Whether the REST API may reset a connector's list of active topics."""
 
     @property
     def fences_sources(self) -> bool:
-        """Whether this worker, when it is the leader, fences the producers of earlier source tasks."""
+        """Whether this worker, as leader, fences the producers of previous source task generations."""
         return False
 
     @property
@@ -116,21 +122,22 @@ class WorkerConfig(ServiceConfig):
         return Plugins(self.plugin_path, data_path=self.allowed_paths)
 
     def allows(self, path: Path) -> bool:
-        """Return whether a path is in `allowed.paths`, also after following links.
+        """Return whether a path is within `allowed.paths`, once symlinks are resolved.
 
-        The worker's own files are never allowed: a connector could write a module there, or read the
+        The worker's own files are never allowed, since a connector could otherwise plant a module or read
         passwords.
         """
         try:
             resolved = path.resolve()
-        except (ValueError, RuntimeError):  # a null character, or a loop of links
+        except (ValueError, RuntimeError):  # a null character or a symlink loop
             return False
+
         if is_among(resolved, self._own_sources()) or self._is_code(resolved):
             return False
         return any(resolved.is_relative_to(Path(allowed).resolve()) for allowed in self.allowed_paths)
 
     def _own_sources(self) -> list[Source]:
-        """Return what the worker's own variables read, and its settings, credentials and offsets."""
+        """Return the worker's variable sources, and its settings, credential and offset files."""
         files = [] if self.rest_password_file is None else [self.rest_password_file]
         if self.offset_storage_file_filename is not None:
             offsets = self.offset_storage_file_filename.resolve()
@@ -146,7 +153,7 @@ class WorkerConfig(ServiceConfig):
         return path.suffix.lower() in _CODE_SUFFIXES and any(map(path.is_relative_to, directories))
 
     def check_paths(self, plugin: Configurable) -> None:
-        """Raise ConfigException if a setting of the type `Path` is outside of `allowed.paths`."""
+        """Raise ConfigException if any `Path` setting points outside `allowed.paths`."""
         for definition in definitions(type(plugin)):
             if isinstance(path := getattr(plugin, definition.attribute), Path) and not self.allows(path):
                 raise invalid(
@@ -154,10 +161,10 @@ class WorkerConfig(ServiceConfig):
                 )
 
     def resolve(self, connector: Mapping[str, str]) -> dict[str, str]:
-        """Replace variables such as `${file:PATH:KEY}` with the worker's providers. Raises ConfigException.
+        """Resolve variables such as `${file:PATH:KEY}` using the worker's providers. Raises ConfigException.
 
-        A provider without its own limits reads only `allowed.paths`, and no environment variable. No
-        provider reads the worker's own secrets.
+        Unless a provider is configured with its own limits, it can only read from `allowed.paths`, and can't
+        read environment variables. The worker's own secrets are off limits to every provider.
         """
         if any(key.startswith(PROVIDERS) or f".{PROVIDERS}" in key for key in connector):
             raise ConfigException(f"A connector can't define {PROVIDERS}. Define them in the worker.")
@@ -167,40 +174,43 @@ class WorkerConfig(ServiceConfig):
 
 
 class DistributedConfig(WorkerConfig):
-    """The settings of distributed workers."""
+    """The settings for a worker in distributed mode."""
 
     other_keys = WorkerConfig.other_keys | applied(
         ["config.storage.*", "offset.storage.*", "status.storage.*"]
     )
 
     group_id: str = setting(check=not_empty)
-    """The name of the group of workers. It must differ from the ids of all consumer groups."""
+    """The name of the worker group. It must not clash with any consumer group id."""
     config_storage_topic: str = setting(check=not_empty)
-    """The topic with the configurations of connectors and tasks."""
+    """The topic that stores connector and task configurations."""
     offset_storage_topic: str = setting(check=not_empty)
-    """The topic with the offsets of sources."""
+    """The topic that stores source offsets."""
     status_storage_topic: str = setting(check=not_empty)
-    """The topic with the statuses of connectors and tasks."""
+    """The topic that stores connector and task statuses."""
     config_storage_replication_factor: int = setting(default=3, type="SHORT", at_least=-1)
-    """The replication factor of the configuration topic. With -1, the brokers' default applies."""
+    """The replication factor for the configuration topic. Use -1 for the brokers' default."""
     offset_storage_replication_factor: int = setting(default=3, type="SHORT", at_least=-1)
-    """The replication factor of the offsets topic. With -1, the brokers' default applies."""
+    """The replication factor for the offsets topic. Use -1 for the brokers' default."""
     status_storage_replication_factor: int = setting(default=3, type="SHORT", at_least=-1)
-    """The replication factor of the status topic. With -1, the brokers' default applies."""
+    """The replication factor for the status topic. Use -1 for the brokers' default."""
     offset_storage_partitions: int = setting(default=25, type="INT", at_least=-1)
-    """The number of partitions of the offsets topic. With -1, the brokers' default applies."""
+    """The number of partitions in the offsets topic. Use -1 for the brokers' default."""
     status_storage_partitions: int = setting(default=5, type="INT", at_least=-1)
-    """The number of partitions of the status topic. With -1, the brokers' default applies."""
+    """The number of partitions in the status topic. Use -1 for the brokers' default."""
     session_timeout_ms: int = setting(default=10_000, type="INT", at_least=1)
-    """The group removes a worker that sends no heartbeat for this time, and that worker stops its tasks."""
+    """How long a worker may go without a heartbeat before it is removed from the group and stops its
+    tasks."""
     heartbeat_interval_ms: int = setting(default=3_000, type="INT", at_least=1)
     """How often a worker sends heartbeats."""
     rebalance_timeout_ms: int = setting(default=60_000, type="INT", at_least=1)
     """How long a rebalance waits for a worker."""
     scheduled_rebalance_max_delay_ms: int = setting(default=30_000, type="INT", at_least=0)
-    """How long to wait for a crashed worker before reassigning its tasks. A clean shutdown has no delay."""
+    """How long to wait for a crashed worker before reassigning its tasks. There is no delay after a clean
+    shutdown."""
     exactly_once_source_support: Literal["disabled", "preparing", "enabled"] = "disabled"
-    """`enabled`: sources write records and offsets in transactions. Set `preparing` on all workers first."""
+    """If `enabled`, sources write records and offsets in transactions. Set all workers to `preparing`
+    first."""
 
     def __post_init__(self) -> None:
         if self.heartbeat_interval_ms >= self.session_timeout_ms:

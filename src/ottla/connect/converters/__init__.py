@@ -1,4 +1,9 @@
-"""Converters between records and bytes, under the names of Kafka's classes."""
+"""The built-in converters, which serialize Connect values to bytes and back.
+
+They are registered under the same class names as Kafka's, so existing configurations keep working. The
+modules here handle strings, numbers, booleans, raw bytes and headers. The `json` package contains
+`JsonConverter`, and `registered` contains the converters that use a schema registry.
+"""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""The converter of booleans."""
+"""A converter for booleans."""
 
 from typing import Any, Final
 
@@ -12,7 +12,7 @@ _VALUES: Final = {None: None, b"\x00": False, b"\x01": True}
 
 
 class BooleanConverter(Converter):
-    """A boolean as one byte: 0 or 1."""
+    """Encodes a boolean as a single byte, 0 or 1."""
 
     class_name = "org.apache.kafka.connect.converters.BooleanConverter"
 

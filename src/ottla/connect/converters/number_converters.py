@@ -1,4 +1,4 @@
-"""The converters of binary numbers, with the most significant byte first."""
+"""Converters for big-endian binary numbers."""
 
 import struct
 from typing import Any, ClassVar
@@ -19,13 +19,15 @@ class _NumberConverter(Converter):
     def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
         if value is None:
             return None
+
         kind = self._schema.type
         has_type = isinstance(value, float if kind in FLOATS else int) and not isinstance(value, bool)
         if not has_type or (schema is not None and schema.type is not kind):
-            found = type_name(value) if schema is None else f"{type_name(value)} with schema {schema.type}"
+            actual = type_name(value) if schema is None else f"{type_name(value)} with schema {schema.type}"
             raise DataError(
-                f"Failed to serialize to {self._name} (was {found}). Use the transformation Cast."
+                f"Failed to serialize to {self._name} (was {actual}). Use the transformation Cast."
             )
+
         try:
             return self._layout.pack(value)
         except (struct.error, OverflowError):
@@ -43,7 +45,7 @@ class _NumberConverter(Converter):
 
 
 class ShortConverter(_NumberConverter):
-    """An integer of 16 bits."""
+    """Encodes values as 16-bit integers."""
 
     class_name = "org.apache.kafka.connect.converters.ShortConverter"
     _name = "short"
@@ -52,7 +54,7 @@ class ShortConverter(_NumberConverter):
 
 
 class IntegerConverter(_NumberConverter):
-    """An integer of 32 bits."""
+    """Encodes values as 32-bit integers."""
 
     class_name = "org.apache.kafka.connect.converters.IntegerConverter"
     _name = "integer"
@@ -61,7 +63,7 @@ class IntegerConverter(_NumberConverter):
 
 
 class LongConverter(_NumberConverter):
-    """An integer of 64 bits."""
+    """Encodes values as 64-bit integers."""
 
     class_name = "org.apache.kafka.connect.converters.LongConverter"
     _name = "long"
@@ -70,7 +72,7 @@ class LongConverter(_NumberConverter):
 
 
 class FloatConverter(_NumberConverter):
-    """A floating-point number of 32 bits."""
+    """Encodes values as 32-bit floating-point numbers."""
 
     class_name = "org.apache.kafka.connect.converters.FloatConverter"
     _name = "float"
@@ -79,7 +81,7 @@ class FloatConverter(_NumberConverter):
 
 
 class DoubleConverter(_NumberConverter):
-    """A floating-point number of 64 bits."""
+    """Encodes values as 64-bit floating-point numbers."""
 
     class_name = "org.apache.kafka.connect.converters.DoubleConverter"
     _name = "double"

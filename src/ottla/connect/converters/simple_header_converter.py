@@ -1,4 +1,4 @@
-"""The default converter of headers."""
+"""The default header converter."""
 
 from datetime import date, time
 from decimal import Decimal
@@ -35,7 +35,7 @@ class SimpleHeaderConverter(Converter):
 
 
 def header_text(schema: Schema | None, value: Any, is_embedded: bool = False) -> str:
-    """Return the same as `Values.convertToString`. Raises DataError."""
+    """Format a value the same way as Java's `Values.convertToString`. Raises DataError."""
     if type(value) in (str, bytes):
         text = to_string(schema, value)
         return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"' if is_embedded else text
@@ -59,6 +59,7 @@ def _entry_texts(schema: Schema | None, value: dict[Any, Any]) -> list[str]:
         ]
     else:
         entries = [(key, schema and schema.value_schema, item) for key, item in value.items()]
+
     keys = schema and schema.key_schema
     return [f"{header_text(keys, key, True)}:{header_text(kind, item, True)}" for key, kind, item in entries]
 

@@ -1,4 +1,4 @@
-"""The converter of strings."""
+"""A converter for strings."""
 
 import codecs
 from typing import Any, Final
@@ -25,15 +25,15 @@ def _check_encoding(name: str) -> None:
 
 
 class StringConverter(Converter):
-    """Reads and writes strings. Writes other values as Java prints them, such as `{bed=7}`.
+    """Reads and writes strings. Other values are written as Java would print them, such as `{bed=7}`.
 
-    The JSON of an HL7 v2 message is written as the text of the message.
+    An HL7 v2 message in its JSON form is written as plain HL7 text.
     """
 
     class_name = "org.apache.kafka.connect.storage.StringConverter"
 
     converter_encoding: str = setting(default="UTF-8", check=_check_encoding, importance="HIGH")
-    """The character set of the bytes."""
+    """The character set used to encode and decode strings."""
 
     def __post_init__(self) -> None:
         name = codecs.lookup(self.converter_encoding).name
@@ -61,11 +61,11 @@ class StringConverter(Converter):
         return _SCHEMA, data.decode(self._codec, "replace")
 
     def _hl7_text(self, value: dict[str, Any]) -> str:
-        """Return the text of a message, with an MSH-18 that is true of the bytes in Kafka."""
+        """Return a message as HL7 text, with MSH-18 matching the encoding that is written to Kafka."""
         try:
             message = from_json(value)
             if not message.to_text().isascii() and message.encoding != self._codec:
                 message = message.in_encoding(self._codec)
-            return message.to_bytes().decode(message.encoding)  # no character may become a question mark
+            return message.to_bytes().decode(message.encoding)  # fail rather than substitute question marks
         except Hl7Error as error:
             raise DataError(str(error)) from None

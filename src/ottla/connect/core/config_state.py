@@ -1,4 +1,4 @@
-"""The connectors and tasks in Kafka's configuration topic (`KafkaConfigBackingStore`).
+"""Models the connectors and tasks in the configuration topic (`KafkaConfigBackingStore`).
 
     connector-NAME          {"properties": {...}}, or null if it is deleted
     target-state-NAME       {"state": "PAUSED", "state.v2": "STOPPED"}
@@ -8,7 +8,7 @@
     restart-connector-NAME  {"include-tasks": true, "only-failed": false} (KIP-745)
     logger-cluster-NAME     {"level": "DEBUG"} (KIP-976)
 
-The offset of a record is the revision of what it stores.
+Each record's offset serves as the revision of the data that it stores.
 """
 
 import json
@@ -23,9 +23,9 @@ Properties = Mapping[str, str]
 
 
 class TargetState(StrEnum):
-    """The state that the operator wants.
+    """The state that the operator has requested for a connector.
 
-    A stopped connector has no tasks, and a paused connector keeps its tasks.
+    Stopping a connector removes its tasks, whereas pausing it keeps them.
     """
 
     STARTED = "STARTED"
@@ -34,7 +34,7 @@ class TargetState(StrEnum):
 
 
 class StoredConnector(NamedTuple):
-    """The configuration of a connector."""
+    """A connector's stored configuration, and the revision at which it was written."""
 
     properties: Properties
     revision: int
@@ -57,7 +57,7 @@ class Fencing(NamedTuple):
 
 
 class Restart(NamedTuple):
-    """A request to restart a connector. Workers that start later ignore the request."""
+    """A request to restart a connector. It only affects workers that are already running."""
 
     connector: str
     include_tasks: bool = False
@@ -65,7 +65,7 @@ class Restart(NamedTuple):
 
 
 class LoggerLevel(NamedTuple):
-    """A request to all running workers to change the level of a logger."""
+    """A request for all running workers to change a logger's level."""
 
     logger: str
     level: str
@@ -91,32 +91,34 @@ class ConfigState:
 
     def spec(self, task: TaskId) -> TaskSpec | None:
         """Return the spec of a task, or None if the task does not exist or is outdated."""
-        found = self.task_sets.get(task.connector)
-        if found is None or task.task >= len(found.tasks):
+        task_set = self.task_sets.get(task.connector)
+        if task_set is None or task.task >= len(task_set.tasks):
             return None
-        if found.connector != self.connectors[task.connector].properties:
+        if task_set.connector != self.connectors[task.connector].properties:
             return None
-        return TaskSpec(task, len(found.tasks), {**found.connector, **found.tasks[task.task]}, found.revision)
+        return TaskSpec(
+            task, len(task_set.tasks), {**task_set.connector, **task_set.tasks[task.task]}, task_set.revision
+        )
 
     def has_tasks(self, connector: str, tasks: tuple[Properties, ...]) -> bool:
         """Return whether these tasks are stored in a way that survives compaction.
 
-        Compaction invalidates the set if a later record has the key of the connector or of one of the tasks.
+        Compaction would invalidate the set if a later record reuses the connector's key or a task's key.
         """
-        found = self.task_sets.get(connector)
-        if found is None or connector in self._uncommitted:
+        task_set = self.task_sets.get(connector)
+        if task_set is None or connector in self._uncommitted:
             return False
-        return found.tasks == tasks and found.revision > self.connectors[connector].revision
+        return task_set.tasks == tasks and task_set.revision > self.connectors[connector].revision
 
     def is_fenced(self, connector: str) -> bool:
-        """Return whether no task of an earlier `TaskSet` can commit a transaction."""
-        found = self.task_sets.get(connector)
-        return found is None or self.fencings.get(connector, Fencing()).revision == found.revision
+        """Return whether the tasks from all earlier `TaskSet`s have been fenced from committing."""
+        task_set = self.task_sets.get(connector)
+        return task_set is None or self.fencings.get(connector, Fencing()).revision == task_set.revision
 
     def apply(self, offset: int, key: bytes, value: bytes | None) -> Restart | LoggerLevel | None:
         """Apply a record.
 
-        If it is a restart or logger request, return that request. Raises ValueError if the record is
+        Returns the request if the record is a restart or logger request. Raises ValueError if it is
         malformed.
         """
         kind, name = _split_key(key.decode())
@@ -147,21 +149,22 @@ class ConfigState:
                 self._commit(offset, name, count, more.get("revision"))
             case "tasks-fencing", {"task-count": int(count), **more}:
                 current = self.task_sets[name].revision if name in self.task_sets else -1
-                known = self.fencings.get(name, Fencing())
+                fencing = self.fencings.get(name, Fencing())
                 if more.get("revision", current) == current:
                     self.fencings[name] = Fencing(count, current)
                 else:  # a former leader wrote this record for an earlier task set
-                    self.fencings[name] = known._replace(task_count=max(count, known.task_count))
+                    self.fencings[name] = fencing._replace(task_count=max(count, fencing.task_count))
             case "session", _:
-                pass  # Java's workers sign their internal requests with it
+                pass  # Java workers use this key to sign their internal requests
             case _:
                 raise ValueError("its format is unknown")
 
     def _commit(self, offset: int, name: str, count: int, made_for: object) -> None:
         """Apply a commit record, which replaces a connector's task set.
 
-        If the set is incomplete or outdated, the leader writes a new set. Compaction can remove a part of a
-        set, and the connector can change while a set is written.
+        An incomplete or outdated set is discarded, and the leader then writes a new one. This can happen
+        because compaction removed part of the set, or because the connector changed while the set was being
+        written.
         """
         tasks = self._uncommitted.pop(name, {})
         is_current = name in self.connectors and made_for in (None, self.connectors[name].revision)
@@ -181,13 +184,13 @@ def removal_entries(name: str) -> list[Entry]:
 
 
 def target_entry(name: str, target: TargetState) -> Entry:
-    """Return the record of a target state. Workers before Kafka 3.5 know only the first field."""
+    """Return a target state record. Workers older than Kafka 3.5 only read the first field."""
     older = TargetState.PAUSED if target is TargetState.STOPPED else target
     return entry(f"target-state-{name}", {"state": older, "state.v2": target})
 
 
 def task_entries(name: str, tasks: Sequence[Properties], revision: int | None = None) -> list[Entry]:
-    """Return the records of a task set. `revision` ties the set to one configuration of the connector."""
+    """Return the records that store a task set. `revision` ties the set to one connector revision."""
     entries = [
         entry(f"task-{name}-{task}", {"properties": dict(properties)})
         for task, properties in enumerate(tasks)
@@ -196,10 +199,10 @@ def task_entries(name: str, tasks: Sequence[Properties], revision: int | None = 
 
 
 def fencing_entry(name: str, tasks: TaskSet) -> Entry:
-    """Return the record that lets `tasks` start.
+    """Return the fencing record that allows `tasks` to start.
 
-    The record names the revision of `tasks`. If it arrives after a newer task set was committed, the
-    revisions differ, so the newer tasks still wait for their own fencing.
+    The record includes the task set's revision. If it arrives after a newer task set was committed, the
+    revisions won't match, so the newer tasks keep waiting for their own fencing.
     """
     return entry(f"tasks-fencing-{name}", {"task-count": len(tasks.tasks), "revision": tasks.revision})
 

@@ -1,11 +1,11 @@
-"""The records of Connect's own topics."""
+"""Builds the records that Connect writes to its internal topics."""
 
 import json
 
 Entry = tuple[bytes, bytes | None]
-"""The key and the value of a record. A value of None is a tombstone, which deletes the key."""
+"""A record's key and value. A value of None is a tombstone, which deletes the key."""
 
 
 def entry(key: str, value: object) -> Entry:
-    """Return a record whose value is JSON without a schema."""
+    """Return a record with `value` encoded as schemaless JSON."""
     return key.encode(), None if value is None else json.dumps(value, separators=(",", ":")).encode()

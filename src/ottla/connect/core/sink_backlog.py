@@ -1,16 +1,19 @@
-"""Decides which records a sink gets next, while other records wait.
+"""Decides which records a sink receives next while failed records wait to be retried.
 
-1. A failed record holds its key, or its partition if the sink keeps that order or raises `RetryInOrder`.
-2. After a batch has failed, each of its records gets a `write` of its own. That finds the record that causes
-   the error, and a record that the target has taken already is repeated only once.
-3. An outage slows all records down. After a failure, the next try goes to another key or partition. A record
-   that meets an outage again waits at least as long as its attempt took, so other records get half the time.
-4. A postponed record holds its partition until the next retry. The sink then gets all records of these
-   partitions in one batch, because a record may need a later one.
-5. The position of a partition is the offset of its first unfinished record.
+1. A failed record holds back later records with the same key. It holds back its whole partition if the sink
+   preserves partition order or raises `RetryInOrder`.
+2. When a batch fails, each of its records is retried in its own `write`. This isolates the record that caused
+   the error, and repeats records that the target has already accepted only once.
+3. An outage slows down all records. After a failure, the next attempt goes to a different key or partition. A
+   record that keeps hitting an outage waits at least as long as its attempt took, which leaves half of the
+   time for other records.
+4. A postponed record holds back its partition until the next retry. The sink then receives the records from
+   all such partitions in one batch, because a record may depend on a later one.
+5. A partition's position is the offset of its first unfinished record.
 
-A record stays in its partition's `_Queue.records` from `add` until `finish`, also during a `write`. It moves
-to no other collection: `take` derives its state each time, and the first row that applies counts.
+A record stays in its partition's `_Queue.records` from `add` until `finish`, even during a `write`. Rather
+than moving records between collections, `take` derives each record's state from the first matching row of
+this table:
 
     State      Condition                             `take` returns it
     skipped    its offset is in `skipped`            alone and at once, for its dead letter
@@ -19,9 +22,9 @@ to no other collection: `take` derives its state each time, and the first row th
     postponed  its queue `is_postponed`              with all postponed records (rule 4)
     untried    otherwise                             in a batch, or alone after `split` (rule 2)
 
-The caller reports the outcome of an attempt with `finish`, `delay` (failed), `postpone` or `split` (untried
-again). A finished record may still be in the sink's buffer. If that is lost, `rewind` empties the queue, and
-the records are fetched and added again.
+The caller reports each attempt's outcome with `finish`, `delay` (failed), `postpone` or `split` (back to
+untried). A finished record may still be in the sink's buffer. If that buffer is lost, `rewind` empties the
+queue, and the records are fetched and added again.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -45,7 +48,7 @@ _BYTES_MAX: Final = 32 * 2**20
 
 
 class BacklogSettings(NamedTuple):
-    """The order that a sink keeps, and the limits of its task."""
+    """A sink's ordering guarantee, and its task's batch size and time limits."""
 
     keeps_partition_order: bool
     first_batch_size: int
@@ -55,69 +58,72 @@ class BacklogSettings(NamedTuple):
 
 
 class FailedAttempt(NamedTuple):
-    """The last failure of a record that will be tried again."""
+    """The most recent failure of a record that is waiting to be retried."""
 
     error: Exception
     decision: Decision
     due_s: float
     successes: int
-    """The number of the backlog's successes at that time."""
+    """The backlog's success count when the failure happened."""
     is_in_order: bool
-    """Whether the record holds its partition, whatever order the sink keeps."""
+    """Whether the record blocks its whole partition, even if the sink only needs per-key ordering."""
 
 
 @dataclass(slots=True)
 class _Queue:
-    """The unfinished records of one partition. All collections are by offset."""
+    """One partition's unfinished records. All of the collections are keyed by offset."""
 
     records: dict[int, RawRecord] = field(default_factory=dict)
-    """In the order of their offsets, so the first is the position. Replays are in the order of arrival."""
+    """The records in offset order, so the first one marks the position. Replays are kept in arrival order."""
     end: int = 0
-    """The offset after the last fetched record. It is the position while `records` is empty."""
+    """The offset after the last fetched record, which serves as the position while `records` is empty."""
     finished_end: int = 0
-    """The offset after the highest finished record. The `records` below it were overtaken."""
+    """The offset after the highest finished record. Any `records` below it have been overtaken."""
     leader_epoch: int = -1
-    """The highest epoch of a finished record."""
+    """The highest leader epoch among the finished records."""
     earlier: HandledRanges = field(default_factory=HandledRanges)
-    """The records that an earlier task has finished."""
+    """The records that a previous task already finished."""
     begun: set[int] = field(default_factory=set)
-    """Exactly the offsets that the progress watch has for this partition.
+    """The offsets that the progress watch is tracking for this partition.
 
-    After `fail_flush` or `rewind`, an offset can be missing in `records`: its stall continues while the
-    record is fetched again.
+    After `fail_flush` or `rewind`, an offset may be missing from `records`, because its stall timer keeps
+    running while the record is fetched again.
     """
     failures: dict[int, FailedAttempt] = field(default_factory=dict)
-    """The records that have failed alone. All are in `begun`, because `finish` cleans up only those."""
+    """The records that failed individually. They must all be in `begun`, or `finish` won't clean them up."""
     skipped: set[int] = field(default_factory=set)
-    """The records that an operator has skipped. All are in `begun` too."""
+    """The records that an operator has skipped. These must all be in `begun` too."""
     is_postponed: bool = False
     postponed_max: int = _POSTPONED_MIN
-    """How far to read ahead while the queue is postponed. It doubles with each retry that does not help."""
+    """How many records to read ahead while the queue is postponed. Doubles after each unsuccessful retry."""
 
 
 class SinkBacklog:
-    """The records that a sink's task has fetched and not finished. All times are monotonic seconds."""
+    """The records that a sink task has fetched but not yet finished. Times are monotonic seconds."""
 
     def __init__(self, settings: BacklogSettings) -> None:
         self._settings = settings
         self._queues: dict[TopicPartition, _Queue] = {}
-        """In the order in which `take` serves them. A failure moves its partition to the end (rule 3)."""
+        """The queues, in the order that `take` serves them. A failure moves its partition to the back (rule
+        3)."""
         self.watch = ProgressWatch(settings.stall_timeout_ms)
         self._sizes = BatchSizes(settings.batch_size_max, settings.first_batch_size)
         self._backoff = SharedBackoff()
         self._failed_s = 0.0
-        """When the shared back-off last grew. It holds records for at most `delay_ms_max` from then."""
+        """When the shared back-off last increased. It delays records for at most `delay_ms_max` after this
+        time."""
         self._successes = 0
-        """Grows whenever records are finished. `delay` asks only whether it has changed between failures."""
+        """Incremented whenever records finish, so that `delay` can tell whether any succeeded between two
+        failures."""
         self._batch_size = 0
         self._taken_s = 0.0
-        """When `take` last returned records, which is the start of their attempt."""
+        """When `take` last returned records, which marks the start of the current attempt."""
         self.has_failed = False
-        """Whether a record of the last batch must be tried again."""
+        """Whether any record in the last batch needs to be retried."""
         self.is_batch_postponed = False
         """Whether the last batch is a retry of postponed records."""
         self._postponed_retries = 0
-        """The number of retries of postponed records since one of them was finished."""
+        """How many times postponed records have been retried since one of them last finished."""
         self._postponed_due_s = 0.0
 
     def __len__(self) -> int:
@@ -132,7 +138,7 @@ class SinkBacklog:
 
     @property
     def next_due_s(self) -> float:
-        """When `take` returns a batch, unless records are added or skipped before."""
+        """When `take` will next return a batch, unless records are added or skipped before then."""
         times = [due_s for due_s, _ in self._retries()]
         if any(queue.is_postponed for queue in self._queues.values()):
             times.append(self._postponed_due_s)
@@ -145,11 +151,12 @@ class SinkBacklog:
         return {name: next(iter(queue.records)) for name, queue in self._queues.items() if queue.records}
 
     def full_partitions(self) -> set[TopicPartition]:
-        """Return the partitions of which no more records should be fetched."""
+        """Return the partitions that have so many records queued that fetching should pause."""
         queues = {partition: queue for partition, queue in self._queues.items() if queue.records}
         records = chain.from_iterable(queue.records.values() for queue in queues.values())
         if sum(len(record.key or b"") + len(record.value or b"") for record in records) >= _BYTES_MAX:
             return set(queues)
+
         return {
             partition
             for partition, queue in queues.items()
@@ -166,15 +173,15 @@ class SinkBacklog:
         return record.offset in self._queues[partition_of(record)].skipped
 
     def finished_earlier(self, records: Sequence[RawRecord]) -> list[RawRecord]:
-        """Return the records that an earlier task has finished."""
-        found: list[RawRecord] = []
+        """Return those of `records` that a previous task already finished."""
+        finished: list[RawRecord] = []
         for partition, run in _by_partition(records):
             if (earlier := self._queues[partition].earlier).ranges:
-                found += filter(earlier.covers, run)
-        return found
+                finished += filter(earlier.covers, run)
+        return finished
 
     def finished_ranges(self, partition: TopicPartition, position: int) -> HandledRanges:
-        """Return the finished records from a position on. They have overtaken a record that waits."""
+        """Return the offset ranges after `position` that finished ahead of a waiting record."""
         queue = self._queues.get(partition, _Queue())
         ranges = []
         start = position
@@ -182,28 +189,31 @@ class SinkBacklog:
             if not queue.earlier.covers(queue.records[offset]):
                 ranges.append(range(start, offset))
                 start = offset + 1
+
         end = max(start, queue.finished_end)
         ranges.append(range(start, end))
-        if queue.leader_epoch <= queue.earlier.leader_epoch:  # otherwise newer records have these offsets
+        # In a newer epoch, the offsets hold other records.
+        if queue.leader_epoch <= queue.earlier.leader_epoch:
             ranges += [range(max(offsets.start, end), offsets.stop) for offsets in queue.earlier.ranges]
+
         return HandledRanges(ranges, max(queue.leader_epoch, queue.earlier.leader_epoch))
 
     # --- events ----------------------------------------------------------------------------------
 
     def resume(self, partition: TopicPartition, earlier: HandledRanges) -> None:
-        """Called with the `finished_ranges` of the last commit of a new partition."""
+        """Resume a newly assigned partition, given the `finished_ranges` from its last commit."""
         self._queues.setdefault(partition, _Queue()).earlier = earlier
 
     def add(self, fetched: Sequence[RawRecord]) -> None:
         for partition, records in _by_partition(fetched):
             if partition in self._queues and records[0].offset < self._queues[partition].end:
-                self.forget(partition)  # its log was truncated, or its topic was created again
+                self.forget(partition)  # the log was truncated or the topic recreated
             queue = self._queues.setdefault(partition, _Queue())
             queue.records.update(zip(map(attrgetter("offset"), records), records, strict=True))
             queue.end = records[-1].offset + 1
 
     def add_replay(self, record: RawRecord) -> None:
-        """Add a record after all others, whatever its offset is."""
+        """Queue a replayed record behind all the others, regardless of its offset."""
         self._queues.setdefault(partition_of(record), _Queue()).records[record.offset] = record
 
     def take(self, now_s: float) -> list[RawRecord]:
@@ -212,6 +222,7 @@ class SinkBacklog:
             self._check_invariants()
         else:
             self._sizes.grow(self._batch_size)
+
         self.is_batch_postponed = False
         batch = self._choose(now_s)
         self._batch_size = len(batch)
@@ -221,18 +232,18 @@ class SinkBacklog:
         return batch
 
     def begin(self, records: Sequence[RawRecord], now_s: float) -> None:
-        """Called before an attempt. The first record of each partition stands for the others."""
+        """Mark the start of an attempt. Each partition's first record represents the rest."""
         for partition, (first, *_) in _by_partition(records):
             assert first.offset in self._queues[partition].records, "a finished record is not tried again"
             self._queues[partition].begun.add(first.offset)
             self.watch.begin(partition, first.offset, int(now_s * 1000))
 
     def finish(self, finished: Sequence[RawRecord], now_s: float) -> dict[TopicPartition, int]:
-        """Remove records that are written, dropped or dead letters. Returns the new positions."""
+        """Remove records that were written, dropped or dead-lettered, and return the new positions."""
         positions = {}
         for partition, records in _by_partition(finished):
             queue = self._queues[partition]
-            self.begin(records, now_s)  # so that a record that has overtaken another one counts as progress
+            self.begin(records, now_s)  # overtaking a waiting record counts as progress
             for record in records:
                 del queue.records[record.offset]
             for offset in queue.begun.intersection(map(attrgetter("offset"), records)):
@@ -240,9 +251,11 @@ class SinkBacklog:
                 queue.begun.remove(offset)
                 queue.skipped.discard(offset)
                 queue.failures.pop(offset, None)
+
             queue.finished_end = max(queue.finished_end, records[-1].offset + 1)
             queue.leader_epoch = max(queue.leader_epoch, records[-1].leader_epoch)
             positions[partition] = next(iter(queue.records), queue.end)
+
             self._successes += 1
             self._backoff.end()
             if self.is_batch_postponed or queue.is_postponed:
@@ -259,38 +272,39 @@ class SinkBacklog:
         *,
         is_in_order: bool = False,
     ) -> None:
-        """Let a record wait that has failed by itself."""
-        assert decision.action is not Action.GIVE_UP, "a record that is given up is finished"
+        """Schedule a retry for a record that failed on its own."""
+        assert decision.action is not Action.GIVE_UP, "a record that is given up on must be finished instead"
         previous = self.failure_of(record)
         delay_s = decision.delay_ms / 1000
-        if decision.outages > 1:  # no other record is written while a call runs into its timeout
+        if decision.outages > 1:  # nothing else is written while a call is timing out
             delay_s = max(delay_s, now_s - self._taken_s)
         due_s = now_s + min(delay_s, self._settings.delay_ms_max / 1000)
         self._queues[partition_of(record)].failures[record.offset] = FailedAttempt(
             error, decision, due_s, self._successes, is_in_order
         )
+
         self._fail([record], error, now_s)
-        # If other records have succeeded since its last failure, the outage concerns only this record.
+        # If other records have succeeded since this one last failed, the outage only affects this record.
         if decision.action is Action.WAIT and (previous is None or previous.successes == self._successes):
             self._sizes.shrink()
             self._back_off(now_s)
 
     def split(self, records: Sequence[RawRecord], error: Exception, now_s: float, *, is_outage: bool) -> None:
-        """Called when a `write` of several records has failed. None of them uses up an attempt."""
+        """Handle a failed `write` of several records. This doesn't count as an attempt for any of them."""
         self._sizes.shrink(records)
         self._fail(records, error, now_s)
         if is_outage:
             self._back_off(now_s)
 
     def fail_flush(self, starts: Mapping[TopicPartition, int], error: Exception, began_s: float) -> None:
-        """Called when a flush has failed. The records at `starts` have waited since it began."""
+        """Handle a failed flush. The records at `starts` count as waiting since the flush began."""
         for partition, offset in starts.items():
             self._queues[partition].begun.add(offset)
             self.watch.begin(partition, offset, int(began_s * 1000))
             self.watch.fail(partition, offset, error)
 
     def postpone(self, postponed: Sequence[RawRecord], error: Exception, now_s: float) -> None:
-        """Let records wait for other records. Their retries take at most half of the time."""
+        """Defer records that depend on other records. Retrying them takes at most half of the time."""
         self._fail(postponed, error, now_s)
         for partition, records in _by_partition(postponed):
             queue = self._queues[partition]
@@ -301,12 +315,12 @@ class SinkBacklog:
             self._postponed_due_s = max(self._postponed_due_s, now_s + (now_s - self._taken_s))
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
-        """Let `take` return a waiting record at once, and alone. Other offsets have no effect."""
+        """Make `take` return a waiting record immediately, on its own. Does nothing if it isn't waiting."""
         if self.watch.is_unfinished(partition, offset):
             self._queues[partition].skipped.add(offset)
 
     def rewind(self, partition: TopicPartition, offset: int) -> None:
-        """Called when a partition will be fetched again from `offset` on. Its failures still count."""
+        """Prepare to fetch a partition again from `offset`, remembering its records' failures."""
         old = self._queues.get(partition, _Queue())
         begun = {waiting for waiting in old.begun if waiting >= offset}
         failures = {failed: failure for failed, failure in old.failures.items() if failed in begun}
@@ -317,17 +331,19 @@ class SinkBacklog:
         self._queues.pop(partition, None)
         self.watch.keep_only(lambda watched, _: watched != partition)
 
-    # --- the choice ------------------------------------------------------------------------------
+    # --- choosing the next batch -----------------------------------------------------------------
 
     def _choose(self, now_s: float) -> list[RawRecord]:
         for queue in self._queues.values():
             if skipped := queue.skipped & queue.records.keys():
                 return [queue.records[min(skipped)]]
+
         if now_s < self._next_try_s:
             return []
         untried = self._sizes.take(list(islice(self._untried(), self._settings.batch_size_max)))
         if untried and self.has_failed:
             return untried
+
         due_s, record = min(self._retries(), key=itemgetter(0), default=(inf, None))
         if record is not None and due_s <= now_s:
             return [record]
@@ -337,6 +353,7 @@ class SinkBacklog:
         queues = [queue for queue in self._queues.values() if queue.is_postponed]
         if not queues or now_s < self._postponed_due_s:
             return []
+
         self._postponed_retries += 1
         delay_ms = min(OUTAGE_BACKOFF.without_jitter_ms(self._postponed_retries), self._settings.delay_ms_max)
         self._postponed_due_s = now_s + delay_ms / 1000
@@ -346,7 +363,7 @@ class SinkBacklog:
         return [record for queue in queues for record in self._not_held(queue)]
 
     def _untried(self) -> Iterator[RawRecord]:
-        """Return the records that have not failed by themselves, and that no other record holds."""
+        """Return the records that haven't failed individually and aren't held back by another record."""
         queues = (queue for queue in self._queues.values() if not queue.is_postponed)
         return chain.from_iterable(map(self._not_held, queues))
 
@@ -361,7 +378,7 @@ class SinkBacklog:
                 yield record
 
     def _retries(self) -> Iterator[tuple[float, RawRecord]]:
-        """Yield the failed records that no earlier record holds, each with the time of its next attempt."""
+        """Yield the next attempt time and record for each failure that isn't behind an earlier record."""
         for queue in filter(attrgetter("failures"), self._queues.values()):
             unseen = set(queue.failures)
             earlier_keys = set()
@@ -389,12 +406,12 @@ class SinkBacklog:
         self.begin(failed, now_s)
         for partition, (first, *_) in _by_partition(failed):
             self.watch.fail(partition, first.offset, error)
-            self._queues[partition] = self._queues.pop(partition)  # the other partitions come first now
+            self._queues[partition] = self._queues.pop(partition)  # move this partition to the back
 
     def _check_invariants(self) -> None:
         for queue in self._queues.values():
-            assert queue.failures.keys() <= queue.begun, "the progress watch knows each failed record"
-            assert queue.skipped <= queue.begun, "only a record that has begun is skipped"
+            assert queue.failures.keys() <= queue.begun, "the progress watch must track every failed record"
+            assert queue.skipped <= queue.begun, "only a record that has begun can be skipped"
 
 
 def partition_of(record: RawRecord) -> TopicPartition:

@@ -1,4 +1,4 @@
-"""The format of source offsets in Kafka's topic: `["NAME",{"filename":"a.txt"}]` → `{"position":30}`."""
+"""Encodes source offsets for the offsets topic: `["NAME",{"filename":"a.txt"}]` → `{"position":30}`."""
 
 import json
 from collections.abc import Mapping
@@ -8,25 +8,25 @@ Position = Mapping[str, Any]
 
 
 class SourceOffset(NamedTuple):
-    """Where a connector continues in one source partition."""
+    """The position at which a connector resumes in one source partition."""
 
     partition: Position | None
     offset: Position | None
-    """None deletes the offset."""
+    """The offset, or None to delete it."""
 
 
 def encode_key(connector: str, partition: Position | None) -> bytes:
-    """Return the key of an offset. Equal partitions have equal keys, whatever the order of their fields."""
+    """Return the record key for a source partition. The key doesn't depend on field order."""
     return _json([connector, partition])
 
 
 def encode_offset(connector: str, offset: SourceOffset) -> tuple[bytes, bytes | None]:
-    """Return the key and the value of an offset's record."""
+    """Encode an offset as a record key and value."""
     return encode_key(connector, offset.partition), None if offset.offset is None else _json(offset.offset)
 
 
 def decode_offset(key: bytes, value: bytes | None) -> tuple[str, SourceOffset]:
-    """Return the connector and the offset in a record. Raises ValueError."""
+    """Decode a record into its connector name and offset. Raises ValueError."""
     match json.loads(key), json.loads(value or b"null"):
         case [str(connector), dict() | None as partition], dict() | None as offset:
             return connector, SourceOffset(partition, offset)
@@ -35,4 +35,4 @@ def decode_offset(key: bytes, value: bytes | None) -> tuple[str, SourceOffset]:
 
 def _json(value: object) -> bytes:
     text = json.dumps(value, separators=(",", ":"), sort_keys=True, ensure_ascii=False)
-    return text.encode(errors="backslashreplace")  # a file name that is not UTF-8 has half a surrogate pair
+    return text.encode(errors="backslashreplace")  # non-UTF-8 file names contain lone surrogates

@@ -1,4 +1,4 @@
-"""The statuses in Kafka's status topic (`KafkaStatusBackingStore`). A null value deletes one.
+"""Models the status topic (`KafkaStatusBackingStore`), in which a null value deletes a status.
 
 status-connector-NAME              {"state": "RUNNING", "trace": null, "worker_id": "host:8083", ...}
 status-task-NAME-0                 the same
@@ -13,9 +13,9 @@ from ottla.connect.core.entries import Entry, entry
 from ottla.connect.core.task_spec import TaskId
 
 Subject = str | TaskId
-"""The name of a connector, or a task."""
+"""The subject of a status: a connector name or a task id."""
 ACTIVITY: Final = "In progress: "
-"""Begins the last line of a trace, if that line reports progress and no problem."""
+"""The prefix for a trace's last line when that line reports progress rather than a problem."""
 
 
 class State(StrEnum):
@@ -30,14 +30,14 @@ class State(StrEnum):
 
 
 class ReportedStatus(NamedTuple):
-    """The state of a connector or a task, as its worker has reported it."""
+    """The state of a connector or task, as reported by its worker."""
 
     state: State
     worker_id: str
     trace: str | None = None
-    """Why the connector or task has failed, or in which step it is stuck."""
+    """Why the connector or task failed, or which step it is stuck in."""
     version: str | None = None
-    """The version of the plugin."""
+    """The plugin's version."""
 
 
 class StatusState:

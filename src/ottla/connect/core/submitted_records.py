@@ -1,4 +1,4 @@
-"""The offsets of a source, which advance only over an unbroken prefix of acknowledged records."""
+"""Tracks a source's offsets, which only advance over a contiguous run of acknowledged records."""
 
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Mapping
@@ -11,7 +11,7 @@ OnDurable = Callable[[], object]
 
 
 class Submitted(Struct, eq=False):
-    """A record of a source, or a change of an offset without a record."""
+    """A record that a source has submitted, or an offset change that has no record."""
 
     offset: Position | None
     has_offset: bool
@@ -21,13 +21,14 @@ class Submitted(Struct, eq=False):
     """
     on_durable: OnDurable | None
     is_acknowledged: bool
-    """Set when Kafka has the record or its dead letter, or when the record is dropped on purpose."""
+    """Set once Kafka has acknowledged the record or its dead letter, or the record is deliberately
+    dropped."""
 
 
 class _Partition:
-    """The pending records and the offsets of one source partition.
+    """The pending records and offsets for one source partition.
 
-    The four offsets are listed from the most advanced to the least advanced.
+    From the most advanced to the least, the four offsets are `last`, `advanced`, `taken` and `stored`.
     """
 
     __slots__ = ("advanced", "fields", "last", "records", "stored", "taken")
@@ -40,10 +41,10 @@ class _Partition:
 
 
 class SubmittedRecords:
-    """Tracks the records of one task from their submission until Kafka acknowledges them.
+    """Tracks a task's records from submission until Kafka acknowledges them.
 
-    Kafka acknowledges the records of different topic partitions in any order. If a source partition has the
-    records 1, 2 and 3, and only 1 and 3 are acknowledged, its offset is that of record 1.
+    Records for different topic partitions can be acknowledged in any order. If a source partition submitted
+    records 1, 2 and 3, and only 1 and 3 are acknowledged, its offset only advances to record 1.
     """
 
     def __init__(self, stored: Iterable[SourceOffset]) -> None:
@@ -55,18 +56,18 @@ class SubmittedRecords:
         self._waiting: dict[Hashable, _Partition] = {}
         """The source partitions that have pending records."""
         self._advanced: dict[Hashable, _Partition] = {}
-        """The partitions whose offsets have advanced since `take_offsets`."""
+        """The partitions whose offsets have advanced since the last call to `take_offsets`."""
         self._recent: _Partition | None = None
-        """A cache of the last record's partition, while that partition has pending records."""
+        """The last record's partition, cached for as long as it has pending records."""
         self.count = 0
-        """The number of pending records, which `advance` has not removed yet."""
+        """The number of records that `advance` has not removed yet."""
 
     def submit(self, fields: Position | None, record: Submitted) -> None:
-        """Add the next record of a source partition. Raises TypeError if `fields` has a list or a mapping."""
+        """Add a source partition's next record. Raises TypeError if `fields` contains a list or mapping."""
         partition = self._recent
         if partition is None or partition.fields != fields:
             partition = self._recent = self._wait_for(fields)
-        assert partition.records is not None, "it is waiting"
+        assert partition.records is not None, "a waiting partition has a record queue"
         partition.records.append(record)
         if record.has_offset:
             partition.last = record.offset
@@ -78,7 +79,8 @@ class SubmittedRecords:
         for key, partition in list(self._waiting.items()):
             records = partition.records
             last = None
-            assert records is not None, "it is waiting"
+            assert records is not None, "a waiting partition has a record queue"
+
             self.count -= len(records)
             while records and records[0].is_acknowledged:
                 record = records.popleft()
@@ -87,11 +89,13 @@ class SubmittedRecords:
                 if record.on_durable is not None:
                     callbacks.append(record.on_durable)
             self.count += len(records)
+
             if last is not None:
                 partition.advanced = last.offset
                 self._advanced[key] = partition
             if not records:
                 self._stop_waiting(key, partition)
+
         assert bool(self.count) == bool(self._waiting), "each pending record holds back a source partition"
         return callbacks
 
@@ -105,7 +109,7 @@ class SubmittedRecords:
         return {key: SourceOffset(partition.fields, partition.taken) for key, partition in advanced.items()}
 
     def mark_stored(self, offsets: Mapping[Hashable, SourceOffset]) -> None:
-        """Called when the offsets that `take_offsets` returned are stored durably."""
+        """Record that the offsets returned by `take_offsets` have been stored durably."""
         for key, (_, offset) in offsets.items():
             if key in self._partitions:
                 self._partitions[key].stored = offset
@@ -115,7 +119,7 @@ class SubmittedRecords:
         return None if partition is None or partition.stored is None else dict(partition.stored)
 
     def roll_back(self) -> None:
-        """Forget all records and offsets since `take_offsets`, because their transaction is aborted."""
+        """Discard all records and offsets since `take_offsets`, because their transaction was aborted."""
         changed = self._waiting | self._advanced
         self._advanced.clear()
         self.count = 0
@@ -124,14 +128,14 @@ class SubmittedRecords:
             self._stop_waiting(key, partition)
 
     def offset(self, fields: Position | None) -> Position | None:
-        """Return the offset of the last submitted record of a partition, or else the stored offset."""
+        """Return the offset of a partition's last submitted record, falling back to the stored offset."""
         partition = self._partitions.get(_key(fields))
         last = None if partition is None else partition.last
         return None if last is None else dict(last)
 
     def offsets(self) -> list[tuple[Position, Position]]:
-        """Return all partitions that have an offset, each with its `offset`."""
-        # Any thread may call this method.
+        """Return every partition that has an offset, paired with that offset."""
+        # Copy the partitions before iterating, because any thread may call this method.
         pairs = [(partition.fields, partition.last) for partition in list(self._partitions.values())]
         return [
             (dict(fields), dict(last)) for fields, last in pairs if fields is not None and last is not None

@@ -1,4 +1,4 @@
-"""The plugins of a worker: built-in classes, and outlines of other plugins from child processes."""
+"""A worker's plugin catalogue: the built-in classes, plus descriptors loaded by child processes."""
 
 import asyncio
 from collections.abc import Iterable, Iterator
@@ -12,8 +12,8 @@ from ottla.connect.config.plugins import Plugins, UnknownPlugin, built_in
 from ottla.connect.herder.changes import Changes, now_ms
 from ottla.connect.hosts.host import Host, Job
 
-_AGAIN_MS: Final = 60_000
-"""After this time, a plugin that was missing is searched again."""
+_SEARCH_AGAIN_MS: Final = 60_000
+"""How long to wait before searching again for a plugin that was missing."""
 
 
 class Catalog(Plugins):
@@ -30,7 +30,7 @@ class Catalog(Plugins):
         self._timeout_s = timeout_ms / 1000
         self._stand_ins: dict[tuple[type, str], type[Plugin]] = {}
         self._searches: dict[str, tuple[int, asyncio.Task[None]]] = {}
-        """The last search for each name, with the time of its start."""
+        """The start time and task of the latest search for each name."""
         self._searched: set[str] = set()
 
     def has(self, name: str) -> bool:
@@ -40,24 +40,24 @@ class Catalog(Plugins):
         return False
 
     def has_searched(self, names: Iterable[str]) -> bool:
-        """Return whether all these plugins were looked up.
+        """Return whether all of these plugins have been looked up.
 
-        Starts the missing lookups, which notify `changes` when they finish.
+        Any outstanding lookups are started in the background, and notify `changes` when they finish.
         """
         unknown = [name for name in names if not self.has(name)]
         for name in unknown:
             started_ms, search = self._searches.get(name, (0, None))
-            if search is None or (search.done() and now_ms() - started_ms > _AGAIN_MS):
+            if search is None or (search.done() and now_ms() - started_ms > _SEARCH_AGAIN_MS):
                 self._searches[name] = now_ms(), asyncio.create_task(self._search(name))
         return self._searched.issuperset(unknown)
 
     async def learn(self, name: str) -> None:
-        """Reload the outline of a plugin. Raises ConnectError if the plugin is missing or broken."""
+        """Reload a plugin's descriptor. Raises ConnectError if the plugin is missing or broken."""
         if not Plugins.is_built_in(name):
             await self._add(outline_named, name)
 
     async def learn_installed(self) -> None:
-        """Load the outlines of all installed plugins. Raises ConnectError."""
+        """Load the descriptors for all installed plugins. Raises ConnectError."""
         await self._add(outline_installed)
 
     async def close(self) -> None:
@@ -67,7 +67,7 @@ class Catalog(Plugins):
         await asyncio.gather(*searches, return_exceptions=True)
 
     async def _search(self, name: str) -> None:
-        with suppress(ConnectError):  # the status of the connector or its task has the reason
+        with suppress(ConnectError):  # the connector's or task's status will show the reason
             await self.learn(name)
         self._searched.add(name)
         self._changes.notify()
@@ -80,6 +80,7 @@ class Catalog(Plugins):
             raise ConnectError(
                 f"The import of a plugin has not ended within {self._timeout_s:g} s."
             ) from None
+
         with as_connect_error():
             for outline in outlines:
                 self._stand_ins[outline.base, outline.attributes["class_name"]] = outline.stand_in()

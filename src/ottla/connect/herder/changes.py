@@ -1,4 +1,4 @@
-"""Lets the loops of a worker wait for a condition on its state."""
+"""Lets a worker's background loops wait until its state satisfies a condition."""
 
 import asyncio
 from collections.abc import Callable
@@ -12,7 +12,7 @@ class Changes:
         self._event = asyncio.Event()
 
     def notify(self) -> None:
-        """Called after any change of the state."""
+        """Wake all waiters. Call this after every state change."""
         self._event.set()
         self._event.clear()
 
@@ -27,5 +27,5 @@ class Changes:
 
 
 def now_ms() -> int:
-    """Return the monotonic time of the event loop."""
+    """Return the event loop's monotonic time, in milliseconds."""
     return int(asyncio.get_running_loop().time() * 1000)

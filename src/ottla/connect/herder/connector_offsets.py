@@ -1,4 +1,4 @@
-"""Lets operators read and change the offsets of a connector (KIP-875)."""
+"""Lets operators read and change a connector's offsets (KIP-875)."""
 
 from collections.abc import Sequence
 from contextlib import suppress
@@ -31,8 +31,8 @@ _HAS_MEMBERS: Final = (
 class ConnectorOffsets:
     """Reads and changes the offsets of sources and sinks.
 
-    Sink offsets are represented like source offsets, with fields such as `kafka_topic`. All methods raise
-    ConnectError if the connector's code fails, and KafkaError.
+    Sink offsets are represented like source offsets, with fields such as `kafka_topic`. All methods can raise
+    KafkaError, or ConnectError if the connector's code fails.
     """
 
     def __init__(self, worker: WorkerState, sources: SourceOffsets) -> None:
@@ -46,6 +46,7 @@ class ConnectorOffsets:
                 return await self._sources.load(name, properties)
             async with Admin(**clients.settings) as admin:
                 committed = await admin.fetch_group_offsets(clients.group)
+
         return [
             SourceOffset(
                 {_PARTITION: partition.partition, _TOPIC: partition.topic},
@@ -55,28 +56,30 @@ class ConnectorOffsets:
         ]
 
     async def change(self, name: str, properties: Properties, offsets: Sequence[SourceOffset] | None) -> None:
-        """Set or delete these offsets.
+        """Set or delete the given offsets.
 
-        If `offsets` is None, delete all offsets. Raises BadRequest and Unavailable.
+        If `offsets` is None, delete all offsets. Raises BadRequest or Unavailable.
         """
         await self._wait_until_stopped(name)
         clients = await self._worker.host.call(jobs.find_clients, properties)
         if clients.group is not None:
             parsed = None if offsets is None else dict(map(_sink_offset, offsets))
-            return await _change_of_sink(clients.settings, clients.group, parsed)
+            return await _change_sink_offsets(clients.settings, clients.group, parsed)
+
         with as_connect_error():
             if offsets is None:
                 offsets = [
                     stored._replace(offset=None) for stored in await self._sources.load(name, properties)
                 ]
             await self._worker.host.call(jobs.check_offsets, properties, offsets)
+
         await self._worker.logs.configs.read_to_end()
-        await self._wait_until_stopped(name)  # it may have been resumed while its code ran
+        await self._wait_until_stopped(name)  # it may have been resumed in the meantime
         with as_connect_error():
             return await self._sources.store(name, properties, offsets)
 
     async def store_request(self, name: str, properties: Properties, request: SnapshotRequest) -> None:
-        """Store a request for the next start of a source's task. Raises BadRequest."""
+        """Store a request for a source task to apply when it next starts. Raises BadRequest."""
         if refusal := await self._worker.host.call(jobs.why_refused, properties, request):
             raise BadRequest(refusal)
         with as_connect_error():
@@ -100,13 +103,14 @@ class ConnectorOffsets:
             raise Unavailable(f"The tasks of connector {name} have not stopped yet. Try again.")
 
 
-async def _change_of_sink(
+async def _change_sink_offsets(
     settings: dict[str, Any], group: str, parsed: dict[TopicPartition, int | None] | None
 ) -> None:
     with as_connect_error():
         async with Admin(**settings) as admin:
             unknown = [partition for partition in parsed or () if not await _exists(admin, partition)]
             is_changed = not unknown and await _change_unless_in_use(admin, group, parsed)
+
     if unknown:
         raise BadRequest(f"The topic '{unknown[0].topic}' has no partition {unknown[0].partition}.")
     if not is_changed:
@@ -141,6 +145,7 @@ async def _change_in_group(admin: Admin, group: str, parsed: dict[TopicPartition
         with suppress(GroupNotFound):
             await admin.delete_group(group)
         return
+
     if numbers := {partition: offset for partition, offset in parsed.items() if offset is not None}:
         await admin.alter_group_offsets(group, numbers)
     if deleted := [partition for partition in parsed if partition not in numbers]:
@@ -148,8 +153,8 @@ async def _change_in_group(admin: Admin, group: str, parsed: dict[TopicPartition
             await admin.delete_group_offsets(group, deleted)
 
 
-def _sink_offset(given: SourceOffset) -> tuple[TopicPartition, int | None]:
-    partition, offset = given
+def _sink_offset(requested: SourceOffset) -> tuple[TopicPartition, int | None]:
+    partition, offset = requested
     if partition is None or not partition.keys() >= {_TOPIC, _PARTITION}:
         raise BadRequest(
             f"The partition for a sink connector offset must contain the keys '{_TOPIC}' and '{_PARTITION}'"
@@ -160,6 +165,7 @@ def _sink_offset(given: SourceOffset) -> tuple[TopicPartition, int | None]:
         raise BadRequest(
             f"The offset for a sink connector should either be null or contain the key '{_OFFSET}'"
         )
+
     index = _number(partition[_PARTITION], "partition", 2**31)
     number = None if offset is None else _number(offset[_OFFSET], "offset", 2**63)
     return TopicPartition(str(partition[_TOPIC]), index), number

@@ -1,4 +1,4 @@
-"""Errors for the requests of operators, with the messages of Kafka's REST interface."""
+"""Errors raised for operators' requests, with the same messages as Kafka's REST API."""
 
 
 class NotFound(Exception):
@@ -14,7 +14,7 @@ class BadRequest(Exception):
 
 
 class OtherWorker(Exception):
-    """Only the worker at `url` can handle the request: the leader, or the worker that has the task."""
+    """The request must go to the worker at `url`, which is either the leader or the task's owner."""
 
     def __init__(self, url: str) -> None:
         super().__init__(url)
@@ -22,4 +22,4 @@ class OtherWorker(Exception):
 
 
 class Unavailable(Exception):
-    """The request can succeed later, for example after a rebalance."""
+    """The request may succeed later, for example after a rebalance."""

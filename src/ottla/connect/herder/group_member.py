@@ -1,7 +1,7 @@
-"""A distributed worker as a member of a classic group, with the protocol type `connect`.
+"""Group membership for distributed workers, using the classic protocol with the type `connect`.
 
-Members send their `Share`, and the leader sends the whole `Plan` to each member, both as JSON. Java's workers
-have other protocols, so the coordinator keeps the two kinds of workers out of one group.
+Members send their `Share`, and the leader sends the whole `Plan` to each member, both as JSON. Java workers
+use different protocol names, so the coordinator won't let the two kinds of worker join the same group.
 """
 
 import asyncio
@@ -36,7 +36,7 @@ _log = logging.getLogger("ottla.connect")
 
 
 class GroupMember:
-    """Rejoins the group whenever a rebalance is due.
+    """Keeps a worker in its group, rejoining whenever a rebalance is due.
 
     Heartbeats use a separate connection, so they continue during a join.
     """
@@ -63,7 +63,7 @@ class GroupMember:
         """The earliest time at which the coordinator can remove this member."""
 
     async def run(self) -> None:
-        """Stay a member until cancelled. Raises ConnectError if the group refuses this worker."""
+        """Maintain membership until cancelled. Raises ConnectError if the group rejects this worker."""
         loops = [asyncio.create_task(work) for work in (self._join(), self._send_heartbeats(), self._watch())]
         try:
             (await asyncio.wait(loops, return_when=asyncio.FIRST_COMPLETED))[0].pop().result()
@@ -88,6 +88,7 @@ class GroupMember:
                     self._on_removed()
                 await asyncio.sleep(_RETRY_S)
                 continue
+
             while not (self._must_rejoin or self._rebalancing.is_due()):
                 deadline_ms = self._rebalancing.deadline_ms
                 timeout_s = None if deadline_ms is None else (deadline_ms + 1 - now_ms()) / 1000
@@ -103,9 +104,11 @@ class GroupMember:
             self._member_id = joined.member_id
             joined = await self._request(self._join_request(), "", timeout_ms)
         raise_error(joined.error_code, retriable=_REJOIN)
+
         self._member_id = joined.member_id
         self._generation = joined.generation_id
         self._must_rejoin = False
+
         is_leader = joined.leader == joined.member_id
         plan = b""
         if is_leader:
@@ -114,6 +117,7 @@ class GroupMember:
                 for member in joined.members
             ]
             plan = msgspec.json.encode(await self._rebalancing.make_plan(sorted(members, key=_by_url)))
+
         request = SyncGroupRequest(
             group_id=config.group_id,
             generation_id=joined.generation_id,
@@ -125,10 +129,12 @@ class GroupMember:
                 for member in joined.members
             ],
         )
+
         sent_ms = now_ms()
         synced = await self._request(request, "", timeout_ms)
         raise_error(synced.error_code, retriable=_REJOIN)
         self._extend_session(sent_ms)
+
         self._rebalancing.follow(
             msgspec.json.decode(synced.assignment, type=Plan),
             joined.member_id,
@@ -148,14 +154,16 @@ class GroupMember:
         )
 
     def _check_accepted(self, error: Exception) -> None:
-        """Raise ConnectError if the worker has never been a member, and its configuration is at fault."""
+        """Raise ConnectError if the group rejects a worker that has never joined, or else log a warning."""
         if not isinstance(error, ApiError):
             return
+
         text = f"The worker can't join the group {self._config.group_id}: {error}"
         if error.code is ErrorCode.INCONSISTENT_GROUP_PROTOCOL:
             text += (
                 " It has consumers, Java's workers, or workers with other topics. Choose another group.id."
             )
+
         if self._generation < 0:
             raise ConnectError(text) from None
         _log.warning("%s", text)
@@ -170,11 +178,13 @@ class GroupMember:
             request = HeartbeatRequest(
                 group_id=self._config.group_id, generation_id=generation, member_id=member_id
             )
+
             try:
                 code = (await self._request(request, "heartbeats", interval_ms)).error_code
             except (RetriableError, KafkaError):
                 await asyncio.sleep(_RETRY_S)
                 continue
+
             if code in (ErrorCode.NONE, ErrorCode.REBALANCE_IN_PROGRESS):
                 self._extend_session(sent_ms)
             if code and (member_id, generation) == (self._member_id, self._generation):
@@ -185,7 +195,7 @@ class GroupMember:
             await asyncio.sleep(interval_ms / 1000)
 
     async def _watch(self) -> None:
-        """Stop the tasks when the session may have ended, because other workers then start them."""
+        """Stop the tasks once the session may have expired, because other workers will take them over."""
         while True:
             while not await self._worker.changes.until(lambda: self._worker.plan is not None, _PATIENCE_S):
                 _log.warning(
@@ -193,6 +203,7 @@ class GroupMember:
                     "least offsets.topic.replication.factor of them.",
                     self._config.group_id,
                 )
+
             await asyncio.sleep((self._session_ends_ms + 1 - now_ms()) / 1000)
             if self._worker.plan is not None and self._session_ends_ms <= now_ms():
                 _log.warning(
@@ -210,7 +221,7 @@ class GroupMember:
         self._rebalancing.give_up()
 
     async def _request(self, request: Message, connection_name: str, timeout_ms: int) -> Any:
-        """Return the coordinator's response. Raises RetriableError and KafkaError."""
+        """Send a request to the coordinator and return the response. Raises RetriableError or KafkaError."""
         try:
             async with asyncio.timeout(timeout_ms / 1000):  # the timeout includes finding the coordinator
                 response = await self._cluster.request(

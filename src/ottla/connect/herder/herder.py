@@ -1,8 +1,8 @@
-"""The herder: starts and stops the parts of a worker, and takes the requests of operators.
+"""The herder, which starts and stops a worker's components and handles operators' requests.
 
-A request only appends to the configuration log. The other parts reconcile the actual state with that log:
-`leader.py` for the configurations of tasks, `rebalancing.py` for their assignment, `supervisor.py` for their
-processes, and `status_writer.py` for their statuses.
+Requests only append to the configuration log. The other components reconcile the actual state with that log:
+`leader.py` handles task configurations, `rebalancing.py` task assignment, `supervisor.py` task processes, and
+`status_writer.py` statuses.
 """
 
 import asyncio
@@ -44,29 +44,30 @@ from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.uuid import is_restored
 
 _REBALANCE_S: Final = 15
-"""How long a request waits for the worker to become a member."""
-_FAREWELL_S: Final = 5
-_BROKERS_MS = 60_000
+"""How long a request waits for the worker to join its group."""
+_LEAVE_TIMEOUT_S: Final = 5
+_CONNECT_TIMEOUT_MS = 60_000
 _RETRY_S = 1
 _CLUSTER_CHECK_S: Final = 5
 _log = logging.getLogger("ottla.connect")
 
 
 class Herder:
-    """One worker. Its requests raise the errors of `errors.py`, and KafkaError during a broker outage.
+    """Coordinates one worker, and handles the requests from its REST API.
 
-    `state` has the connectors and statuses as far as this worker has read them. `refresh` reads the rest.
+    Requests raise the exceptions in `errors.py`, or KafkaError during a broker outage. `state` reflects the
+    connectors and statuses that this worker has read so far; call `refresh` to catch up.
     """
 
     def __init__(self, config: WorkerConfig, host: Host) -> None:
-        """Create a herder that is not running yet. Raises ConfigException."""
+        """Create a herder without starting it. Raises ConfigException."""
         self.state = state = WorkerState(config=config, host=host, logs=logs_of(config))
         self.loggers = Loggers(host)
         self.cluster_id: str | None = None
         self.is_started = False
         """Whether the worker has finished its initial read of the logs."""
         self.failure: asyncio.Future[Exception] = asyncio.get_running_loop().create_future()
-        """Completed with the fatal error after which the worker must exit."""
+        """Resolves to the fatal error that forces the worker to exit."""
         self._background = Background(self._on_error)
         self._writing = asyncio.Lock()
         self._sources = SourceOffsets(state)
@@ -76,20 +77,22 @@ class Herder:
 
     @asynccontextmanager
     async def running(self, url: str) -> AsyncIterator[None]:
-        """Read the logs, join the group and run tasks. At the end, stop the tasks and leave.
+        """Read the logs, join the group and run tasks. On exit, stop the tasks and leave the group.
 
-        `url` is the address of the REST interface for other workers. Raises ConnectError and KafkaError.
+        `url` is the REST API address that is advertised to other workers. Raises ConnectError or KafkaError.
         """
         state = self.state
         state.url = url
         async with AsyncExitStack() as stack:
             admin = await self._connect(stack)
             self.cluster_id = cluster_of(admin).view.cluster_id
+
             await stack.enter_async_context(self._sources.reading())
             if isinstance(state.logs.offsets, FileLog):
                 state.logs.offsets.bind_to_cluster(self.cluster_id or "")
             await stack.enter_async_context(state.logs.statuses.reading(self._apply_status))
             await stack.enter_async_context(state.logs.configs.reading(self._apply_config))
+
             stack.push_async_callback(state.plugins.close)
             stack.push_async_callback(self._background.stop)
             await stack.enter_async_context(self._member(admin))
@@ -97,8 +100,8 @@ class Herder:
             yield
 
     async def _connect(self, stack: AsyncExitStack) -> Admin:
-        """Connect to the cluster, with retries, because the brokers may still be starting."""
-        deadline_ms = now_ms() + _BROKERS_MS
+        """Connect to the cluster, retrying in case the brokers are still starting."""
+        deadline_ms = now_ms() + _CONNECT_TIMEOUT_MS
         while True:
             try:
                 return await stack.enter_async_context(Admin(**self.state.config.client))
@@ -117,11 +120,13 @@ class Herder:
         group: GroupMember | StandaloneGroup = StandaloneGroup(state, rebalancing)
         if isinstance(config, DistributedConfig):
             group = GroupMember(config, cluster_of(admin), state, rebalancing)
+
         writer = StatusWriter(state, self.supervisor, self._leader)
         membership = self._background.start(group.run())
         for reconciler in (self.supervisor, self._leader, writer, self._sources):
             self._background.start(reconciler.run())
         self._background.start(_fail_after_restore(admin))
+
         try:
             yield
         finally:
@@ -131,12 +136,13 @@ class Herder:
             state.is_shutting_down = True
             rebalancing.give_up()
             await state.changes.until(lambda: not self.supervisor.tasks)
-            with suppress(TimeoutError, KafkaError):  # the group then waits for the session to end
-                async with asyncio.timeout(_FAREWELL_S):
+
+            with suppress(TimeoutError, KafkaError):  # on failure, the session just expires
+                async with asyncio.timeout(_LEAVE_TIMEOUT_S):
                     await writer.write_stopped(tasks, connectors)
                     await group.leave()
 
-    # --- requests that any worker takes ----------------------------------------------------------
+    # --- requests that any worker can handle -----------------------------------------------------
 
     async def refresh(self) -> None:
         """Catch up with all configuration changes that any worker has acknowledged so far."""
@@ -148,7 +154,7 @@ class Herder:
         return self.state.configs.connectors[name].properties
 
     async def set_target(self, name: str, target: TargetState) -> None:
-        """Pause, stop or resume a connector. Its tasks change their state asynchronously."""
+        """Pause, stop or resume a connector. Its tasks change state asynchronously."""
         async with self._writing:
             await self.refresh()
             if name not in self.state.configs.connectors:
@@ -158,14 +164,15 @@ class Herder:
     async def restart(self, request: Restart) -> list[Subject]:
         """Restart a connector, and its tasks if requested.
 
-        Return the connector and tasks that will restart.
+        Returns the connector and tasks that will be restarted.
         """
         await self.refresh()
         if request.connector not in self.state.configs.connectors:
             raise NotFound(f"Unknown connector: {request.connector}")
+
         statuses = self.state.statuses.statuses
         restarting = [
-            subject for subject in self._subjects(request) if _restarts(request, statuses.get(subject))
+            subject for subject in self._subjects(request) if _should_restart(request, statuses.get(subject))
         ]
         await self.state.logs.configs.append([config_state.request_entry(request)])
         return restarting
@@ -175,7 +182,7 @@ class Herder:
         return await self._offsets.read(name, self.properties_of(name))
 
     async def request_snapshot(self, name: str, request: SnapshotRequest) -> None:
-        """Pass a request to the task of a source, by a restart. Also raises ConnectError."""
+        """Store a snapshot request, and restart the source's task to apply it. Also raises ConnectError."""
         await self.refresh()
         await self._offsets.store_request(name, self.properties_of(name), request)
         await self.restart(Restart(name, include_tasks=True))
@@ -210,19 +217,20 @@ class Herder:
     async def put_connector(
         self, name: str, properties: Properties, *, may_replace: bool, target: TargetState | None = None
     ) -> bool:
-        """Store a valid configuration. Return whether the connector is new."""
+        """Store an already validated configuration, and return whether the connector is new."""
         async with self._leading():
             is_new = name not in self.state.configs.connectors
             if not (is_new or may_replace):
                 raise AlreadyExists(f"Connector {name} already exists")
             if is_new and target is None and self.state.configs.target(name) is not TargetState.STARTED:
                 target = TargetState.STARTED  # overwrite the target state left by a failed creation
-            # Write the target state before the configuration, so that a connector that is created as paused
+
+            # Write the target state before the configuration, so that a connector created in the paused state
             # never runs.
             entries = [config_state.target_entry(name, target)] if target is not None else []
             if is_new or self.properties_of(name) != properties:
                 entries.append(config_state.connector_entry(name, properties))
-            else:  # as in Kafka, its tasks keep running
+            else:  # as in Kafka, restart the connector but leave its tasks running
                 entries.append(config_state.request_entry(Restart(name)))
             await self.state.logs.configs.append(entries)
             return is_new
@@ -234,7 +242,7 @@ class Herder:
             await self.state.logs.configs.append(config_state.removal_entries(name))
 
     async def change_offsets(self, name: str, offsets: Sequence[SourceOffset] | None) -> None:
-        """Set offsets of a stopped connector.
+        """Set a stopped connector's offsets.
 
         If `offsets` is None, delete all offsets. Also raises ConnectError.
         """
@@ -248,6 +256,7 @@ class Herder:
             raise NotFound(f"Unknown connector: {task.connector}")
         if task not in self.state.configs.task_ids(task.connector):
             raise NotFound(f"Unknown task: {task}")
+
         owner = (await self._plan()).owner_of(task)
         if task in self.state.assigned and task in self.supervisor.tasks:
             self.supervisor.tasks[task].restart()
@@ -288,7 +297,7 @@ class Herder:
             tasks = self.supervisor.tasks
             connectors = self._leader.connectors
             here = tasks.get(subject) if isinstance(subject, TaskId) else connectors.get(subject)
-            if here is not None and _restarts(request, here.status):
+            if here is not None and _should_restart(request, here.status):
                 here.restart()
 
     def _subjects(self, request: Restart) -> list[Subject]:
@@ -302,7 +311,7 @@ class Herder:
 
 
 async def _fail_after_restore(admin: Admin) -> None:
-    """Raise ClusterRestored after a restore, because the worker's offsets and connectors may be newer."""
+    """Raise ClusterRestored after a restore, since the worker's state may be newer than the cluster's."""
     while True:
         await asyncio.sleep(_CLUSTER_CHECK_S)
         try:
@@ -310,8 +319,8 @@ async def _fail_after_restore(admin: Admin) -> None:
         except ClusterRestored:
             raise
         except KafkaError:
-            continue  # the logs and the tasks report outages
+            continue  # outages are already reported by the logs and the tasks
 
 
-def _restarts(request: Restart, status: ReportedStatus | None) -> bool:
+def _should_restart(request: Restart, status: ReportedStatus | None) -> bool:
     return not request.only_failed or (status is not None and status.state is State.FAILED)

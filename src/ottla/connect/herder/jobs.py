@@ -1,4 +1,4 @@
-"""Jobs: calls of a connector's code outside of its tasks. A host runs each job in its own process."""
+"""Jobs, which run a connector's code outside its tasks. The host gives each job its own process."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import closing
@@ -17,15 +17,15 @@ from ottla.connect.tasks.secrets import VARIABLE, with_variables
 
 
 class Split(NamedTuple):
-    """The tasks that a connector wants."""
+    """The task configurations that a connector's `split` asked for."""
 
     tasks: tuple[dict[str, str], ...]
     again_ms: int | None
-    """The interval after which `split` is called again."""
+    """How long to wait before calling `split` again."""
     digest: bytes = b""
     """A hash of the connector's properties, with variables resolved."""
     reloads: bool = False
-    """Whether the connector has variables, and wants a restart of its tasks when their values change."""
+    """Whether the connector uses variables, and its tasks should restart when their values change."""
 
 
 class Clients(NamedTuple):
@@ -39,16 +39,18 @@ class Clients(NamedTuple):
 
 
 async def split(worker: WorkerConfig, properties: Mapping[str, str]) -> Split:
-    """Return the configurations of a connector's tasks."""
+    """Generate a connector's task configurations."""
     resolved = worker.resolve(properties)
     connector, config, _ = configure_connector(properties, worker)
     with closing(Caller()) as caller:
         parts = list(await caller.call(connector.split, min(config.tasks_max, worker.connector_tasks_max)))
+
     if len(parts) > config.tasks_max and config.tasks_max_enforce:
         raise ConnectError(
             f"The connector {config.name} has generated {len(parts)} tasks, which is greater than "
             f"{config.tasks_max}, the maximum number of tasks it is configured to create."
         )
+
     common = {**properties, "task.class": f"{connector.class_name.removesuffix('Connector')}Task"}
     texts = ({str(key): str(value) for key, value in part.items()} for part in parts)
     tasks = tuple(common | part for part in with_variables(texts, properties, worker))
@@ -59,7 +61,7 @@ async def split(worker: WorkerConfig, properties: Mapping[str, str]) -> Split:
 async def has_new_values(worker: WorkerConfig, properties: Mapping[str, str], digest: bytes) -> bool:
     """Return whether the variables have changed since the `Split` with this digest.
 
-    A variable without a value is no change, because its file may be half written.
+    A missing value doesn't count as a change, because the variable's file may be only half written.
     """
     resolved = worker.resolve(properties)
     return _digest(resolved) != digest and not any(map(VARIABLE.search, resolved.values()))
@@ -80,16 +82,16 @@ async def find_clients(worker: WorkerConfig, properties: Mapping[str, str]) -> C
 async def check_offsets(
     worker: WorkerConfig, properties: Mapping[str, str], offsets: Sequence[SourceOffset]
 ) -> None:
-    """Raise ConnectError if a source can't continue at these offsets."""
+    """Raise ConnectError if a source can't resume from these offsets."""
     connector = configure_connector(properties, worker).connector
-    assert isinstance(connector, Source), "the offsets of sinks are numbers"
+    assert isinstance(connector, Source), "only source offsets are checked"
     for partition, offset in offsets:
         if offset is not None:
             connector.check_offset(partition, offset)
 
 
 async def why_refused(worker: WorkerConfig, properties: Mapping[str, str], request: SnapshotRequest) -> str:
-    """Return why a connector can't fulfil a request, or an empty string."""
+    """Return the reason that a connector can't fulfil a request, or an empty string if it can."""
     connector = configure_connector(properties, worker).connector
     if not isinstance(connector, SnapshotSource):
         return "Only change data capture has snapshots and their warnings."

@@ -1,4 +1,4 @@
-"""The work of the group's leader: it writes the configurations of tasks, and fences earlier tasks."""
+"""The group leader's duties: writing task configurations, and fencing earlier tasks."""
 
 import asyncio
 import logging
@@ -26,7 +26,7 @@ _log = logging.getLogger("ottla.connect")
 
 
 class ConnectorReconciler:
-    """Keeps the tasks of one connector in step with its configuration."""
+    """Keeps one connector's tasks in sync with its configuration."""
 
     def __init__(self, name: str, worker: WorkerState) -> None:
         self._name = name
@@ -34,9 +34,9 @@ class ConnectorReconciler:
         self.status: ReportedStatus | None = None
         self._restarts = 0
         self._tasks_revision: int | None = None
-        """The revision of the tasks that this leader has checked or written."""
+        """The revision of the task set that this leader last checked or wrote."""
         self._digest = b""
-        """The digest of the `Split` with which the tasks were started."""
+        """The digest of the `Split` that the running tasks were started with."""
         self._reloads = False
 
     def restart(self) -> None:
@@ -68,10 +68,11 @@ class ConnectorReconciler:
             finally:
                 work.cancel()
                 await asyncio.wait([work])
+
             await self._wait(inputs, pause_s)
 
     async def _wait(self, inputs: object, pause_s: float | None) -> None:
-        """Wait until the pause is over, or until the connector, its tasks or its variables have changed."""
+        """Wait until the delay expires, or until the connector, its tasks or its variables change."""
 
         def is_outdated() -> bool:
             return self._inputs() != inputs or self._stored_revision() != self._tasks_revision
@@ -104,16 +105,18 @@ class ConnectorReconciler:
         return None if stored is None else stored.revision
 
     async def _update(self) -> float | None:
-        """Store the connector's task configurations. Return the seconds until the next update."""
+        """Store the connector's task configurations, and return the seconds until the next update."""
         configs = self._worker.configs
         name = self._name
         (properties, revision) = configs.connectors[name]
         target = configs.target(name)
+
         split = await self._split(properties) if target is TargetState.STARTED else jobs.Split((), None)
         if target is not TargetState.STARTED:
             await self._worker.changes.until(lambda: self._worker.has_searched([name]))
         elif self._worker.connector_class(name) is None:
             await self._worker.plugins.learn(self._worker.class_name(name))
+
         self._reloads = split.reloads
         self._digest = self._digest or split.digest
         is_restarting = self.status is not None and self.status.state is State.RESTARTING
@@ -126,8 +129,9 @@ class ConnectorReconciler:
             await self._worker.logs.configs.append(tasks)
             await self._worker.logs.configs.append([commit])
             if (stored := configs.task_sets.get(name)) is None or stored.tasks != split.tasks:
-                return 0  # a former leader has written too
+                return 0  # a former leader's writes interfered, so retry immediately
             self._digest = split.digest
+
         self._tasks_revision = self._stored_revision()
         if self._worker.needs_fencing(name):
             await self._fence(properties)
@@ -142,12 +146,13 @@ class ConnectorReconciler:
             raise ConnectError(f"The connector has not made its tasks within {timeout_s:g} s.") from None
 
     async def _fence(self, properties: Properties) -> None:
-        """Abort the transactions of earlier tasks, and let the current ones start (KIP-618)."""
+        """Abort earlier tasks' transactions, then allow the current tasks to start (KIP-618)."""
         worker = self._worker
         name = self._name
-        assert isinstance(worker.config, DistributedConfig), "only these support exactly-once sources"
+        assert isinstance(worker.config, DistributedConfig), "exactly-once needs a distributed worker"
         tasks = worker.configs.task_sets[name]
         earlier = worker.configs.fencings.get(name, Fencing())
+
         if earlier.task_count:
             clients = await worker.host.call(jobs.find_clients, properties)
             async with Admin(**clients.settings) as admin:

@@ -1,4 +1,4 @@
-"""The levels of the loggers of a worker and its tasks (KIP-495, KIP-976)."""
+"""Manages log levels for a worker and its tasks (KIP-495, KIP-976)."""
 
 import logging
 from typing import Final, NamedTuple
@@ -20,15 +20,15 @@ LEVELS: Final = {
 
 
 class Level(NamedTuple):
-    """The level of a logger, with Log4j's name."""
+    """A logger's level, under its Log4j name."""
 
     level: str
     last_modified: int | None
-    """When an operator last changed the level, in milliseconds since 1970. None if it was never changed."""
+    """When an operator last changed the level, in epoch milliseconds, or None if it has never changed."""
 
 
 class Loggers:
-    """The loggers whose levels were set explicitly. All other loggers inherit the level of their parent."""
+    """Tracks the loggers whose levels were set explicitly. All others inherit their parent's level."""
 
     def __init__(self, host: Host) -> None:
         self._host = host

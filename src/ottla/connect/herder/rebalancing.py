@@ -1,4 +1,4 @@
-"""A worker's part in a rebalance, whether its group has other workers or not."""
+"""A worker's role in a rebalance, in both standalone and distributed mode."""
 
 import logging
 from collections.abc import Sequence
@@ -14,7 +14,7 @@ _log = logging.getLogger("ottla.connect")
 
 
 class Rebalancing:
-    """Reports the tasks that this worker holds, makes the plan if it is the leader, and follows the plan."""
+    """Reports this worker's tasks, computes the plan when it is the leader, and applies the plan."""
 
     def __init__(self, worker: WorkerState, supervisor: Supervisor, delay_ms: int) -> None:
         self._worker = worker
@@ -22,11 +22,11 @@ class Rebalancing:
         self._assignor = Assignor(worker.url, delay_ms)
         self._reported: tuple[TaskId, ...] = ()
         self._known_tasks: list[TaskId] = []
-        """All tasks at the time of the last rebalance."""
+        """The tasks that existed at the last rebalance."""
         self._previous: Plan | None = None
 
     def report(self, member_id: str) -> Share:
-        """Return this worker with the tasks that it runs, may start, or has not stopped yet."""
+        """Return this worker's share: the tasks that it is running, may start, or has yet to stop."""
         self._reported = tuple(sorted({*self._worker.assigned, *self._supervisor.tasks}))
         self._known_tasks = self._worker.configs.task_ids()
         return Share(member_id, self._worker.url, self._reported)
@@ -76,7 +76,7 @@ class Rebalancing:
 
     @property
     def deadline_ms(self) -> int | None:
-        """When the tasks of a crashed worker are due for reassignment."""
+        """When a crashed worker's tasks are due to be reassigned."""
         return self._assignor.deadline_ms if self._worker.is_leader else None
 
     def _has_stopped(self, task: TaskId) -> bool:
@@ -85,7 +85,7 @@ class Rebalancing:
 
 
 class StandaloneGroup:
-    """The group of a standalone worker."""
+    """Stands in for the group in standalone mode, where the only worker is always the leader."""
 
     def __init__(self, worker: WorkerState, rebalancing: Rebalancing) -> None:
         self._worker = worker

@@ -1,4 +1,4 @@
-"""The job that confirms the offsets of a sink. The leader epochs reveal where the restored records end."""
+"""A job that confirms a sink's offsets, using leader epochs to find where the restored records end."""
 
 from collections.abc import Mapping
 from contextlib import closing
@@ -27,7 +27,7 @@ from ottla.protocol.wire.messages.offset_for_leader_epoch_response import Offset
 
 
 async def confirm_offsets(worker: WorkerConfig, properties: Mapping[str, str]) -> list[ConfirmedOffset]:
-    """Return the offsets that needed a confirmation. Raises ConnectError and KafkaError."""
+    """Confirm a sink's offsets, and return those that needed it. Raises ConnectError or KafkaError."""
     configured = configure_connector(properties, worker)
     sink, config, _ = configured
     if not isinstance(sink, Sink) or type(sink).stored_offsets is Sink.stored_offsets:
@@ -41,10 +41,12 @@ async def confirm_offsets(worker: WorkerConfig, properties: Mapping[str, str]) -
             partition: await _restored_ends(cluster, partition)
             for partition in await _partitions(cluster, config)
         }
+
         confirmation = Confirmation(
             connector=config.name, cluster_id=cluster.view.cluster_id or "", allows=worker.allows, ends=ends
         )
-    sink.task = cast("SinkTask", confirmation)  # the sink gets no records
+
+    sink.task = cast("SinkTask", confirmation)  # a stand-in is enough, as no records are written
     with closing(Caller()) as caller:
         await caller.call(sink.confirm_offsets, confirmation)
     return sorted(confirmation.confirmed.values())
@@ -58,11 +60,12 @@ async def _partitions(cluster: Cluster, config: SinkConfig) -> list[TopicPartiti
 
 
 async def _restored_ends(cluster: Cluster, partition: TopicPartition) -> list[int]:
-    """Return the end of each restore. A partition that was created after the last one has the end 0."""
+    """Return the partition's end offset after each restore, or `[0]` if it was created since then."""
     leader = cluster.view.leader(partition)
     current = cluster.view.leader_epoch(partition)
     if leader == NO_LEADER:
         raise ConnectError(f"{partition} has no leader. Start all brokers, and try again.")
+
     ends = []
     for epoch in range(EPOCHS_PER_RESTORE - 1, current, EPOCHS_PER_RESTORE):
         asked = OffsetForLeaderPartition(
@@ -75,7 +78,7 @@ async def _restored_ends(cluster: Cluster, partition: TopicPartition) -> list[in
 
 
 def _end_offset(response: OffsetForLeaderEpochResponse) -> int:
-    found = response.topics[0].partitions[0]
-    raise_error(found.error_code)
-    assert found.end_offset >= 0, "a leader knows where its own epoch starts"
-    return found.end_offset
+    result = response.topics[0].partitions[0]
+    raise_error(result.error_code)
+    assert result.end_offset >= 0, "a leader knows where its own epoch starts"
+    return result.end_offset

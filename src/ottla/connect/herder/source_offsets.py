@@ -1,4 +1,4 @@
-"""The offsets of sources: in the workers' log, and in a topic of the connector if it has one (KIP-618)."""
+"""Stores source offsets in the workers' shared log, and in a connector's own topic if any (KIP-618)."""
 
 import asyncio
 from collections.abc import AsyncIterator, Sequence
@@ -28,17 +28,17 @@ class _OwnTopic:
         self.stack = AsyncExitStack()
         self.store: OffsetStore | None = None
         self.settings: Properties | None = None
-        """The settings with which `store` was opened."""
+        """The settings that `store` was opened with."""
 
     async def close(self) -> None:
-        """Close the store. The caller holds the lock."""
+        """Close the store. The caller must hold the lock."""
         self.settings = None
         self.store = None
         await self.stack.aclose()
 
 
 class SourceOffsets:
-    """Reads and writes the offsets of all sources. Offsets in a connector's own topic have priority."""
+    """Reads and writes every source's offsets. Offsets in a connector's own topic take precedence."""
 
     def __init__(self, worker: WorkerState) -> None:
         self._worker = worker
@@ -52,14 +52,14 @@ class SourceOffsets:
             yield
 
     async def run(self) -> None:
-        """Close the own topics of connectors when these are deleted."""
+        """Close each connector's own offset store when the connector is deleted."""
         while True:
-            await self._worker.changes.until(self._of_deleted)
-            for own in self._of_deleted():
+            await self._worker.changes.until(self._orphaned_topics)
+            for own in self._orphaned_topics():
                 async with own.lock:
                     await own.close()
 
-    def _of_deleted(self) -> list[_OwnTopic]:
+    def _orphaned_topics(self) -> list[_OwnTopic]:
         existing = self._worker.configs.connectors
         return [own for name, own in self._own.items() if own.store is not None and name not in existing]
 
@@ -83,14 +83,16 @@ class SourceOffsets:
 
     @asynccontextmanager
     async def _own_store(self, name: str, properties: Properties) -> AsyncIterator[OffsetStore | None]:
-        """Provide the connector's own offset store. Reopens it after an error or a change of its settings."""
+        """Provide the connector's own offset store, reopening it after an error or a settings change."""
         config = self._worker.config
         if _KEY not in properties or not isinstance(config, DistributedConfig):
             yield None
             return
+
         if (own := self._own.get(name)) is None:
             own = self._own[name] = _OwnTopic()
             self._stack.push_async_exit(own.stack)
+
         async with own.lock:
             settings = {key: text for key, text in properties.items() if key.startswith((_KEY, "admin."))}
             if own.settings != settings:
@@ -101,6 +103,7 @@ class SourceOffsets:
                     own.store = OffsetStore(TopicLog(topic, clients.settings))
                     await own.stack.enter_async_context(own.store.reading())
                 own.settings = settings
+
             try:
                 yield own.store
             except KafkaError:
@@ -109,7 +112,7 @@ class SourceOffsets:
 
 
 class TaskOffsets:
-    """The `OffsetStorage` of one run of a task."""
+    """Implements `OffsetStorage` for a single run of a task."""
 
     def __init__(self, offsets: SourceOffsets, worker: WorkerState, spec: TaskSpec) -> None:
         self._offsets = offsets

@@ -25,22 +25,22 @@ from ottla.connect.herder.worker_state import WorkerState
 from ottla.protocol.errors import KafkaError
 
 _PAUSE_S = 0.02
-"""The pause between writes. Limits the traffic while two workers briefly disagree."""
+"""The delay between writes, which limits the traffic while two workers briefly disagree."""
 _RETRY_S = 1.0
 _REPEATS_MAX = 50
-"""After this many rewrites of one status, assume that another group writes to the same topic."""
+"""After rewriting one status this many times, assume that another group is writing to the same topic."""
 _log = logging.getLogger("ottla.connect")
 
 
 class StatusWriter:
-    """Writes a status only if the stored status differs, so no queue grows during a broker outage."""
+    """Writes only the statuses that differ from the stored ones, so nothing queues up in an outage."""
 
     def __init__(self, worker: WorkerState, supervisor: Supervisor, leader: Leader) -> None:
         self._worker = worker
         self._supervisor = supervisor
         self._leader = leader
         self._repeats: dict[bytes, tuple[bytes, int]] = {}
-        """The last value that this worker has written for a key, and how often."""
+        """The last value that this worker wrote for each key, and how many times in a row."""
 
     async def run(self) -> None:
         while True:
@@ -64,8 +64,10 @@ class StatusWriter:
     async def _write(self) -> None:
         entries = self._entries()
         await self._worker.logs.statuses.append(entries)
+
         for task, supervised in self._supervisor.tasks.items():
             supervised.new_topics -= self._worker.statuses.topics.get(task.connector, set())
+
         if (repeats := max(map(self._count, entries), default=0)) >= _REPEATS_MAX:
             if repeats % _REPEATS_MAX == 0:
                 _log.error(
@@ -89,14 +91,17 @@ class StatusWriter:
         running = {
             task: status for task, status in own.items() if status and task in self._known(task.connector)
         }
-        wanted = self._of_leader() if worker.is_leader else {}
+
+        wanted = self._leader_statuses() if worker.is_leader else {}
         wanted.update(
             (task, supervised.status) for task, supervised in running.items() if supervised.status is not None
         )
         entries = [self._entry(*item) for item in wanted.items() if stored.statuses.get(item[0]) != item[1]]
+
         for task, supervised in running.items():
             new = supervised.new_topics - stored.topics.get(task.connector, set())
             entries += [topic_entry(topic, task, wall_ms()) for topic in sorted(new)]
+
         for name in (
             sorted(stored.topics.keys() - worker.configs.connectors.keys()) if worker.is_leader else ()
         ):
@@ -106,18 +111,20 @@ class StatusWriter:
     def _known(self, connector: str) -> list[TaskId]:
         return self._worker.configs.task_ids(connector)
 
-    def _of_leader(self) -> dict[Subject, ReportedStatus | None]:
+    def _leader_statuses(self) -> dict[Subject, ReportedStatus | None]:
         configs = self._worker.configs
         plan = self._worker.plan
         assert plan is not None, "a leader is a member"
         existing = {*configs.connectors, *configs.task_ids()}
         held = {*plan.stopping, *(task for share in plan.shares for task in share.tasks)}
+
         wanted: dict[Subject, ReportedStatus | None] = {}
         for subject, status in self._worker.statuses.statuses.items():
             if subject not in existing:
                 wanted[subject] = None
             elif isinstance(subject, TaskId) and subject not in held:
                 wanted[subject] = _unassigned(status)
+
         led = self._leader.connectors.items()
         wanted.update(
             (name, connector.status) for name, connector in led if connector.status and name in existing

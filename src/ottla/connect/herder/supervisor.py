@@ -1,4 +1,4 @@
-"""Runs the tasks that are assigned to this worker, and starts failed ones again."""
+"""Runs the tasks assigned to this worker, and restarts any that fail."""
 
 import asyncio
 import logging
@@ -25,7 +25,7 @@ _log = logging.getLogger("ottla.connect")
 
 
 class SupervisedTask:
-    """One task on this worker, across all its restarts."""
+    """Runs one task on this worker, and keeps track of it across restarts."""
 
     def __init__(
         self, task: TaskId, worker: WorkerState, offsets: Callable[[TaskSpec], OffsetStorage]
@@ -37,7 +37,7 @@ class SupervisedTask:
         """The task's latest status, or None if there is nothing to report yet."""
         self.progress = TaskProgress()
         self.new_topics: set[str] = set()
-        """Topics that the task has used, and that are not stored yet."""
+        """Topics that the task has used but that aren't recorded in the status log yet."""
         self.last_failure: str | None = None
         self.traffic: Mapping[str, Traffic] = {}
         self.is_running = False
@@ -49,7 +49,7 @@ class SupervisedTask:
 
     @property
     def is_failing(self) -> bool:
-        """Whether the task has failed, and has not run for long since its automatic restart."""
+        """Whether the task has failed, and hasn't stayed up for long since it was automatically restarted."""
         return self._has_failed and not (self.is_running and self._has_run_long)
 
     @property
@@ -58,15 +58,17 @@ class SupervisedTask:
 
     @property
     def stall(self) -> str | None:
-        """Where the task has made no progress for `task.stuck.timeout.ms`, or None."""
+        """A description of the stall if there was no progress for `task.stuck.timeout.ms`, or else None."""
         if not self.is_running:
             return None
+
         timeout_ms = self._worker.config.task_stuck_timeout_ms
         stuck = f"The task is stuck for more than {timeout_ms / 1000:g} s"
         if now_ms() - self._reported_ms > timeout_ms + _CHECK_S * 1000:
             return (
                 f"{stuck}: its event loop is blocked. Call blocking code in a plain method, without `async`."
             )
+
         if not (health := Health.of_reader(self.waiting_records)):
             is_postponed = any(record.error_class == Postponed.__name__ for record in self.waiting_records)
             cause = self.progress.last_error if is_postponed else self.progress.waiting_reason
@@ -79,9 +81,10 @@ class SupervisedTask:
 
     @property
     def must_stay(self) -> bool:
-        """Whether the task keeps running even if it is not assigned, because a stop would lose records.
+        """Whether the task must keep running even when unassigned, because stopping would lose records.
 
-        A source that can't get its records again stays until the worker is in its group, and Kafka has them.
+        A source that can't re-read its records keeps running until the worker is back in its group and Kafka
+        has acknowledged those records.
         """
         if not self.is_running or not self.progress.needs_drain or self._worker.is_shutting_down:
             return False
@@ -93,7 +96,7 @@ class SupervisedTask:
         self._worker.changes.notify()
 
     async def supervise(self) -> None:
-        """Run the task whenever it should run. Return when it is no longer assigned, and has stopped."""
+        """Run the task whenever it should be running. Return once it is unassigned and has stopped."""
         while self._id in self._worker.assigned:
             if not self._is_ready():
                 await self._worker.changes.until(self._is_ready)
@@ -137,6 +140,7 @@ class SupervisedTask:
             self._started_ms = now_ms()
             if (failure := await self._run_once(spec, is_outdated)) is None:
                 return
+
             self._has_failed = True
             failures = 1 if self._has_run_long else failures + 1
             pause_s = self._worker.backoff_s(failures)
@@ -147,15 +151,17 @@ class SupervisedTask:
             await self._worker.changes.until(is_outdated, pause_s)
 
     async def _run_once(self, spec: TaskSpec, is_outdated: Callable[[], bool]) -> str | None:
-        """Return why the task has failed, or None if it was stopped because it is outdated."""
+        """Run the task. Return why it failed, or None if it was stopped for being outdated."""
         _log.info("Starting task %s", self._id)
         changes = self._worker.changes
         stop = asyncio.Event()
         self.progress, self.is_running, self._reported_ms, self._step_s = TaskProgress(), True, now_ms(), 0
+
         supervision = Supervision(self._offsets(spec), self._on_report, stop)
         started = spec._replace(follows_failure=self._has_failed)
         run = asyncio.create_task(self._worker.host.run_task(started, supervision))
         run.add_done_callback(lambda _: changes.notify())
+
         try:
             while not await changes.until(lambda: run.done() or is_outdated(), _CHECK_S):
                 self._update_status()
@@ -183,21 +189,24 @@ class SupervisedTask:
         self.traffic = report.traffic
         had_started = self.progress.is_started
         self.progress, self._step_s, self._reported_ms = report.progress, report.step_s, now_ms()
-        known = self._worker.statuses.topics.get(self._id.connector, set())
-        if self._worker.config.topic_tracking_enable and not report.progress.topics <= known:
-            self.new_topics |= report.progress.topics - known
+
+        stored_topics = self._worker.statuses.topics.get(self._id.connector, set())
+        if self._worker.config.topic_tracking_enable and not report.progress.topics <= stored_topics:
+            self.new_topics |= report.progress.topics - stored_topics
             self._worker.changes.notify()
         if report.progress.is_started and not had_started:
             self._update_status()
 
     def _update_status(self) -> None:
-        """Update the status.
+        """Recompute the task's status from its latest progress report.
 
-        A stalled task stays RUNNING, with the reason in its trace, because Kafka's tools know no other state.
+        A stalled task stays RUNNING, with the reason in its trace, because Kafka's tools wouldn't recognize a
+        new state.
         """
         trace = " ".join(filter(None, (self.stall, self.progress.warning))) or None
         if trace and (self.status is None or not (self.status.trace or "").startswith(trace)):
             _log.warning("Task %s: %s", self._id, trace)
+
         if trace is None and self.waiting_records:
             trace = f"Other keys go on, but {self.waiting_records[0]} {self.progress.waiting_reason or ''}"
             trace = trace.rstrip()
@@ -205,6 +214,7 @@ class SupervisedTask:
             trace = f"The task waits for {self.progress.outage}, which is tried again."
         if self.progress.activity:
             trace = f"{trace or ''}\n{ACTIVITY}{self.progress.activity}".lstrip()
+
         if trace or self.progress.is_started:
             self._set(State.RUNNING, trace)
         elif now_ms() - self._started_ms > _START_MS:
@@ -224,7 +234,7 @@ class SupervisedTask:
 
 
 class Supervisor:
-    """The tasks of one worker."""
+    """Starts a `SupervisedTask` for each task that is assigned to this worker."""
 
     def __init__(
         self, worker: WorkerState, offsets: Callable[[TaskSpec], OffsetStorage], background: Background
@@ -233,7 +243,7 @@ class Supervisor:
         self._offsets = offsets
         self._background = background
         self.tasks: dict[TaskId, SupervisedTask] = {}
-        """The tasks that are assigned, or have not stopped yet."""
+        """The tasks that are assigned to this worker or are still shutting down."""
 
     async def run(self) -> None:
         worker = self._worker

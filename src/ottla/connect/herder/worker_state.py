@@ -1,4 +1,4 @@
-"""The state shared by the components of a worker."""
+"""The state shared by a worker's components."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -24,13 +24,13 @@ _FIRST_BACKOFF_MS = 1_000
 
 @dataclass(kw_only=True)
 class WorkerState:
-    """The logs of a worker, what it has read from them, and its group membership."""
+    """A worker's logs, the state that it has read from them, and its group membership."""
 
     config: WorkerConfig
     host: Host
     logs: Logs
     url: str = ""
-    """The address at which other workers reach its REST interface."""
+    """The URL at which other workers can reach this worker's REST API."""
     configs: ConfigState = field(default_factory=ConfigState)
     statuses: StatusState = field(default_factory=StatusState)
     changes: Changes = field(default_factory=Changes)
@@ -50,7 +50,7 @@ class WorkerState:
         return urlsplit(self.url).netloc
 
     def connector_class(self, name: str) -> type[Connector] | None:
-        """Return the class of a connector, or None if this worker does not know it."""
+        """Return a connector's class, or None if this worker can't find it."""
         try:
             return self.plugins.find(Connector, self.class_name(name))
         except ConfigException:
@@ -61,23 +61,23 @@ class WorkerState:
         return "" if stored is None else stored.properties.get("connector.class", "").strip()
 
     def has_searched(self, names: Iterable[str]) -> bool:
-        """Return whether the plugins of these connectors are known, or known to be missing."""
+        """Return whether these connectors' plugins have all been found or are known to be missing."""
         stored = [self.configs.connectors[name] for name in names if name in self.configs.connectors]
         return self.plugins.has_searched(
             sorted({n for connector in stored for n in plugin_names(connector.properties)})
         )
 
     def needs_fencing(self, name: str) -> bool:
-        """Return whether earlier tasks of a source can still commit, and this group fences them."""
+        """Return whether this group fences sources, and this source's earlier tasks can still commit."""
         if not self.config.fences_sources or self.configs.is_fenced(name):
             return False
-        found = self.connector_class(name)
-        return found is not None and issubclass(found, Source)
+        connector_class = self.connector_class(name)
+        return connector_class is not None and issubclass(connector_class, Source)
 
     def status(self, name: str, state: State, trace: str | None = None) -> ReportedStatus:
-        """Return a status of a connector on this worker, or of one of its tasks."""
-        found = self.connector_class(name)
-        return ReportedStatus(state, self.worker_id, trace, None if found is None else found.plugin_version)
+        """Build the status that this worker reports for a connector or one of its tasks."""
+        plugin = self.connector_class(name)
+        return ReportedStatus(state, self.worker_id, trace, None if plugin is None else plugin.plugin_version)
 
     def backoff_s(self, failures: int) -> float | None:
         """Return the back-off before the next restart, or None if restarts are disabled."""

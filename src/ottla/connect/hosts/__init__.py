@@ -1,1 +1,1 @@
-"""Runs the code of connectors in processes of their own, so that none harms another."""
+"""Runs connector code in separate processes, so that one connector can't harm another."""

@@ -1,4 +1,4 @@
-"""The child process that runs one task or one job."""
+"""The entry point for the child process that runs a single task or job."""
 
 import asyncio
 import logging
@@ -37,7 +37,7 @@ _log = logging.getLogger("ottla.connect")
 
 
 class ChildSpec(NamedTuple):
-    """The task or job that a child process must run."""
+    """Describes the task or job that a child process should run."""
 
     config: WorkerConfig
     job: Job[Any]
@@ -57,15 +57,17 @@ class ChildSpec(NamedTuple):
 
 
 def main(end: socket.socket, spec: ChildSpec) -> None:
-    """Run the job, send its outcome, and wait until the worker kills this process and all its children."""
+    """Run the job, send back its outcome, then wait for the worker to kill this process group."""
     # If a subprocess inherited the socket, the worker would not notice that this process has exited.
     end.set_inheritable(False)
     os.register_at_fork(after_in_child=end.close)
-    os.setpgid(0, 0)  # so Ctrl-C reaches only the worker, which then stops its tasks in order
+    os.setpgid(0, 0)  # Ctrl-C should only reach the worker, which stops its tasks cleanly
+
     dump_stacks_on_sigquit()
     log_to_stdout(spec.log_context)
     for logger, level in spec.log_levels.items():
         logging.getLogger(logger).setLevel(level)
+
     threading.Thread(target=_watch, args=(spec.config.task_memory_max_bytes,), daemon=True).start()
     asyncio.new_event_loop().run_until_complete(_serve(end, spec))
 
@@ -76,14 +78,16 @@ async def _serve(end: socket.socket, spec: ChildSpec) -> None:
     listening = asyncio.create_task(worker.listen())
     collecting = asyncio.create_task(collect_regularly())
     supervision = Supervision(worker, worker.report, worker.stop, on_start=report_uncaught_errors)
+
     try:
         worker.scrub = scrubber(spec.properties, spec.config)
         log_to_stdout(spec.log_context, worker.scrub)
         more = [supervision] if spec.job is run_task else []
         outcome = ("result", await spec.job(spec.config, *spec.arguments, *more))
-    except BaseException as error:  # noqa: BLE001  # also `sys.exit()` in a connector
+    except BaseException as error:  # noqa: BLE001  # includes `sys.exit()` in a connector
         _log.debug("%s was raised at\n%s", type(error).__name__, "".join(format_tb(error.__traceback__)))
         outcome = ("failure", worker.scrub(explain(error)))
+
     collecting.cancel()
     with suppress(OSError, ValueError):
         sys.stdout.flush()
@@ -92,7 +96,7 @@ async def _serve(end: socket.socket, spec: ChildSpec) -> None:
 
 
 class _Worker:
-    """The worker, as its child sees it. Implements `OffsetStorage`."""
+    """The child's proxy for its worker. Implements `OffsetStorage`."""
 
     def __init__(self, pipe: Pipe, config: WorkerConfig) -> None:
         self.pipe = pipe
@@ -101,15 +105,15 @@ class _Worker:
         """The number of unacknowledged reports. One report is sent per second."""
         self._unseen_max = config.session_timeout_ms / 1000 if isinstance(config, DistributedConfig) else inf
         self.scrub: Callable[[str], str] = str
-        """Hides the secrets of the connector.
+        """Masks the connector's secrets in a string.
 
-        Only this process knows the values of the config provider variables.
+        This happens in the child because only it knows the values of the config provider variables.
         """
         self._numbers = count()
         self._waiting: dict[int, asyncio.Future[tuple[Any, str | None]]] = {}
 
     def report(self, report: Report) -> None:
-        """Send a report. Exit if the worker is frozen, because its group then starts this task elsewhere."""
+        """Send a report. If the worker has frozen, exit, since the group will start this task elsewhere."""
         progress = report.progress
         progress = replace(
             progress,
@@ -119,6 +123,7 @@ class _Worker:
             waiting_reason=progress.waiting_reason and self.scrub(progress.waiting_reason),
         )
         self.pipe.send("report", report._replace(progress=progress))
+
         self._unseen += report.progress.is_started
         if self._unseen > self._unseen_max:
             _log.error("The worker does not respond, so its task ends.")
@@ -156,9 +161,10 @@ class _Worker:
 
 
 def _watch(memory_max_bytes: int) -> None:
-    """Exit if the process uses too much memory or the worker has died, also while its event loop blocks."""
+    """Exit if memory use exceeds the limit or the worker dies, even if the event loop is blocked."""
     worker = parent_process()
-    assert worker is not None, "the worker has started this process"
+    assert worker is not None, "this process must be a child of the worker"
+
     end_of_worker = select.poll()
     end_of_worker.register(worker.sentinel, select.POLLIN)
     while not end_of_worker.poll(_WATCH_MS):

@@ -1,12 +1,14 @@
 """Frees the records that reference cycles keep alive in a task's process.
 
-An exception refers to the frames that it passed through, and those often refer both to the exception and to a
-batch of records. Only the garbage collector frees such a cycle, but Python schedules it by the number of new
-objects, regardless of their size. With large records, a task would reach its memory limit first.
+An exception refers to the frames that it passed through, and those frames often refer back to the exception
+as well as to a batch of records. Only the garbage collector can free such a cycle, but Python schedules
+collections by the number of new objects, regardless of their size. With large records, a task would hit its
+memory limit before a collection ran.
 
-So we also collect on a timer, within a CPU budget. A task with a few large records has cheap collections, and
-runs them often. A task with many small records runs them rarely, but reaches Python's own threshold instead.
-Unlike collecting after each failed record, this also covers errors that a connector or its libraries handle.
+To prevent this, we also collect on a timer, within a CPU budget. For a task with a few large records,
+collections are cheap and run often. For a task with many small records they run rarely, but Python's own
+threshold takes over. Unlike collecting after each failed record, this also covers errors that a connector or
+its libraries handle internally.
 """
 
 import asyncio
@@ -18,14 +20,15 @@ from typing import Final, NoReturn
 _INTERVAL_S: Final = 0.05
 _CPU_SHARE: Final = 0.03
 _LIBRARY_MODULES: Final = 20
-"""This many new modules indicate that the connector has imported a library."""
+"""If this many new modules appear, assume that the connector has imported a library."""
 
 
 async def collect_regularly() -> NoReturn:
     """Run full collections until cancelled, using about 3 % of the process's CPU time."""
     frozen_modules = 0
     while True:
-        # Scanning a large library would use up the budget. Frozen cycles are never freed, so freeze rarely.
+        # Freeze newly imported libraries, since scanning them would use up the budget. Do this sparingly,
+        # because frozen cycles are never freed.
         if len(sys.modules) >= frozen_modules + _LIBRARY_MODULES:
             frozen_modules = len(sys.modules)
             gc.collect()

@@ -1,4 +1,4 @@
-"""The interface of hosts, which run connector code, and the task loop that all hosts share."""
+"""The interface for hosts, which run connector code, and the task loop that they all share."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
@@ -16,44 +16,44 @@ Result = TypeVar("Result")
 Job = Callable[..., Awaitable[Result]]
 """A module-level function that runs connector code.
 
-Its first argument is the `WorkerConfig`. If its second argument is a connector's properties, the secrets in
-these properties are hidden in the log and in errors.
+Its first argument is the `WorkerConfig`. If its second argument is a connector's properties, any secrets in
+them are masked in logs and error messages.
 """
 _REPORT_S: Final = 1.0
 _FIRST_REPORT_S: Final = 0.02
 
 
 class Report(NamedTuple):
-    """The periodic heartbeat of a task, with its progress."""
+    """A task's periodic heartbeat, which carries its progress."""
 
     progress: TaskProgress
     step_s: float
-    """For how long the task has waited for `progress.step`."""
+    """How long the task has been waiting for `progress.step`."""
     traffic: Mapping[str, Traffic] = {}
-    """The totals of the task's clients, by their kind."""
+    """Network traffic totals for the task's clients, by client kind."""
 
 
 class Supervision(NamedTuple):
-    """What connects a running task to its worker."""
+    """The services and callbacks that connect a running task to its worker."""
 
     offsets: OffsetStorage
     on_report: Callable[[Report], None]
     stop: asyncio.Event
     on_start: Callable[[TaskProgress], None] = lambda _: None
-    """Called with the progress that the task will update, before the connector is opened."""
+    """Called before the connector is opened, with the progress object that the task will update."""
 
 
 class Host(Protocol):
-    """Runs the code of connectors. Each failure becomes a ConnectError whose message is safe to show."""
+    """Runs connector code. Every failure is raised as a ConnectError that is safe to display."""
 
     async def run_task(self, spec: TaskSpec, supervision: Supervision) -> None:
-        """Run a task until it has stopped. Cancelling this call kills the task."""
+        """Run a task until it stops. Cancelling this call kills the task."""
 
     async def call(self, job: Job[Result], *arguments: Any) -> Result:
-        """Return the result of a job. Cancelling this call kills the job."""
+        """Run a job and return its result. Cancelling this call kills the job."""
 
     def set_log_level(self, logger: str, level: int) -> None:
-        """Change the level of a logger in all running and later tasks."""
+        """Change a logger's level in all current and future tasks."""
 
 
 class InlineHost:
@@ -78,7 +78,7 @@ class InlineHost:
 
 
 async def run_task(config: WorkerConfig, spec: TaskSpec, supervision: Supervision) -> None:
-    """Run a task and report its progress. Raises the error that has ended it."""
+    """Run a task and report its progress. If the task fails, its error propagates."""
     runner = create_runner(spec, config, supervision.offsets)
     supervision.on_start(runner.progress)
 

@@ -1,4 +1,4 @@
-"""Messages between a worker and one of its child processes."""
+"""Carries messages between a worker and one of its child processes."""
 
 import asyncio
 import pickle
@@ -26,13 +26,13 @@ class Pipe:
             self._writer.write(len(data).to_bytes(_SIZE_BYTES) + data)
 
     async def receive(self) -> tuple[Any, ...] | None:
-        """Return the next message, or None if the other process has ended."""
+        """Return the next message, or None if the other process has exited."""
         try:
             size = int.from_bytes(await self._reader.readexactly(_SIZE_BYTES))
             data = await self._reader.readexactly(size)
         except (asyncio.IncompleteReadError, ConnectionError):
             return None
-        message: tuple[Any, ...] = pickle.loads(data)  # noqa: S301  # both processes have the same rights
+        message: tuple[Any, ...] = pickle.loads(data)  # noqa: S301  # the peer has the same privileges
         return message
 
     def close(self) -> None:

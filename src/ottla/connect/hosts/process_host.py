@@ -19,7 +19,7 @@ from ottla.connect.hosts.host import Job, Result, Supervision, run_task
 from ottla.connect.hosts.pipe import Pipe
 
 _EXIT_S: Final = 1.0
-"""How long it may take to learn the exit code of a process that has closed its pipe."""
+"""How long to wait for a process's exit code after it has closed its pipe."""
 
 
 class _Child(NamedTuple):
@@ -28,7 +28,7 @@ class _Child(NamedTuple):
 
 
 class ProcessHost:
-    """Forks its children from a process that has imported the framework, and no connector."""
+    """Forks child processes from a template that has imported the framework, but no connectors."""
 
     def __init__(self, config: WorkerConfig) -> None:
         self._config = config
@@ -74,9 +74,10 @@ class ProcessHost:
             ours, theirs = socket.socketpair()
         except OSError as error:
             raise _not_started(error) from None
+
         with ours:
             process = self._context.Process(target=main, args=(theirs, spec))
-            await asyncio.shield(self._start(process, theirs))  # a child without a pipe ends by itself
+            await asyncio.shield(self._start(process, theirs))  # a child exits once its pipe is closed
             pipe = await Pipe.open(ours)
             self._pipes.add(pipe)
             try:
@@ -96,9 +97,10 @@ class ProcessHost:
                     raise _not_started(error) from None
 
     async def _receive(self, child: _Child) -> tuple[Any, ...]:
-        """Return the next message. Raises ConnectError if it is a failure, or if the process has ended."""
-        with as_connect_error():  # unpickling fails if the message needs a module that only the child has
+        """Return the next message. Raises ConnectError if it reports a failure or the process exited."""
+        with as_connect_error():  # unpickling fails if only the child can import a needed module
             message = await child.pipe.receive()
+
         if message is not None and message[0] != "failure":
             return message
         raise ConnectError(self._cause_of(await _exit_code(child.process)) if message is None else message[1])
@@ -124,17 +126,17 @@ async def _forward_stop(stop: asyncio.Event, pipe: Pipe) -> None:
 async def _respond(pipe: Pipe, number: int, call: Any) -> None:
     try:
         pipe.send("response", number, await call, None)
-    except Exception as error:  # noqa: BLE001  # it depends on the offsets and the settings of the connector
+    except Exception as error:  # noqa: BLE001  # the connector's offsets and settings may cause any error
         pipe.send("response", number, None, explain(error))
 
 
 async def _kill(process: BaseProcess) -> None:
-    """Kill a process and its children, and wait, so that a task never overlaps with its successor."""
-    assert process.pid is not None, "it was started"
+    """Kill a process and its children, then wait, so that a task never overlaps with its successor."""
+    assert process.pid is not None, "the process must have been started"
     with suppress(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)
     if process.exitcode is None:
-        process.kill()  # the child has no process group of its own yet
+        process.kill()  # in case it hasn't created its process group yet
     await _exit_code(process)
 
 

@@ -1,4 +1,4 @@
-"""The imports of the fork server. Children inherit these modules, so they start quickly and share memory."""
+"""Modules that the fork server preloads, so that its children start quickly and share memory."""
 
 import gc
 import multiprocessing.popen_forkserver  # noqa: F401  # to receive the pipe
@@ -10,6 +10,6 @@ import ottla.connect.tasks.sink_runner
 import ottla.connect.tasks.source_runner  # noqa: F401
 from ottla.host.signals import dump_stacks_on_sigquit
 
-dump_stacks_on_sigquit()  # this module is the only code of ours that the fork server runs
+dump_stacks_on_sigquit()  # this is the only Ottla code that the fork server runs
 gc.set_threshold(50_000)  # By default, the collector would scan each in-flight record several times
-gc.freeze()  # otherwise the garbage collector of each child would copy these pages
+gc.freeze()  # otherwise each child's garbage collector would copy these pages

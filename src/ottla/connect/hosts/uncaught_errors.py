@@ -1,4 +1,4 @@
-"""Reports the errors of callbacks. Python itself would print their messages, which can quote records."""
+"""Reports uncaught errors safely, since Python would print messages that may quote records."""
 
 import asyncio
 import logging
@@ -14,7 +14,7 @@ _log = logging.getLogger("ottla.connect")
 
 
 def report_uncaught_errors(progress: TaskProgress) -> None:
-    """Log the uncaught errors of this process, and show a thread's error as a warning of the task."""
+    """Log this process's uncaught errors, and surface thread errors as task warnings."""
     threading.excepthook = partial(_on_thread_error, progress)
     asyncio.get_running_loop().set_exception_handler(_on_loop_error)
 
@@ -30,7 +30,7 @@ def _on_thread_error(progress: TaskProgress, arguments: threading.ExceptHookArgs
 
 
 def _on_loop_error(_loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """Only log the error, because the loop continues: a server still accepts its next connection."""
+    """Log the error without setting a task warning, since the event loop keeps running."""
     error = context.get("exception")
     if error is None:
         _log.warning("%s", context["message"])

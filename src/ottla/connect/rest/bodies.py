@@ -1,4 +1,4 @@
-"""Reads the parts of requests that several paths share."""
+"""Request parsing that is shared by several endpoints."""
 
 import json
 from typing import Final
@@ -7,16 +7,18 @@ from ottla.connect.herder.errors import BadRequest
 from ottla.web.messages import Request
 
 _CHAIN_LENGTH_MAX: Final = 500
-"""Limits transformations and predicates, which slow down every request that shows the connector."""
+"""The maximum number of transformations or predicates. Long chains slow down every request that shows the
+connector."""
 
 
 def read_properties(given: object) -> tuple[dict[str, str], list[str]]:
-    """Return the values of a JSON object as strings, and the keys whose value is null."""
+    """Convert a JSON object's values to strings, and separately return the keys that are null."""
     if not isinstance(given, dict):
         raise BadRequest('A configuration must be a JSON object, such as {"topic": "lines"}.')
     for key, value in given.items():
         if isinstance(value, dict | list):
             raise BadRequest(f'The value of {key} must be a string. Write a list with commas: "a,b".')
+
     texts = {
         key: value if isinstance(value, str) else json.dumps(value)
         for key, value in given.items()

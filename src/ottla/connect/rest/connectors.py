@@ -1,4 +1,4 @@
-"""The paths that create, read, change and delete connectors."""
+"""The endpoints that create, read, update and delete connectors."""
 
 from contextlib import suppress
 from http import HTTPStatus
@@ -28,8 +28,10 @@ async def list_connectors(context: Context, request: Request) -> Response:
     wanted = [value for name, value in request.parameters if name == "expand"]
     if not wanted:
         return json_response(names)
+
     if "status" in wanted:
         names = [name for name in names if name in context.state.statuses.statuses]
+
     parts = {
         part: describe for part, describe in (("status", describe_status), ("info", _info)) if part in wanted
     }
@@ -50,12 +52,13 @@ async def list_tasks(context: Context, request: Request) -> Response:
     await context.catch_up()
     name = request.parts["name"]
     context.herder.properties_of(name)
-    if (found := context.state.configs.task_sets.get(name)) is None:
+
+    if (task_set := context.state.configs.task_sets.get(name)) is None:
         return json_response([])
-    secrets = Secrets(found.connector, context.state.plugins)
-    tasks = enumerate(map(secrets.redact_task, found.tasks))
+    secrets = Secrets(task_set.connector, context.state.plugins)
+    tasks = enumerate(map(secrets.redact_task, task_set.tasks))
     return json_response(
-        [{"id": {"connector": name, "task": at}, "config": properties} for at, properties in tasks]
+        [{"id": {"connector": name, "task": index}, "config": properties} for index, properties in tasks]
     )
 
 
@@ -63,22 +66,25 @@ async def create(context: Context, request: Request) -> Response:
     body = request.json()
     if not isinstance(body, dict) or not {"config"} <= body.keys() <= {"name", "config", "initial_state"}:
         raise BadRequest(_CREATION)
+
     fields, _ = read_properties({key: body[key] for key in body if key != "config"})
     state = fields.get("initial_state")
     if state is not None and state.upper() not in _TARGETS:
         raise BadRequest(f"initial_state must be one of: {', '.join(_TARGETS)}")
+
     name = name_to_create(request)
     properties, nulls = _named(name, body["config"])
+
     await context.herder.check_leader()
     async with context.changing(name):
-        properties = await _checked(context, name, properties, nulls)
+        properties = await _validate_properties(context, name, properties, nulls)
         target = None if state is None else _TARGETS[state.upper()]
         await context.herder.put_connector(name, properties, may_replace=False, target=target)
         return _created(context, request, name)
 
 
 def name_to_create(request: Request) -> str:
-    """Return the connector's name in a request to `create`, or an empty string if it has no valid one."""
+    """Return the connector name from a `create` request, or an empty string if it has no valid name."""
     with suppress(HttpError, BadRequest):
         if isinstance(body := request.json(), dict):
             fields, _ = read_properties({"name": body.get("name")})
@@ -91,21 +97,22 @@ async def put_config(context: Context, request: Request) -> Response:
     properties, nulls = _named(name, request.json())
     await context.herder.check_leader()
     async with context.changing(name):
-        properties = await _checked(context, name, properties, nulls)
+        properties = await _validate_properties(context, name, properties, nulls)
         is_new = await context.herder.put_connector(name, properties, may_replace=True)
         return _created(context, request, name) if is_new else json_response(_info(context, name))
 
 
 async def patch_config(context: Context, request: Request) -> Response:
-    """Change some settings. Null removes a setting (KIP-477)."""
+    """Update selected settings. A null value removes the setting (KIP-477)."""
     name = request.parts["name"]
     changed, removed = _named(name, request.json())
     await context.herder.check_leader()
+
     async with context.changing(name):
         await context.herder.refresh()
         removed = list(map(context.secrets_of(name).shown_key, removed))
         kept = {key: text for key, text in _info(context, name)["config"].items() if key not in removed}
-        properties = await _checked(context, name, kept | changed, [])
+        properties = await _validate_properties(context, name, kept | changed, [])
         await context.herder.put_connector(name, properties, may_replace=True)
         return json_response(_info(context, name))
 
@@ -144,11 +151,14 @@ def _named(name: str, given: object) -> tuple[dict[str, str], list[str]]:
     return properties, [key for key in nulls if key != "name"]
 
 
-async def _checked(context: Context, name: str, given: Properties, nulls: list[str]) -> dict[str, str]:
-    """Validate properties, and return them with hidden secrets restored. Raises BadRequest."""
+async def _validate_properties(
+    context: Context, name: str, given: Properties, nulls: list[str]
+) -> dict[str, str]:
+    """Validate properties, and return them with any masked secrets restored. Raises BadRequest."""
     await context.herder.refresh()
     properties = context.with_secrets(name, given)
     result = await context.validate(properties, nulls)
+
     if errors := [error for entry in result["configs"] for error in entry["value"]["errors"]]:
         lines = [
             f"Connector configuration is invalid and contains the following {len(errors)} error(s):",

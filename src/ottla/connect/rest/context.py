@@ -1,4 +1,4 @@
-"""What the handlers of one worker share."""
+"""The state and helpers shared by a worker's REST handlers."""
 
 import asyncio
 from contextlib import suppress
@@ -20,11 +20,11 @@ from ottla.web.messages import Request, Response
 
 _REFRESH_S: Final = 2
 _VALIDATIONS_MAX: Final = 4
-"""Limits concurrent validations, because each runs in its own process."""
+"""The limit on concurrent validations, each of which runs in its own process."""
 
 
 class Context:
-    """The herder of a worker, and its connections to the other workers."""
+    """Gives handlers access to the worker's herder and to the other workers."""
 
     def __init__(self, herder: Herder, peers: HttpClient) -> None:
         self.herder = herder
@@ -34,29 +34,29 @@ class Context:
         self._locks = WeakValueDictionary[str, asyncio.Lock]()
 
     async def catch_up(self) -> None:
-        """Read the latest configurations. During a broker outage, keep the cached configurations."""
+        """Read the latest configurations, falling back to the cached ones during a broker outage."""
         with suppress(TimeoutError, KafkaError):
             async with asyncio.timeout(_REFRESH_S):
                 await self.herder.refresh()
         await self.wait_for_plugins()
 
     async def wait_for_plugins(self) -> None:
-        """Wait briefly for the outlines of the connectors' plugins. Until then, their settings are hidden."""
+        """Wait briefly for the connectors' plugins to be found. Their settings are masked until then."""
         state = self.state
         await state.changes.until(lambda: state.has_searched(state.configs.connectors), _REFRESH_S)
 
     async def learn(self, name: str) -> None:
-        """Reload the outline of a plugin. Raises ConnectError."""
+        """Reload a plugin's descriptor. Raises ConnectError."""
         async with self._validating:
             await self.state.plugins.learn(name)
 
     async def learn_installed(self) -> None:
-        """Load the outlines of all installed plugins. Raises ConnectError."""
+        """Load the descriptors for all installed plugins. Raises ConnectError."""
         async with self._validating:
             await self.state.plugins.learn_installed()
 
     def changing(self, name: str) -> asyncio.Lock:
-        """Return the lock for requests that read the configuration of a connector, and then change it."""
+        """Return the lock that serializes read-modify-write requests on a connector's configuration."""
         return self._locks.setdefault(name, asyncio.Lock())
 
     def type_of(self, name: str) -> str:
@@ -68,7 +68,7 @@ class Context:
         return Secrets({} if stored is None else stored.properties, self.state.plugins)
 
     def with_secrets(self, name: str, given: Properties) -> dict[str, str]:
-        """Return new properties with the stored secrets instead of `[hidden]`. Raises BadRequest."""
+        """Replace each `[hidden]` in the new properties with the stored secret. Raises BadRequest."""
         try:
             return self.secrets_of(name).restore(given)
         except ConfigException as error:
@@ -78,13 +78,17 @@ class Context:
         return self.secrets_of(name).scrub(text)
 
     async def validate(self, properties: Properties, nulls: list[str]) -> dict[str, Any]:
-        """Return Kafka's `ConfigInfos`. Raises BadRequest if the class is missing, and ConnectError."""
+        """Validate a configuration and return Kafka's `ConfigInfos`.
+
+        Raises BadRequest if the class is missing, or ConnectError.
+        """
         async with self._validating:
             result = await self.state.host.call(validation.validate, dict(properties), nulls)
         if isinstance(result, Exception):
             raise result
+
         for name in sorted(plugin_names(properties)) if not result["error_count"] else ():
-            with suppress(ConnectError):  # the configuration may name it without using it
+            with suppress(ConnectError):  # the configuration may name a plugin that it never uses
                 await self.learn(name)
         return result
 

@@ -1,4 +1,4 @@
-"""The paths `/`, `/health` (KIP-1017) and `/ottla/check-permission`."""
+"""The `/`, `/health` (KIP-1017) and `/ottla/check-permission` endpoints."""
 
 import asyncio
 import logging
@@ -17,16 +17,16 @@ _log = logging.getLogger("ottla.connect")
 
 
 async def get_versions(context: Context, _: Request) -> Response:
-    """Return the versions.
+    """Return the worker's version information.
 
-    Tools compare `version` with Kafka's releases, so Ottla's own version is in `commit`.
+    Tools compare `version` against Kafka's releases, so Ottla's own version is reported in `commit`.
     """
     versions = {"version": KAFKA_VERSION, "commit": f"ottla-{__version__}"}
     return json_response({**versions, "kafka_cluster_id": context.herder.cluster_id})
 
 
 async def check_permission(_context: Context, _: Request) -> Response:
-    """Change nothing. Like every POST, the request gets here only if the user may change connectors."""
+    """Do nothing. Like any POST, this only succeeds if the user is allowed to change connectors."""
     return json_response({})
 
 
@@ -41,19 +41,24 @@ async def get_health(context: Context, _: Request) -> Response:
 
 
 async def find_problem(context: Context) -> str | None:
-    """Return None if the worker is in its group, can read its configurations, and has its three topics."""
+    """Return why the worker is unhealthy, or None if it is healthy.
+
+    A healthy worker is a member of its group, can read its configurations, and still has all three internal
+    topics.
+    """
     try:
         async with asyncio.timeout(_CHECK_S):
             await context.state.changes.until(lambda: context.state.plan)
             await context.herder.refresh()
             await context.state.logs.offsets.check()
             await context.state.logs.statuses.check()
-    except TopicLost as error:  # This endpoint is unauthenticated, so only the log names the topic
+    except TopicLost as error:  # the endpoint is unauthenticated, so only name the topic in the log
         _log.error("The worker is unhealthy: %s", error)
     except (TimeoutError, KafkaError):
         _log.debug("The worker has no group, or no broker responds.")
     else:
         return None
+
     if not context.herder.is_started:
         return STARTING
     return "Worker was unable to handle this request and may be unable to handle other requests."

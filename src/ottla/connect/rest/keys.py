@@ -36,7 +36,7 @@ class Key(NamedTuple):
         return self.definition.key
 
     def text_of(self, value: object) -> str | None:
-        """Return a value of this setting as Kafka shows it."""
+        """Format a value for this setting the way Kafka displays it."""
         if value is None:
             return None
         if self.definition.type == "PASSWORD":
@@ -60,7 +60,8 @@ class Key(NamedTuple):
         }
 
 
-_documentation: Callable[[type], dict[str, str]] = cache(documentation)  # it parses the source of the class
+# Cached because it parses the class's source.
+_documentation: Callable[[type], dict[str, str]] = cache(documentation)
 
 
 def keys_of(configurable: type[Configurable], prefix: str = "", group: str | None = None) -> list[Key]:
@@ -74,14 +75,14 @@ def keys_of(configurable: type[Configurable], prefix: str = "", group: str | Non
             ),
             texts.get(definition.attribute, ""),
             group,
-            at if group else -1,
+            position if group else -1,
         )
-        for at, definition in enumerate(definitions(configurable), 1)
+        for position, definition in enumerate(definitions(configurable), 1)
     ]
 
 
 def common_keys(connector: type[Connector]) -> list[Key]:
-    """Return the settings that all sources or all sinks have."""
+    """Return the settings that are common to all sources, or to all sinks."""
     return [
         key._replace(group=next(name for start, name in _GROUPS.items() if key.name.startswith(start)))
         for key in keys_of(SourceConfig if issubclass(connector, Source) else SinkConfig, group="Common")

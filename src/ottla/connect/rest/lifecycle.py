@@ -1,4 +1,4 @@
-"""The paths that show and change the states of connectors and tasks."""
+"""The endpoints that show and change connector and task states."""
 
 import re
 from collections.abc import Collection
@@ -58,7 +58,7 @@ async def restart_task(context: Context, request: Request) -> Response:
 
 
 async def request_snapshot(context: Context, request: Request) -> Response:
-    """Request a snapshot of tables, or dismiss their warnings."""
+    """Request a snapshot of some tables, or dismiss their warnings."""
     try:
         wanted = msgspec.convert(request.json(), SnapshotRequest)
     except msgspec.ValidationError as error:
@@ -85,9 +85,11 @@ def describe_subject(context: Context, subject: Subject) -> dict[str, Any]:
     status = context.state.statuses.statuses.get(subject)
     if status is None or name not in context.state.configs.connectors:
         raise NotFound(f"No status found for {'connector' if subject == name else 'task'} {subject}")
+
     if context.state.plan is None and status.worker_id == context.state.worker_id:
-        # The worker can't store this status while the brokers are unavailable.
+        # The stored status is stale, because the worker can't update it while the brokers are unavailable.
         status = status._replace(state=State.UNASSIGNED, trace=None)
+
     described = {"id": subject.task} if isinstance(subject, TaskId) else {}
     trace = {"trace": context.without_secrets(name, status.trace)} if status.trace else {}
     return {

@@ -1,4 +1,4 @@
-"""The paths that read and set the levels of loggers (KIP-495, KIP-976)."""
+"""The endpoints that read and set log levels (KIP-495, KIP-976)."""
 
 from http import HTTPStatus
 
@@ -28,6 +28,7 @@ async def set_level(context: Context, request: Request) -> Response:
         raise BadRequest("Desired 'level' parameter was not specified in request.")
     if level.upper() not in LEVELS:
         raise NotFound(f"invalid log level '{level}'.")
+
     if request.parameter("scope").lower() != "cluster":
         return json_response(context.herder.loggers.set(request.parts["logger"], level.upper()))
     await context.herder.set_cluster_log_level(LoggerLevel(request.parts["logger"], level.upper()))

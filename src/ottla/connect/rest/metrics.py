@@ -1,4 +1,4 @@
-"""`GET /metrics`: the connectors and tasks of this worker, with Strimzi's names for Kafka's metrics."""
+"""Serves this worker's connector and task metrics at `GET /metrics`, under Strimzi's names."""
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
@@ -36,12 +36,14 @@ def _connectors(context: Context) -> Iterator[Family]:
         for name, status in statuses
         if status is not None and status.worker_id == state.worker_id
     ]
+
     yield gauge("kafka_connect_worker_connector_count", "Connectors of this worker.", len(here))
     yield gauge("kafka_connect_connector_status", "Always 1. The label is the state.", here)
     yield gauge("kafka_connect_coordinator_assigned_connectors", "Connectors of this worker.", len(here))
     yield gauge(
         "kafka_connect_worker_rebalance_rebalancing", "1 without an assignment.", int(state.plan is None)
     )
+
     facts: dict[str, Callable[[str], str]] = {
         "connector_class": lambda name: state.configs.connectors[name].properties.get("connector.class", ""),
         "connector_version": lambda name: state.statuses.statuses[name].version or "unknown",
@@ -61,7 +63,11 @@ def _state_of(task: SupervisedTask) -> str:
 
 
 def _task_counts(context: Context) -> Iterator[Family]:
-    """A task counts as failed across its automatic restarts, or an alert with a duration would never fire."""
+    """Yield each connector's task counts, by state.
+
+    A failing task still counts as failed while it is restarted automatically. Otherwise, an alert with a
+    minimum duration would never fire.
+    """
     counts = defaultdict[str, Counter[str]](Counter)
     for task, supervised in context.herder.supervisor.tasks.items():
         counts[task.connector].update(["total", "failed" if supervised.is_failing else _state_of(supervised)])
@@ -99,7 +105,7 @@ def _clients(context: Context) -> Iterator[Family]:
 
 
 def _certificates(context: Context) -> Family:
-    """Use the same metric as the nodes, so that one alert covers both."""
+    """Report certificate expiry with the same metric as the nodes use, so one alert covers both."""
     expiries: list[_Sample] = [
         ({"connector": task.connector, "task": task.task, "subject": subject}, expiry_s)
         for task, supervised in context.herder.supervisor.tasks.items()
@@ -119,6 +125,7 @@ def _tasks(context: Context) -> Iterator[Family]:
     warnings: list[_Sample] = []
     lags: list[_Sample] = []
     records: dict[str, list[_Sample]] = {"source": [], "sink": [], "unknown": []}
+
     for task, supervised in context.herder.supervisor.tasks.items():
         labels: Labels = {"connector": task.connector, "task": task.task}
         states.append(({**labels, "status": _state_of(supervised)}, 1))
@@ -135,6 +142,7 @@ def _tasks(context: Context) -> Iterator[Family]:
             waits.append(({**labels, **place, "error_class": error_class}, since_ms // 1000))
         if supervised.progress.lag is not None:
             lags.append((labels, supervised.progress.lag))
+
     yield gauge("kafka_connect_worker_task_count", "Tasks of this worker.", len(states))
     yield gauge("kafka_connect_coordinator_assigned_tasks", "Tasks of this worker.", len(states))
     yield gauge("kafka_connect_connector_task_status", "Always 1. The label is the state.", states)

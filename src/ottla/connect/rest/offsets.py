@@ -1,4 +1,4 @@
-"""The paths that read and change the offsets of a connector (KIP-875)."""
+"""The endpoints that read and change a connector's offsets (KIP-875)."""
 
 from ottla.connect.core.source_offsets import SourceOffset
 from ottla.connect.herder.errors import BadRequest
@@ -15,11 +15,11 @@ async def read(context: Context, request: Request) -> Response:
 
 async def alter(context: Context, request: Request) -> Response:
     body = request.json()
-    if not isinstance(body, dict) or not isinstance(given := body.get("offsets") or [], list):
+    if not isinstance(body, dict) or not isinstance(entries := body.get("offsets") or [], list):
         raise BadRequest(_SHAPE)
-    if not given:
+    if not entries:
         raise BadRequest("Partitions / offsets need to be provided for an alter offsets request")
-    await context.herder.change_offsets(request.parts["name"], [_offset(entry) for entry in given])
+    await context.herder.change_offsets(request.parts["name"], [_offset(entry) for entry in entries])
     return json_response({"message": "The offsets for this connector have been altered successfully"})
 
 
@@ -33,13 +33,14 @@ async def confirm(context: Context, request: Request) -> Response:
     return json_response({"offsets": [offset._asdict() for offset in confirmed]})
 
 
-def _offset(given: object) -> SourceOffset:
-    # A misspelt `offset` must not count as null, which deletes the offset.
-    if not isinstance(given, dict) or not given.keys() <= set(SourceOffset._fields):
+def _offset(entry: object) -> SourceOffset:
+    # Reject unknown keys, since a misspelt `offset` would be read as null and delete the offset.
+    if not isinstance(entry, dict) or not entry.keys() <= set(SourceOffset._fields):
         raise BadRequest(_SHAPE)
-    parts = [given.get(name) for name in SourceOffset._fields]
+    parts = [entry.get(name) for name in SourceOffset._fields]
     if not all(part is None or isinstance(part, dict) for part in parts):
         raise BadRequest(_SHAPE)
+
     for name, value in (pair for part in parts for pair in (part or {}).items()):
         if isinstance(value, dict | list):
             kind = "MAP" if isinstance(value, dict) else "ARRAY"

@@ -1,4 +1,4 @@
-"""`GET /ottla/overview`: all connectors and tasks, with the progress that only their workers know."""
+"""`GET /ottla/overview`: lists all connectors and tasks, with progress collected from each worker."""
 
 import asyncio
 import json
@@ -20,18 +20,20 @@ _Progress = dict[str, dict[str, Any]]
 
 
 async def get_overview(context: Context, request: Request) -> Response:
-    """Return the overview.
+    """Return an overview of all workers, connectors and tasks.
 
-    With `?scope=worker`, which workers use among themselves, return only the progress of this worker's tasks.
+    With `?scope=worker`, which workers use to query each other, return only this worker's task progress.
     """
     if request.parameter("scope") == "worker":
         return json_response(_progress_here(context))
+
     plan = context.state.plan
     urls = [context.state.url] if plan is None else sorted({share.url for share in plan.shares})
     responses, _ = await asyncio.gather(
         asyncio.gather(*(_progress_at(context, request, url) for url in urls)), context.catch_up()
     )
-    progress = {task: report for found, _ in responses for task, report in found.items()}
+
+    progress = {task: report for reports, _ in responses for task, report in reports.items()}
     workers = [
         {"url": url, "is_leader": plan is not None and url == plan.leader_url, "error": error}
         for url, (_, error) in zip(urls, responses, strict=True)
@@ -64,10 +66,11 @@ def _status(context: Context, name: str, subject: Subject) -> dict[str, Any]:
 
 
 async def _progress_at(context: Context, request: Request, url: str) -> tuple[_Progress, str | None]:
-    """Return the progress of a worker's tasks, or the reason why it is unknown."""
+    """Fetch a worker's task progress, along with an error message if there was a problem."""
     if url == context.state.url:
         is_member = context.state.plan is not None
         return _progress_here(context), None if is_member else "The worker is not a member of its group."
+
     try:
         response = await context.ask(url, request, "/ottla/overview?scope=worker", _ASK_S)
         if response.status != HTTPStatus.OK:

@@ -1,4 +1,4 @@
-"""The paths that list plugins and their settings, and validate configurations."""
+"""The endpoints that list plugins and their settings, and validate configurations."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -40,7 +40,7 @@ async def list_plugins(context: Context, request: Request) -> Response:
 
 
 async def list_keys(context: Context, request: Request) -> Response:
-    with suppress(ConnectError):  # then it is unknown
+    with suppress(ConnectError):  # `_find` reports the plugin as unknown
         await context.learn(request.parts["plugin"])
     plugin = _find(context, request.parts["plugin"])
     version = request.parameter("version", "latest")
@@ -49,6 +49,7 @@ async def list_keys(context: Context, request: Request) -> Response:
             f"Plugin {plugin.class_name} not found that matches the version range [{version},{version}], "
             f"available versions: [{plugin.plugin_version}]"
         )
+
     keys = keys_of(plugin)
     if issubclass(plugin, Connector):
         own = {key.name for key in keys}
@@ -57,7 +58,11 @@ async def list_keys(context: Context, request: Request) -> Response:
 
 
 async def validate(context: Context, request: Request) -> Response:
-    """Validate a configuration. A client can't compare hidden values, so `?compare=true` does that."""
+    """Validate a configuration.
+
+    Clients can't compare masked values themselves, so `?compare=true` also reports which settings differ from
+    the stored ones.
+    """
     given, nulls = read_properties(request.json())
     included = given.get("connector.class")
     wanted = request.parts["plugin"]
@@ -65,6 +70,7 @@ async def validate(context: Context, request: Request) -> Response:
         wanted.removesuffix("Connector")
     ):
         raise BadRequest(f"Included connector type {included} does not match request type {wanted}")
+
     await context.catch_up()
     name = given.get("name", "")
     properties = context.with_secrets(name, given)

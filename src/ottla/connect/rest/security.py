@@ -1,4 +1,4 @@
-"""Decides how the REST interface of a worker is protected, and refuses unsafe configurations."""
+"""Sets up TLS and authentication for a worker's REST API, and rejects unsafe configurations."""
 
 import os
 import socket
@@ -21,7 +21,7 @@ _OPT_OUT: Final = "If a proxy protects the worker, set rest.behind.proxy=true."
 
 
 def rest_service(config: WorkerConfig, key: str = "listeners") -> Service:
-    """Return the service at `listeners` or `admin.listeners`. Raises ConfigException."""
+    """Build the HTTP service for `listeners` or `admin.listeners`. Raises ConfigException."""
     service = replace(
         http_service(config, key, tls_prefix=f"{key}.https.", password_file=_password_file(config)),
         name="The REST interface",
@@ -36,23 +36,25 @@ def rest_service(config: WorkerConfig, key: str = "listeners") -> Service:
                 f"{tls_advice}{login_advice}For this machine only, "
                 f"set {key}=http://localhost:{listener.port}. {_OPT_OUT}"
             )
+
     methods = [method.upper() for method in config.access_control_allow_methods]
     return replace(service, allowed_methods=methods) if methods else service
 
 
 def advertised_url(config: WorkerConfig, listeners: list[Listener]) -> str:
-    """Return the address for other workers. Raises ConfigException."""
+    """Return the URL to advertise to other workers. Raises ConfigException."""
     scheme = config.rest_advertised_listener
     candidates = [listener for listener in listeners if scheme in (None, listener.scheme)]
     if not candidates and not config.rest_behind_proxy:
         raise invalid("rest.advertised.listener", scheme, "No listener has this protocol")
+
     listener = min(candidates or listeners, key=lambda listener: listener.is_local)
     host = config.rest_advertised_host_name or (socket.getfqdn() if listener.is_wildcard else listener.host)
     return Listener(scheme or listener.scheme, host, config.rest_advertised_port or listener.port).url
 
 
 def other_workers(config: WorkerConfig, service: Service) -> HttpClient:
-    """Return the client for other workers, which uses the key store and trust store of the listener."""
+    """Return an HTTP client for other workers that uses the listener's key store and trust store."""
     tls = peer_context(tls_settings(config.properties, "listeners.https."))
     return HttpClient(tls, allows_plain=service.authenticator is None or config.rest_behind_proxy)
 
@@ -63,6 +65,7 @@ def _password_file(config: WorkerConfig) -> Path | None:
             raise invalid("rest.extension.classes", name, f"The only extension is {_BASIC_AUTH}")
     if config.rest_password_file is not None or not config.rest_extension_classes:
         return config.rest_password_file
+
     match login_modules("KafkaConnect", os.environ):
         case [module] if module.name.endswith(".PropertyFileLoginModule") and "file" in module.options:
             return Path(module.options["file"])

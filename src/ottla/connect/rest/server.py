@@ -1,4 +1,4 @@
-"""Serves the REST interface of one worker: its paths, their permissions, and forwarding to other workers."""
+"""Serves a worker's REST API: routes requests, authorizes them and forwards them to other workers."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager
@@ -83,13 +83,14 @@ _FORWARD_S: Final = 85
 
 @asynccontextmanager
 async def serving(herder: Herder) -> AsyncIterator[str]:
-    """Listen, and yield the URL for other workers. The herder starts afterwards. Raises ConfigException."""
+    """Start listening, before the herder starts, and yield the advertised URL. Raises ConfigException."""
     config = herder.state.config
     service = rest_service(config)
     async with AsyncExitStack() as stack:
         context = Context(herder, await stack.enter_async_context(aclosing(other_workers(config, service))))
         routes = [Route("GET", "/health", partial(health.get_health, context), is_public=True)]
         routes += _routes(context, _PATHS | (_ADMIN_PATHS if config.admin_listeners is None else {}))
+
         listeners = await stack.enter_async_context(web.serving(service, routes))
         if config.admin_listeners:
             admin = rest_service(config, "admin.listeners")
@@ -116,6 +117,7 @@ async def _respond(context: Context, handler: _Handler, request: Request) -> Res
     await _authorize(context, request)
     if not await context.state.changes.until(lambda: context.herder.is_started, _START_S):
         raise unavailable(health.STARTING)
+
     try:
         return await handler(context, request)
     except OtherWorker as other:
@@ -130,10 +132,10 @@ async def _respond(context: Context, handler: _Handler, request: Request) -> Res
 
 
 async def _authorize(context: Context, request: Request) -> None:
-    """Authorize a request by Kafka's ACLs.
+    """Authorize a request using Kafka's ACLs.
 
-    The ACLs of the configuration topic apply, because a user who may write to that topic could change
-    connectors even without a worker.
+    We check the configuration topic's ACLs, because anyone who can write to that topic could change
+    connectors without going through a worker.
     """
     config = context.state.config
     topic = config.config_storage_topic if isinstance(config, DistributedConfig) else None
@@ -142,17 +144,19 @@ async def _authorize(context: Context, request: Request) -> None:
 
 
 async def _forward(context: Context, request: Request, url: str) -> Response:
-    """Pass a request on with the user's credentials. As in Kafka, it makes at most two hops."""
+    """Forward a request with the user's credentials. As in Kafka, it travels at most two hops."""
     forward = request.parameter("forward").lower()
     if forward not in ("", "true") or url == context.state.url:
         text = "Cannot complete request because of a conflicting operation (e.g. worker rebalance)"
         raise unavailable(text, HTTPStatus.CONFLICT)
+
     parameters = dict(request.parameters) | {"forward": "false" if forward else "true"}
     try:
         response = await context.ask(url, request, f"{request.raw_path}?{urlencode(parameters)}", _FORWARD_S)
     except PeerUnreachable as error:
         text = f"IO Error trying to forward REST request: {error}"
         raise HttpError(HTTPStatus.INTERNAL_SERVER_ERROR, text) from None
+
     headers = {
         name: text.replace(url.rstrip("/"), request.base_url, 1) for name, text in response.headers.items()
     }

@@ -1,7 +1,7 @@
-"""Validates the configuration of a connector, in a child process because it runs the code of plugins.
+"""Validates a connector's configuration. This runs plugin code, so it happens in a child process.
 
-First each setting is checked alone, so that the user sees all mistakes at once. If none has an error, a task
-is created but not run. So validation refuses exactly what a task would refuse.
+Each setting is first checked on its own, so that the user sees all of the mistakes at once. If there are
+none, a task is created but never run, which ensures that validation rejects exactly what a task would reject.
 """
 
 import re
@@ -45,7 +45,7 @@ _WORD: Final = re.compile(r"\w+(?:[.-]\w+)*")
 
 @dataclass
 class _Entry:
-    """The result for one setting (`ConfigInfo`)."""
+    """The validation result for one setting, like Kafka's `ConfigInfo`."""
 
     key: Key | None
     value: Any = None
@@ -56,7 +56,7 @@ class _Entry:
 async def validate(
     worker: WorkerConfig, given: Properties, nulls: Sequence[str]
 ) -> dict[str, Any] | BadRequest:
-    """Return Kafka's `ConfigInfos`, or an error if the connector class is unknown.
+    """Validate a configuration, returning Kafka's `ConfigInfos`, or an error if the class is unknown.
 
     `nulls` lists the settings whose value is null.
     """
@@ -64,19 +64,22 @@ async def validate(
         properties = worker.resolve(given)
     except ConfigException as error:
         return BadRequest(str(error))
+
     if _CLASS not in properties:
         shown = ", ".join(f"{key}={text}" for key, text in Secrets(given, worker.plugins).redacted().items())
         return BadRequest(f"Connector config {{{shown}}} contains no connector type")
+
     try:
         connector = worker.plugins.find(Connector, properties[_CLASS].strip())
     except UnknownPlugin as error:
         worker.plugins.import_extras()
-        known = ", ".join(plugin.class_name for plugin in worker.plugins.all(Connector))
+        available = ", ".join(plugin.class_name for plugin in worker.plugins.all(Connector))
         reason = str(error).replace(properties[_CLASS].strip() or given[_CLASS], given[_CLASS])
         return BadRequest(
             f"Failed to find any class that implements Connector and which name matches {given[_CLASS]}, "
-            f"available connectors are: {known}. {reason} Your own connectors must be in plugin.path."
+            f"available connectors are: {available}. {reason} Your own connectors must be in plugin.path."
         )
+
     validation = _Validation(worker, given, properties)
     validation.check(connector, nulls)
     return validation.describe()
@@ -84,7 +87,7 @@ async def validate(
 
 class _Validation:
     def __init__(self, worker: WorkerConfig, given: Properties, properties: Properties) -> None:
-        """`properties` are the `given` settings with their variables resolved."""
+        """Start a validation. `properties` holds the `given` settings with their variables resolved."""
         self._worker = worker
         self._given = given
         self._properties = properties
@@ -100,6 +103,7 @@ class _Validation:
         self._check_keys(keys_of(connector))
         for name in CONVERTERS:
             self._check_converter(name)
+
         for name in self._given:
             if name.startswith(_OVERRIDES):
                 self._entries[name] = _Entry(None, self._given[name])
@@ -107,13 +111,16 @@ class _Validation:
             self._refuse(name, reason)
         for name in nulls:
             self._refuse(name, "Null value can not be supplied as the configuration value.")
+
         if issubclass(connector, Sink):
             self._check_sink()
         if issubclass(connector, Source):
             self._check_source(connector)
+
         refusals, ignored_keys = classify_connector_keys(connector, self._properties, self._worker.plugins)
         for name, reason in refusals.items():
             self._refuse(name, reason)
+
         if not any(entry.errors for entry in self._entries.values()):
             self._check_task(ignored_keys)
 
@@ -127,21 +134,23 @@ class _Validation:
         }
 
     def _describe(self, name: str, entry: _Entry) -> dict[str, Any]:
-        """Describe one setting, without revealing a secret or the value of a variable."""
+        """Describe one setting without revealing secrets or the values of variables."""
         given = self._given.get(name, "")
         resolved = self._properties.get(name, "")
         shown = entry.key.text_of(entry.value) if entry.key else entry.value
         errors = entry.errors
+
         is_secret = self._secrets.is_secret(name, given)
         if is_secret or given != resolved:
             shown = HIDDEN if is_secret else given
         if (is_secret and entry.key) or given != resolved:
             assert shown is not None, "it was replaced above"
-            # Scrub only the text around the value, so that the name of a variable stays intact.
+            # Only scrub the text around the value, so that variable names stay intact.
             texts = [error.replace(resolved.strip() or shown, shown).split(shown) for error in errors]
             errors = [shown.join(map(self._scrub, parts)) for parts in texts]
         if (shown_name := self._secrets.shown_key(name)) != name:
             errors = list(map(self._scrub, errors))
+
         value = {"name": shown_name, "value": shown, "recommended_values": list(entry.recommended)}
         return {
             "definition": entry.key and entry.key.describe(),
@@ -181,17 +190,18 @@ class _Validation:
             self._refuse("name", str(invalid("name", name, text + ", ".join(codes))))
         elif name in (".", ".."):
             self._refuse("name", str(invalid("name", name, "A URL can't have this name")))
-        elif name is not None and name != self._properties["name"]:  # it would use the offsets of `name`
+        elif name is not None and name != self._properties["name"]:  # it would reuse `name`'s offsets
             self._refuse("name", "The name may not begin or end with a space.")
 
     def _check_chain(self, name: str, kind: Callable[..., Plugin]) -> None:
-        """Check `transforms` or `predicates`, and the settings of each alias."""
+        """Check `transforms` or `predicates`, including the settings for each alias."""
         for alias in dict.fromkeys(self._entries[name].value):
             prefix = f"{name}.{alias}."
             group = f"{name.title()}: {alias}"
             if self._given[name] != self._properties[name] and f"{prefix}type" not in self._given:
                 self._refuse(name, f"The variable has a name without a key {name}.NAME.type.")
                 continue
+
             definition = Definition(
                 attribute="type", annotation=str, key=f"{prefix}type", type="CLASS", default=MISSING
             )
@@ -215,6 +225,7 @@ class _Validation:
             if not entry.errors:
                 self._refuse(name, str(invalid(name, "", "String may not be empty")))
             return None
+
         try:
             return self._worker.plugins.find(kind, entry.value)
         except UnknownPlugin as error:
@@ -234,23 +245,24 @@ class _Validation:
 
     def _check_sink(self) -> None:
         names = ("topics", "topics.regex", "errors.deadletterqueue.topic.name")
-        known = {name: self._properties.get(name, "") for name in (*names, "name", _CLASS)}
+        settings = {name: self._properties.get(name, "") for name in (*names, "name", _CLASS)}
         try:
-            subscription(SinkConfig.from_properties(known))
+            subscription(SinkConfig.from_properties(settings))
         except ConfigException as error:
-            for name in [name for name in names[:2] if known[name].strip()] or names[:2]:
+            for name in [name for name in names[:2] if settings[name].strip()] or names[:2]:
                 self._refuse(name, str(error))
+
         if isinstance(self._worker, DistributedConfig):
             group = self._worker.group_id
-            usual = "consumer.override.group.id"
+            default_key = "consumer.override.group.id"
             override = next(
-                (key for key in reversed([*self._given]) if key.replace("_", ".") == usual), usual
+                (key for key in reversed([*self._given]) if key.replace("_", ".") == default_key), default_key
             )
             conflict = f"conflicts with Connect worker group {group}"
             if self._properties.get(override, "").strip() == group:
                 self._refuse(override, f"Consumer group {group} {conflict}")
-            elif override not in self._properties and f"connect-{known['name']}" == group:
-                self._refuse("name", f"Consumer group for sink connector named {known['name']} {conflict}")
+            elif override not in self._properties and f"connect-{settings['name']}" == group:
+                self._refuse("name", f"Consumer group for sink connector named {settings['name']} {conflict}")
 
     def _check_task(self, ignored_keys: list[str]) -> None:
         try:
@@ -259,7 +271,7 @@ class _Validation:
             )
             unused = configure_connector(self._given, self._worker).connector.unused_settings()
             warn_of_ignored(f"The connector {self._given['name']}", [*ignored_keys, *unused])
-        except Exception as error:  # noqa: BLE001  # the code of a plugin can raise anything
+        except Exception as error:  # noqa: BLE001  # plugin code can raise anything
             reason = self._scrub(explain(error))
             for name, text in self._given.items():
                 if text != (resolved := self._properties[name].strip()) != text.strip() and resolved:
@@ -267,12 +279,14 @@ class _Validation:
             self._refuse(self._key_of(error, reason), reason)
 
     def _key_of(self, error: Exception, reason: str) -> str:
-        """Return the setting that an error concerns.
+        """Return the setting that an error should be reported against.
 
-        That is the error's `key`, or the first setting in its message, or `connector.class`.
+        This is the error's `key` if it has one, or else the first setting that its message mentions, or else
+        `connector.class`.
         """
         if isinstance(error, ConfigException) and error.key is not None:
             return error.key
+
         words = _WORD.findall(reason) or [""]
         if f"{words[0]}.type" in self._entries:
             return f"{words[0]}.type"
@@ -282,7 +296,7 @@ class _Validation:
 
 
 class _NoOffsets:
-    """The storage of a task that never runs."""
+    """A placeholder offset storage for a task that never runs."""
 
     async def load(self) -> list[SourceOffset]:
         return []

@@ -1,6 +1,7 @@
-"""A log in the offset file of a standalone worker (`FileOffsetBackingStore`).
+"""A log backed by a standalone worker's offset file, like Kafka's `FileOffsetBackingStore`.
 
-Kafka writes a `HashMap<byte[], byte[]>` with Java's object serialization. Only that shape is read here.
+Kafka writes this file as a Java-serialized `HashMap<byte[], byte[]>`, which is the only structure that this
+module can read.
 """
 
 import asyncio
@@ -26,50 +27,56 @@ _HASH_MAP: Final = (
     b"F\x00\x0aloadFactorI\x00\x09thresholdxp"
 )
 _SIZES: Final = ">fi2sii"
-"""Load factor, threshold, the start of a block, the number of buckets, and the number of entries."""
+"""The struct layout for the load factor, threshold, block header, bucket count and entry count."""
 _SIZE_AT: Final = 14
 _FIRST_ARRAY: Final = b"r\x00\x02[B\xac\xf3\x17\xf8\x06\x08\x54\xe0\x02\x00\x00xp"
 _LATER_ARRAY: Final = b"q\x00\x7e\x00\x02"
-"""A reference to the class of the first array."""
+"""A back-reference to the first array's class descriptor."""
 _ARRAY = b"u"
 _NULL = b"p"
 _END = b"x"
 
 
 class FileLog:
-    """Keeps the last value of each key, and replaces the whole file with each change."""
+    """Keeps the latest value for each key, and rewrites the whole file on every change."""
 
     def __init__(self, path: Path) -> None:
-        # Otherwise a write would replace a symbolic link instead of its target.
+        # Resolve symlinks, or a write would replace the link instead of its target.
         self._path = Path(os.path.realpath(path))
         self._writing = asyncio.Lock()
         self._values: dict[bytes, bytes] = {}
 
     @asynccontextmanager
     async def reading(self, apply: Apply) -> AsyncIterator[None]:
-        """Read the file, and keep other workers from using it. Raises ConnectError and OSError."""
+        """Read the file, and lock it against other workers. Raises ConnectError or OSError."""
         self._apply = apply
         self._path.parent.mkdir(DATA_DIRECTORY_MODE, parents=True, exist_ok=True)
         with self._path.with_name(f"{self._path.name}.lock").open("w") as lock:
             if not try_lock(lock):
                 text = f"Another worker uses {self._path}. Choose another offset.storage.file.filename."
                 raise ConnectError(text)
+
             try:
                 self._values = decode(self._path.read_bytes() if self._path.exists() else b"")
                 _check_json(self._values)
             except (ValueError, RecursionError):
                 text = f"{self._path} is damaged. Restore it, or delete it to read all sources again."
                 raise ConnectError(text) from None
+
             for number, (key, value) in enumerate(self._values.items()):
                 apply_or_skip(apply, str(self._path), number, key, value)
             yield
 
     def bind_to_cluster(self, cluster_id: str) -> None:
-        """Note the cluster id beside the file. Raises ConnectError if the offsets are another cluster's."""
+        """Store the cluster id next to the file.
+
+        Raises ConnectError if the offsets belong to another cluster.
+        """
         note = self._path.with_name(f"{self._path.name}.cluster")
         before = note.read_text(errors="replace").strip() if note.exists() else ""
         if before == cluster_id:
             return
+
         if self._values and is_foreign(before, cluster_id):
             raise ConnectError(
                 f"{self._path} was not written with the cluster {cluster_id}, which may lack records that "
@@ -81,7 +88,7 @@ class FileLog:
         note.write_text(cluster_id)
 
     async def append(self, entries: Sequence[Entry]) -> None:
-        # Otherwise, after a cancellation, a later write could overtake this write.
+        # Shield the write, so that a later write can't overtake it after a cancellation.
         await asyncio.shield(self._append(entries))
 
     async def _append(self, entries: Sequence[Entry]) -> None:
@@ -92,6 +99,7 @@ class FileLog:
                 await asyncio.to_thread(self._replace, encode(values))
             except OSError as error:
                 raise ConnectError(f"{self._path} can't be written: {error.strerror}.") from None
+
             self._values = values
             for key, value in entries:
                 self._apply(0, key, value)
@@ -108,6 +116,7 @@ class FileLog:
             file.write(content)
             file.flush()
             full_sync(file.fileno())
+
         temporary.replace(self._path)
         directory = os.open(self._path.parent, os.O_RDONLY)
         try:
@@ -124,9 +133,10 @@ def encode(values: Mapping[bytes, bytes]) -> bytes:
 
 
 def decode(content: bytes) -> dict[bytes, bytes]:
-    """Return the entries of a file, which may be empty. Raises ValueError."""
+    """Parse an offset file's content, which may be empty. Raises ValueError."""
     if not content:
         return {}
+
     source = BytesIO(content)
     _expect(source, _HASH_MAP)
     source.read(_SIZE_AT)
@@ -136,7 +146,7 @@ def decode(content: bytes) -> dict[bytes, bytes]:
 
 
 def _check_json(values: Mapping[bytes, bytes]) -> None:
-    """Raise ValueError for a damaged entry. If it were skipped, its source would repeat all records."""
+    """Raise ValueError if an entry is corrupt. Skipping it would make its source resend everything."""
     for key, value in values.items():
         json.loads(key)
         json.loads(value)
@@ -148,6 +158,7 @@ def _read_array(source: BytesIO) -> bytes | None:
         return None
     if start != _ARRAY:
         raise ValueError("not an array")
+
     is_first = source.read(1) == _FIRST_ARRAY[:1]
     _expect(source, (_FIRST_ARRAY if is_first else _LATER_ARRAY)[1:])
     return source.read(int.from_bytes(source.read(4)))

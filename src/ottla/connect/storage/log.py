@@ -1,4 +1,4 @@
-"""Where a worker keeps records: the interface, and its implementation in memory."""
+"""The interface for a worker's record logs, and an in-memory implementation."""
 
 import logging
 from collections.abc import Callable, Sequence
@@ -8,28 +8,29 @@ from typing import Protocol
 from ottla.connect.core.entries import Entry
 
 Apply = Callable[[int, bytes, bytes | None], None]
-"""Gets the offset, the key and the value of each record. Raises ValueError if the record is malformed."""
+"""A callback that receives each record's offset, key and value. It raises ValueError if the record is
+malformed."""
 _log = logging.getLogger("ottla.connect")
 
 
 class Log(Protocol):
-    """A compacted sequence of records. The state of a worker changes only when these records are applied."""
+    """A compacted sequence of records. A worker's state only changes by applying these records."""
 
     def reading(self, apply: Apply) -> AbstractAsyncContextManager[None]:
         """Apply all stored records, and keep applying new records until the `async with` block ends."""
 
     async def append(self, entries: Sequence[Entry]) -> None:
-        """Store records durably, and return when they are applied. Raises KafkaError or ConnectError."""
+        """Store records durably, and wait until they are applied. Raises KafkaError or ConnectError."""
 
     async def read_to_end(self) -> None:
-        """Return when all records that any worker has stored so far are applied. Raises KafkaError."""
+        """Wait until every record stored so far, by any worker, has been applied. Raises KafkaError."""
 
     async def check(self) -> None:
-        """Raise KafkaError if the log is gone. This does not wait for open transactions."""
+        """Raise KafkaError if the log no longer exists. This doesn't wait for open transactions."""
 
 
 class MemoryLog:
-    """Stores nothing. A standalone worker forgets its connectors when it stops, as in Kafka."""
+    """A log that persists nothing. As in Kafka, a standalone worker forgets its connectors on exit."""
 
     def __init__(self) -> None:
         self._next_offset = 0
@@ -51,7 +52,7 @@ class MemoryLog:
 
 
 def apply_or_skip(apply: Apply, place: str, offset: int, key: bytes | None, value: bytes | None) -> None:
-    """Apply a record. Skip a malformed record, as Kafka does, so that workers can still start."""
+    """Apply a record, or skip it if it is malformed, as Kafka does, so that workers can still start."""
     try:
         apply(offset, key or b"", value)
     except (ValueError, RecursionError):

@@ -1,4 +1,4 @@
-"""The three logs of a worker."""
+"""Creates a worker's configuration, offset and status logs."""
 
 from typing import NamedTuple
 
@@ -24,7 +24,7 @@ class Logs(NamedTuple):
 
 
 def logs_of(config: WorkerConfig) -> Logs:
-    """Return the logs that a configuration names. Raises ConfigException."""
+    """Create the logs that a worker's configuration specifies. Raises ConfigException."""
     if not isinstance(config, DistributedConfig):
         if config.offset_storage_file_filename is None:
             key = "offset.storage.file.filename"
@@ -37,13 +37,15 @@ def logs_of(config: WorkerConfig) -> Logs:
 
 
 def log_topic(config: DistributedConfig, kind: str) -> LogTopic:
-    """Return the topic that the settings `KIND.storage.*` describe, with its topic configs (KIP-605)."""
-    given = with_prefix(config.properties, f"{kind}.storage.")
+    """Return the topic described by the `KIND.storage.*` settings, including its configs (KIP-605)."""
+    settings = with_prefix(config.properties, f"{kind}.storage.")
     return LogTopic(
         name=getattr(config, f"{kind}_storage_topic"),
         key=f"{kind}.storage.topic",
         partitions=getattr(config, f"{kind}_storage_partitions", 1),
         replication_factor=getattr(config, f"{kind}_storage_replication_factor"),
-        configs={key: text for key, text in given.items() if not key.startswith((*_NOT_FOR_TOPICS, "file."))},
+        configs={
+            key: text for key, text in settings.items() if not key.startswith((*_NOT_FOR_TOPICS, "file."))
+        },
         needs_one_partition=kind == "config",
     )

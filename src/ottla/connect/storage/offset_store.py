@@ -1,4 +1,4 @@
-"""The offsets of sources in one log."""
+"""Stores source offsets in a single log."""
 
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager
@@ -8,30 +8,30 @@ from ottla.connect.storage.log import Log
 
 
 class OffsetStore:
-    """The last offset of each source partition of each connector."""
+    """Tracks the latest offset for each connector's source partitions."""
 
     def __init__(self, log: Log) -> None:
         self._log = log
         self._offsets: dict[str, dict[bytes, tuple[bytes, SourceOffset]]] = {}
         """Offsets by connector and canonical key.
 
-        Each entry keeps its original key, whose fields Java may have ordered differently.
+        Each entry also keeps its original key, because a Java worker may have ordered the fields differently.
         """
 
     def reading(self) -> AbstractAsyncContextManager[None]:
         return self._log.reading(self._apply)
 
     async def load(self, connector: str) -> dict[bytes, SourceOffset]:
-        """Return all committed offsets of a connector, by the canonical key of their source partition."""
+        """Return a connector's committed offsets, keyed by their source partition's canonical key."""
         await self._log.read_to_end()
         return {key: offset for key, (_, offset) in self._offsets.get(connector, {}).items()}
 
     async def store(self, connector: str, offsets: Sequence[SourceOffset]) -> None:
-        known = self._offsets.get(connector, {})
+        stored = self._offsets.get(connector, {})
         entries = []
         for offset in offsets:
             key, value = encode_offset(connector, offset)
-            entries.append((known[key][0] if key in known else key, value))
+            entries.append((stored[key][0] if key in stored else key, value))
         await self._log.append(entries)
 
     def _apply(self, _: int, key: bytes, value: bytes | None) -> None:

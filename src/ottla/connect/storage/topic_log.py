@@ -1,4 +1,4 @@
-"""A log in a compacted topic (`KafkaBasedLog`)."""
+"""A log backed by a compacted topic, like Kafka's `KafkaBasedLog`."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -21,12 +21,12 @@ _CREATE_AGAIN: Final = "Create it again with cleanup.policy=compact."
 
 
 class TopicLost(KafkaError):
-    """The topic of a log was deleted."""
+    """The topic that backs a log has been deleted."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class LogTopic:
-    """The topic of a log, and how to create it."""
+    """The topic that backs a log, and the settings to create it with."""
 
     name: str
     key: str
@@ -35,21 +35,21 @@ class LogTopic:
     replication_factor: int
     configs: Mapping[str, str] = field(default_factory=dict)
     needs_one_partition: bool = False
-    """Whether the order of records with different keys matters."""
+    """Whether the topic must have a single partition, because record order matters across keys."""
 
 
 class TopicLog:
-    """Reads the committed records of a topic, and appends to it."""
+    """Reads a topic's committed records, and appends new ones."""
 
     def __init__(self, topic: LogTopic, client: Mapping[str, Any]) -> None:
-        """`client` holds the keyword arguments for creating the Kafka clients."""
+        """Create a log. `client` holds the keyword arguments for its Kafka clients."""
         self._topic = topic
         self._client = client
         self._topic_id = b""
 
     @asynccontextmanager
     async def reading(self, apply: Apply) -> AsyncIterator[None]:
-        """Create the topic if it is missing, and read it. Raises ConnectError and KafkaError."""
+        """Create the topic if it is missing, and read it. Raises ConnectError or KafkaError."""
 
         def apply_record(record: RawRecord) -> None:
             apply_or_skip(
@@ -60,7 +60,7 @@ class TopicLog:
             self._reader = CompactedTopic(self._topic.name, self._admin, self._client)
             await self._ensure_topic()
             self._producer = Producer(**self._client, acks="all", enable_idempotence=True, linger_ms=0)
-            # An auto-created topic would not be compacted.
+            # Don't let the producer auto-create the topic, because it wouldn't be compacted.
             cluster_of(self._producer).never_created = frozenset({self._topic.name})
             async with self._reader.reading(apply_record), self._producing():
                 await self.read_to_end()
@@ -68,7 +68,7 @@ class TopicLog:
 
     @asynccontextmanager
     async def _producing(self) -> AsyncIterator[None]:
-        """Run the producer. On exit, do not wait for unsent records, because no caller waits for them."""
+        """Run the producer. On exit, don't wait long for unsent records, since no caller needs them."""
         await self._producer.start()
         try:
             yield
@@ -95,11 +95,12 @@ class TopicLog:
         await self._count_partitions()
 
     async def _count_partitions(self) -> int:
-        """Count the partitions. Raises TopicLost if the topic is missing, or an ordered log was replaced."""
+        """Count the partitions. Raises TopicLost if the topic is gone, or an ordered log was recreated."""
         name = self._topic.name
         if (described := await self._reader.describe()) is None:
             advice = _AFTER_DELETION if self._topic.needs_one_partition else _CREATE_AGAIN
             raise TopicLost(f"The topic {name} does not exist. {advice}")
+
         self._topic_id = self._topic_id or described.id
         if self._topic.needs_one_partition and described.id != self._topic_id:
             raise TopicLost(f"The topic {name} was deleted, and created again. {_AFTER_DELETION}")

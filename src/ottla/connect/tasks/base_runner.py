@@ -1,4 +1,4 @@
-"""The base of the source and sink runners, which opens and closes the connector and its clients."""
+"""The base class for source and sink runners, which opens and closes the connector and clients."""
 
 import asyncio
 import logging
@@ -33,10 +33,10 @@ _log = logging.getLogger("ottla.connect")
 
 
 class BaseRunner(ABC):
-    """Runs one task once."""
+    """Runs a task from startup to shutdown. Each restart uses a new runner."""
 
     def __init__(self, spec: TaskSpec, configured: Configured, worker: WorkerConfig) -> None:
-        """Create a runner that is not started yet. Raises ConfigException."""
+        """Create a runner without starting it. Raises ConfigException."""
         self.progress = TaskProgress()
         self._configured = configured
         self._worker = worker
@@ -53,7 +53,7 @@ class BaseRunner(ABC):
         self._closers: list[Callable[[], Awaitable[None]]] = []
         self._ended = asyncio.Event()
         self._error: BaseException | None = None
-        """The first error, which has ended the task."""
+        """The first error, which is the one that ended the task."""
 
     def stop(self) -> None:
         self._ended.set()
@@ -71,11 +71,11 @@ class BaseRunner(ABC):
 
     @abstractmethod
     def _start(self) -> None:
-        """Start the work with `_spawn`."""
+        """Start the task's background work by calling `_spawn`."""
 
     @abstractmethod
     async def _finish(self) -> None:
-        """Commit the offsets of the completed records. Called after `stop` or an error."""
+        """Commit the offsets for all completed records. Called after `stop` or an error."""
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> "asyncio.Task[None]":
         """Run `work` in the background until the task stops. An error in `work` fails the task."""
@@ -123,11 +123,11 @@ class BaseRunner(ABC):
         return started
 
     def _follow_replays(self, producer: Producer, target: ReplayTarget) -> None:
-        """Take replays in the background, with the credentials that write the dead letters."""
+        """Handle replay requests in the background, using the dead letter producer's credentials."""
         letters = self._dead_letters
         self._spawn(follow_requests(cluster_of(producer).settings, letters.topic, letters.reader, target))
 
-    # --- the end ---------------------------------------------------------------------------------
+    # --- shutdown --------------------------------------------------------------------------------
 
     async def _finish_in_time(self) -> None:
         async with self._at_most(self._grace_s * _SHARE_OF_LAST_COMMIT, "The last commit"):
@@ -139,11 +139,13 @@ class BaseRunner(ABC):
                 task.cancel()
             if self._tasks:  # a connector may ignore the cancellation
                 await asyncio.wait(self._tasks, timeout=self._grace_s * _SHARE_OF_CLIENT)
+
             for close in reversed(self._closers):
                 # Unsent records are not lost, because their offsets were not stored.
                 with suppress(TimeoutError, KafkaError):
                     async with asyncio.timeout(self._grace_s * _SHARE_OF_CLIENT):
                         await close()
+
             if self._calls.is_open:
                 async with self._at_most(self._grace_s, f"The {self._calls.kind}'s close"):
                     with self._steps.step(f"the {self._calls.kind}'s close"):
@@ -155,12 +157,12 @@ class BaseRunner(ABC):
     async def _at_most(self, timeout_s: float, what: str) -> AsyncIterator[None]:
         """Run the block with a timeout.
 
-        An error in the block does not replace an earlier error of the task.
+        An error raised in the block does not replace one that the task has already recorded.
         """
         try:
             async with asyncio.timeout(timeout_s) as timeout:
                 yield
-        except Exception as error:  # noqa: BLE001  # `run` raises it
+        except Exception as error:  # noqa: BLE001  # `run` re-raises it later
             if timeout.expired():
                 self._steps.survive(f"{what} takes longer than task.shutdown.graceful.timeout.ms allows.")
             else:

@@ -1,7 +1,8 @@
-"""The settings of a connector's Kafka clients: defaults, worker settings, and connector overrides.
+"""Builds a connector's Kafka client settings from defaults, worker settings and overrides.
 
-Overrides come from the REST interface. So they can name only files in `allowed.paths`, and a connector that
-changes the address or the security of a client gets none of the worker's credentials for that client.
+Overrides arrive through the REST API, so they are restricted. They may only refer to files in
+`allowed.paths`, and a connector that changes a client's address or security settings doesn't inherit the
+worker's credentials for that client.
 """
 
 from collections.abc import Callable, Mapping
@@ -30,12 +31,12 @@ _CONNECTION: Final = ("bootstrap.servers", "security.protocol", "sasl.", "ssl.")
 _CREDENTIALS: Final = ("sasl.", "ssl.key")
 _NO_CREDENTIALS: Final = ("sasl.mechanism", "sasl.kerberos.service.name")
 _FILES: Final = (".location", ".file", ".keytab", ".cache")
-"""Suffixes of the settings that name a file."""
+"""Suffixes of the settings whose value is a file path."""
 _OWN_LOGINS: Final = ("sasl.jaas.config", "sasl.username", "sasl.oauth.token")
 
 
 def admin_settings(configured: Configured, worker: WorkerConfig) -> dict[str, Any]:
-    """Return the arguments for the `Admin` of a connector. Raises ConfigException."""
+    """Return the arguments for a connector's `Admin` client. Raises ConfigException."""
     defaults = {
         **client_properties(worker.properties),
         "client.id": f"connector-adminclient-{configured.config.name}",
@@ -46,17 +47,19 @@ def admin_settings(configured: Configured, worker: WorkerConfig) -> dict[str, An
 def producer_settings(
     configured: Configured, worker: WorkerConfig, client_id: str, defaults: Mapping[str, str] | None = None
 ) -> dict[str, Any]:
-    """Return the arguments for a `Producer`, which waits for brokers forever. Raises ConfigException."""
-    patient = dict.fromkeys(("max.block.ms", "delivery.timeout.ms", "default.api.timeout.ms"), _FOREVER_MS)
-    given = {**patient, "client.id": client_id, **(defaults or {})}
-    properties = _properties("producer", given, configured.properties, worker)
-    # The worker chooses this id, because it needs the id to fence the task.
+    """Return the arguments for a `Producer` that waits for brokers indefinitely. Raises ConfigException."""
+    no_timeouts = dict.fromkeys(
+        ("max.block.ms", "delivery.timeout.ms", "default.api.timeout.ms"), _FOREVER_MS
+    )
+    base = {**no_timeouts, "client.id": client_id, **(defaults or {})}
+    properties = _properties("producer", base, configured.properties, worker)
+    # Only the worker may choose this id, because it needs the id to fence the task.
     properties.pop("transactional.id", None)
     return {"properties": properties}
 
 
 def consumer_settings(configured: Configured, worker: WorkerConfig, client_id: str = "") -> dict[str, Any]:
-    """Return the arguments for the `Consumer` of a sink. Raises ConfigException."""
+    """Return the arguments for a sink's `Consumer`. Raises ConfigException."""
     defaults = {"group.id": f"connect-{configured.config.name}", "client.id": client_id}
     properties = _properties("consumer", defaults, configured.properties, worker)
     # Auto-commit could commit records that the sink has not flushed.
@@ -64,13 +67,13 @@ def consumer_settings(configured: Configured, worker: WorkerConfig, client_id: s
 
 
 def consumer_group(configured: Configured, worker: WorkerConfig) -> str:
-    """Return the group that has the offsets of a sink. Raises ConfigException."""
+    """Return the consumer group that holds a sink's offsets. Raises ConfigException."""
     group: str = consumer_settings(configured, worker)["properties"]["group.id"].strip()
     return group
 
 
 def transactional_id(group: str, task: TaskId) -> str:
-    """Return the transactional id of an exactly-once task. The leader uses this id to fence the task."""
+    """Return an exactly-once task's transactional id, which the leader uses to fence it."""
     return f"{group}-{task}"
 
 
@@ -90,7 +93,8 @@ def check_settings(client: str, create: Callable[..., Client], settings: Mapping
 def check_worker_settings(worker: WorkerConfig) -> None:
     """Raise ConfigException if a client setting such as `producer.acks` is invalid.
 
-    Connection settings are not checked, because a connector may complete them, for example with credentials.
+    Connection settings are not checked, because a connector may supply the missing parts, such as
+    credentials.
     """
     clients: dict[str, Callable[..., object]] = {"producer": Producer, "consumer": partial(Consumer, ())}
     for client, create in clients.items():
@@ -124,18 +128,22 @@ def _properties(
 ) -> dict[str, str]:
     for key, reason in override_errors(connector, worker).items():
         raise ConfigException(f"{key}: {reason}")
+
     given = {"bootstrap.servers": ",".join(worker.bootstrap_servers), **defaults}
     given |= with_prefix(worker.properties, f"{client}.")
-    # Without the providers, the client can't replace variables in the overrides.
+    # Drop the config providers, so that the client can't resolve variables in the overrides.
     inherited = {
         _with_dots(key): text
         for key, text in resolve_variables(given).items()
         if not key.startswith(PROVIDERS)
     }
-    inherited = client_properties(inherited)  # the worker has warned of the others at its start
+    inherited = client_properties(inherited)  # the worker warned about the rest at startup
+
     own = {_with_dots(key): text for key, text in with_prefix(connector, f"{client}.override.").items()}
     if not any(key.startswith(_CONNECTION) and text != inherited.get(key) for key, text in own.items()):
         return inherited | own
+
+    # The connector has changed the connection, so withhold the worker's credentials.
     harmless = {
         key: text
         for key, text in inherited.items()
@@ -146,14 +154,16 @@ def _properties(
 
 
 def _check_own_login(client: str, properties: Mapping[str, str]) -> None:
-    """Refuse settings with which a client would use the JAAS file or the Kerberos ticket of the worker."""
+    """Reject settings that would make a client use the worker's JAAS file or Kerberos ticket."""
     if "SASL" not in properties.get("security.protocol", "").upper():
         return
+
     has_login = any(properties.get(key, "").strip() for key in _OWN_LOGINS)
     if has_login and properties.get("sasl.mechanism", "GSSAPI").strip().upper() == "GSSAPI":
         options = _jaas_options(properties.get("sasl.jaas.config", ""))
         ignores_jaas = "sasl.username" in properties or "sasl.oauth.token" in properties
         has_login = bool(options.get("keyTab")) and not ignores_jaas
+
     if not has_login:
         raise ConfigException(
             f"The connector changes the address or the security of its {client}, so it can't use the login "
@@ -168,14 +178,16 @@ def _refusal(key: str, text: str, worker: WorkerConfig) -> str | None:
         return (
             f"The '{policy}' policy does not allow '{key}' to be overridden in the connector configuration."
         )
+
     if key.startswith(PROVIDERS):
         return f"A connector can't define {PROVIDERS}. Define them in the worker."
+
     try:
         paths = _paths(key, text.strip())
-        # Kerberos reads `FILE:/etc/key` as an absolute path.
+        # Require absolute paths, since Kerberos would treat a relative-looking `FILE:/etc/key` as absolute.
         if not all(Path(path).is_absolute() and worker.allows(Path(path)) for path in paths if path):
             return "The worker does not allow this file. Give an absolute path in allowed.paths."
-    except (ConfigException, ValueError):  # the text of the error could quote a password
+    except (ConfigException, ValueError):  # the error message might quote a password
         return "The value is invalid."
     return None
 
@@ -195,4 +207,4 @@ def _jaas_options(text: str) -> Mapping[str, str]:
 
 
 def _with_dots(key: str) -> str:
-    return key.replace("_", ".")  # the client accepts both
+    return key.replace("_", ".")  # the client accepts both spellings

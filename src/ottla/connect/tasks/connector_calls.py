@@ -1,4 +1,4 @@
-"""Calls the methods of a task's connector, and gives their errors one form."""
+"""Calls the methods of a task's connector, and normalizes the errors that they raise."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -14,7 +14,7 @@ Result = TypeVar("Result")
 
 
 class CallFailed(ConnectError):
-    """A method of the connector has raised `cause`."""
+    """A connector method raised the exception stored in `cause`."""
 
     def __init__(self, method: str, cause: Exception) -> None:
         advice = ""
@@ -25,7 +25,7 @@ class CallFailed(ConnectError):
 
 
 class ConnectorCalls:
-    """The calls of one task. `kind` is "source" or "sink"."""
+    """Makes one task's calls to its connector. `kind` is either "source" or "sink"."""
 
     def __init__(self, kind: str, steps: PendingOperations) -> None:
         self.kind = kind
@@ -35,12 +35,12 @@ class ConnectorCalls:
         """Whether the connector's `open` has returned, and its `close` has not been called since."""
 
     async def call(self, name: str, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
-        """Call a method, and repeat it after Retry. Raises CallFailed and Interrupted."""
+        """Call a method, retrying whenever it raises Retry. Raises CallFailed or Interrupted."""
         attempt = partial(self.attempt, name, method, *arguments)
         return await self.steps.of_connector(f"the {self.kind}'s {name}", attempt)
 
     async def attempt(self, name: str, method: Callable[..., MaybeAsync[Result]], *arguments: Any) -> Result:
-        """Call a method once. Raises Retry, TaskStopped and CallFailed."""
+        """Call a method once. Raises Retry, TaskStopped or CallFailed."""
         try:
             return await self.caller.call(method, *arguments)
         except (Retry, TaskStopped):
@@ -49,16 +49,17 @@ class ConnectorCalls:
             if isinstance(error, ExceptionGroup) and error.split(TaskStopped)[1] is None:
                 raise TaskStopped from error
             if isinstance(error, ExceptionGroup) and error.split((Retry, TaskStopped))[1] is None:
-                raise Retry(explain(_first(error))) from error
-            raise CallFailed(f"{self.kind}'s {name}", _first(error)) from error
+                raise Retry(explain(_first_error(error))) from error
+            raise CallFailed(f"{self.kind}'s {name}", _first_error(error)) from error
 
     async def reopen(self, connector: Connector) -> None:
-        """Close and open the connector. Raises Retry after any error of `open`, which has worked before."""
+        """Close and reopen the connector. Since `open` worked before, any error from it becomes Retry."""
         if self.is_open:
             self.is_open = False
-            with suppress(Retry, CallFailed):  # a broken connection may refuse to close
+            with suppress(Retry, CallFailed):  # closing a broken connection may fail
                 await self.attempt("close", connector.close)
-        self.steps.progress.thread_warning = None  # the new connection has new threads
+
+        self.steps.progress.thread_warning = None  # the warning was about the old connection's threads
         try:
             await self.attempt("open", connector.open)
         except CallFailed as error:
@@ -66,6 +67,6 @@ class ConnectorCalls:
         self.is_open = True
 
 
-def _first(error: Exception) -> Exception:
-    """Return the first error of a TaskGroup, or else the error itself."""
-    return _first(error.exceptions[0]) if isinstance(error, ExceptionGroup) else error
+def _first_error(error: Exception) -> Exception:
+    """Unwrap the first error from a TaskGroup's exception group, or return any other error as is."""
+    return _first_error(error.exceptions[0]) if isinstance(error, ExceptionGroup) else error

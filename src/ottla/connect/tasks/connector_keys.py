@@ -1,4 +1,4 @@
-"""Applies the rules for keys to the configuration of a connector, with its converters and transformations."""
+"""Checks which settings of a connector and its helper plugins are applied, ignored or rejected."""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
@@ -14,10 +14,10 @@ from ottla.connect.config.connector_config import CONVERTERS, SinkConfig, Source
 from ottla.connect.config.plugins import Plugins, UnknownPlugin
 from ottla.connect.tasks.clients import CLIENTS
 
-_OF_HELPERS: Final = ("transforms.", "predicates.", *(f"{converter}." for converter in CONVERTERS))
-_OF_ALL_CONNECTORS: Final[KeyRules] = {
-    **ignored(["topic", "topics"]),  # neither is a typo of the other
-    **applied(f"{prefix}*" for prefix in _OF_HELPERS),
+_HELPER_PREFIXES: Final = ("transforms.", "predicates.", *(f"{converter}." for converter in CONVERTERS))
+_COMMON_RULES: Final[KeyRules] = {
+    **ignored(["topic", "topics"]),  # don't report either one as a typo of the other
+    **applied(f"{prefix}*" for prefix in _HELPER_PREFIXES),
     **applied(f"{client}.override.*" for client in CLIENTS),
     **{f"{client}.ssl.*": f"Use {client}.override.ssl.*." for client in CLIENTS},
 }
@@ -26,23 +26,25 @@ _OF_ALL_CONNECTORS: Final[KeyRules] = {
 def classify_connector_keys(
     connector: type[Connector], properties: Mapping[str, str], plugins: Plugins
 ) -> tuple[dict[str, str], list[str]]:
-    """Return the error message for each refused key, and the ignored keys."""
+    """Return an error message for each rejected key, and a list of the ignored keys."""
     is_source = issubclass(connector, Source)
     common = [definition.key for definition in definitions(SourceConfig if is_source else SinkConfig)]
     common += ["topic.creation.*"] if is_source else []
-    rules = _OF_ALL_CONNECTORS | plugin_rules(connector, properties) | applied(common)
-    unclaimed = {key: text for key, text in properties.items() if key.startswith(_OF_HELPERS)}
+    rules = _COMMON_RULES | plugin_rules(connector, properties) | applied(common)
+
+    unclaimed = {key: text for key, text in properties.items() if key.startswith(_HELPER_PREFIXES)}
     own = {key: text for key, text in properties.items() if key not in unclaimed}
     refusals, ignored_keys = classify_keys(connector.__name__, own, rules)
-    # The longest prefix comes first, because the aliases `a` and `a.b` both match `transforms.a.b.type`.
+
+    # Try the longest prefix first, because the aliases `a` and `a.b` both match `transforms.a.b.type`.
     for prefix, kind, class_key in sorted(_helpers(properties), key=lambda helper: -len(helper[0])):
-        given = {key: unclaimed.pop(key) for key in list(unclaimed) if key.startswith(prefix)}
-        with suppress(UnknownPlugin):  # the check of the values reports it
+        claimed = {key: unclaimed.pop(key) for key in list(unclaimed) if key.startswith(prefix)}
+        with suppress(UnknownPlugin):  # value validation reports unknown plugins
             plugin = plugins.find(kind, properties.get(class_key, "").strip())
-            rules = plugin_rules(plugin, with_prefix(given, prefix))
+            rules = plugin_rules(plugin, with_prefix(claimed, prefix))
             rules |= applied(["predicate", "negate"] if kind is Transformation else [])
             rules = prefixed(rules, prefix) | applied([class_key])
-            more_refusals, more_ignored = classify_keys(plugin.__name__, given, rules)
+            more_refusals, more_ignored = classify_keys(plugin.__name__, claimed, rules)
             refusals |= more_refusals
             ignored_keys += more_ignored
     return refusals, [*ignored_keys, *unclaimed]

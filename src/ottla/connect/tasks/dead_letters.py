@@ -1,8 +1,8 @@
-"""The format of dead letters: Kafka's format for sinks (KIP-298), with additional headers for sources.
+"""Builds dead letters in Kafka's format for sinks (KIP-298), with extra headers for sources.
 
-A sink's dead letter has the bytes of the original record. A source's dead letter has them too if Kafka
-rejected the record. Other source records are not serialized yet: the headers `key.format` and `value.format`
-say how the dead letter encodes the key and the value.
+A sink's dead letter contains the original record's bytes, and so does a source's if Kafka rejected the
+record. Other source records haven't been serialized yet, so the `key.format` and `value.format` headers
+specify how the dead letter encodes their key and value.
 """
 
 from collections.abc import Mapping
@@ -35,12 +35,12 @@ from ottla.connect.tasks.secrets import scrubber
 from ottla.connect.tasks.typed_json import read_typed, write_typed
 
 _DESCRIPTION: Final = "description"
-"""The format of a value that JSON can't express. People can read it, but it can't be replayed."""
+"""The fallback format for values that JSON can't express. It is human-readable, but can't be replayed."""
 _STRING: Final = Schema(Type.STRING)
 
 
 class DeadLetters:
-    """Creates the dead letters of one task, and restores the records of a source from them."""
+    """Creates a task's dead letters, and turns a source's dead letters back into records."""
 
     def __init__(
         self, spec: TaskSpec, config: ConnectorConfig, worker: WorkerConfig, pipeline: Pipeline
@@ -50,7 +50,8 @@ class DeadLetters:
         self._has_context = config.errors_deadletterqueue_context_headers_enable
         self.reader = reader_name("sink" if isinstance(config, SinkConfig) else "source", spec.id.connector)
         self.has_replays = bool(self.topic) and self._has_context and config.errors_tolerance == "all"
-        """Whether a source takes replays. Without tolerance, a replay that fails would stop the task."""
+        """Whether a source accepts replays. This requires error tolerance, or a failed replay would stop the
+        task."""
         self._internal_topics = worker.internal_topics
         self._task = spec.id
         self._pipeline = pipeline
@@ -68,14 +69,15 @@ class DeadLetters:
         )
         if not has_content:
             return self.topic, None, None, headers, None, None
-        # With the record's timestamp, retention could delete the dead letter of an old record at once.
+
+        # Avoid reusing an old record's timestamp, or retention could delete its dead letter immediately.
         timestamp_ms = None if self._has_context or record.timestamp < 0 else record.timestamp
         return self.topic, record.value, record.key, headers, None, timestamp_ms
 
     def of_refused(
         self, record: Encoded, partition: Position | None, offset: Position | None, error: StageError
     ) -> Encoded:
-        """Return the dead letter of a source's record that Kafka has refused."""
+        """Return the dead letter for a source record that Kafka rejected."""
         topic, value, key, headers, topic_partition, timestamp_ms = record
         location = {"topic": topic, "partition": topic_partition, **_location(partition, offset)}
         valid = [(name, data) for name, data in headers if isinstance(name, str)]
@@ -83,7 +85,7 @@ class DeadLetters:
         return self.topic, value, key, headers, None, None
 
     def of_source(self, record: SourceRecord, error: StageError) -> Encoded:
-        """Return the dead letter of a record as the source has read it, before any transformation."""
+        """Return the dead letter for a record as the source produced it, before any transformations."""
         key_format, key = self._formats.encode(record.key_schema, record.key)
         value_format, value = self._formats.encode(record.value_schema, record.value)
         location = {
@@ -93,11 +95,13 @@ class DeadLetters:
             "key.format": key_format,
             "value.format": value_format,
         }
+
         obstacle = None
         if error.stage is Stage.TASK_POLL:
             obstacle = ReplayObstacle.UNPARSED
         elif _DESCRIPTION in (key_format, value_format):
             obstacle = ReplayObstacle.NO_CONTENT
+
         own = [self._header(record.topic, header) for header in record.headers if isinstance(header, Header)]
         headers = self._headers(own, location, error, timestamp_ms=record.timestamp_ms, obstacle=obstacle)
         return self.topic, value, key, headers, None, None
@@ -105,20 +109,22 @@ class DeadLetters:
     def of_too_large(
         self, partition: Position | None, offset: Position | None, error: StageError, start: bytes | None
     ) -> Encoded:
-        """Return a dead letter with the source offset of a record, and at most the start of its bytes."""
+        """Return a dead letter for an oversized record, with only its source offset and first bytes."""
         headers = self._headers(None, _location(partition, offset), error, obstacle=ReplayObstacle.NO_CONTENT)
         return self.topic, start or None, None, headers, None, None
 
     def restore(self, letter: DeadLetter) -> SourceRecord | Encoded:
-        """Return the record of a source's dead letter. Raises ConnectError or ValueError if it is damaged."""
+        """Rebuild a source record from its dead letter. Raises ConnectError or ValueError if corrupt."""
         topic = letter.origin.topic
         stored = letter.stored
         partition = letter.number("partition")
         timestamp_ms = letter.number("timestamp")
+
         if not letter.has_content or topic in self._internal_topics:
             raise DataError("The dead letter has no record that a source may write.")
         if "value.format" not in letter.context:
             return topic, stored.value, stored.key, letter.original_headers, partition, timestamp_ms
+
         key_schema, key = self._formats.decode(letter.context.get("key.format", "bytes"), stored.key)
         value_schema, value = self._formats.decode(letter.context["value.format"], stored.value)
         return SourceRecord(
@@ -151,9 +157,10 @@ class DeadLetters:
         earlier: int = 0,
         obstacle: ReplayObstacle | None = None,
     ) -> RawHeaders:
-        """Return all headers of a dead letter. `earlier` counts the attempts before a replay."""
+        """Build a dead letter's headers. `earlier` is the number of attempts made before a replay."""
         if original is not None and not self._has_context:
             return original
+
         cause = error.cause
         context = {
             **location,
@@ -190,7 +197,7 @@ class Formats:
         self._worker = worker
 
     def encode(self, schema: Schema | None, value: Any) -> tuple[str, bytes | None]:
-        """Return the name of a format, and the bytes in it."""
+        """Serialize a value, and return the name of the chosen format along with the bytes."""
         for converter in self._json_converters if schema is not None else ():
             with suppress(Exception):  # the value may not fit its schema
                 return "json-with-schema", converter.serialize("", schema, value)
@@ -203,7 +210,7 @@ class Formats:
         return _DESCRIPTION, as_json(value)
 
     def decode(self, format_name: str, data: bytes | None) -> tuple[Schema | None, Any]:
-        """Return the schema and the value. Raises DataError and ValueError."""
+        """Reverse `encode`, returning the schema and the value. Raises DataError or ValueError."""
         if format_name == "bytes" or data is None:
             return None, data
         if format_name == "text":
@@ -214,15 +221,16 @@ class Formats:
 
     @cached_property
     def _json_converters(self) -> list[Converter]:
-        """Return two converters: one keeps nulls, and one replaces them with the default of their field."""
-        found = self._worker.plugins.find(Converter, "JsonConverter")
-        return [found.from_properties({"replace.null.with.default": flag}) for flag in ("false", "true")]
+        """Two JSON converters: one that keeps nulls, and one that replaces them with field defaults."""
+        converter = self._worker.plugins.find(Converter, "JsonConverter")
+        return [converter.from_properties({"replace.null.with.default": flag}) for flag in ("false", "true")]
 
 
 def restored_headers(converter: Converter, topic: str, headers: RawHeaders) -> tuple[Header, ...]:
     """Decode headers so that `converter` serializes them to the same bytes again. Raises StageError.
 
-    A converter may guess types: `SimpleHeaderConverter` reads the text `007` as the number 7.
+    Plain decoding isn't enough, because a converter may guess types. For example, `SimpleHeaderConverter`
+    reads the string `007` as the number 7.
     """
     try:
         return tuple(_restored_header(converter, topic, name, data) for name, data in headers)
@@ -240,17 +248,17 @@ def _restored_header(converter: Converter, topic: str, name: str, data: bytes | 
 
 
 def as_json(value: object) -> bytes:
-    """Return any value as JSON. What JSON can't express becomes a string."""
+    """Serialize any value to JSON, falling back to a string for anything that JSON can't express."""
     with suppress(Exception):
         return msgspec.json.encode(value, enc_hook=repr)
-    with suppress(Exception):  # it may be too long or too deep for Python too
+    with suppress(Exception):  # it may be too long or deep even for `ascii`
         return msgspec.json.encode(ascii(value))
     return msgspec.json.encode(f"a {type(value).__name__} that can't be printed")
 
 
 def position_in(letter: DeadLetter, header: str) -> Position | None:
-    """Return the source partition or source offset of a dead letter, or None if it has none."""
-    with suppress(msgspec.DecodeError, RecursionError):  # a long header is truncated
+    """Return a dead letter's source partition or source offset, or None if it has none."""
+    with suppress(msgspec.DecodeError, RecursionError):  # a long header may have been truncated
         return msgspec.json.decode(letter.context.get(header, ""), type=dict[str, Any])
     return None
 

@@ -50,7 +50,7 @@ class FailedRecords:
         return (error.is_invalid_record or is_of_table) and self._config.errors_tolerance == "all"
 
     def log_response(self, location: str, refusal: RejectedByReceiver) -> None:
-        """Log the response to a record that waits, if the user has asked for content in the log."""
+        """Log the response to a waiting record, if the user has enabled logging of record content."""
         if self._config.errors_log_enable and self._config.errors_log_include_messages:
             response = refusal.response[:_LOGGED_BYTES_MAX]
             _log.error("Task %s: %s waits after this response: %r", self._task, location, response)
@@ -63,19 +63,22 @@ class FailedRecords:
         *,
         is_requested: bool = False,
     ) -> None:
-        """Count and log a failed record. Raises ConnectError unless it is tolerated, or `is_requested`."""
+        """Count and log a failed record. Raises ConnectError unless it is tolerated or `is_requested`."""
         config = self._config
         text = f"{location} has failed in {sentence(str(error))}"
         if error.is_invalid_record and (fix := _FIXES.get(type(error.cause)) or _FIXES.get(error.stage)):
             text += f" {fix}"
+
         is_logged = config.errors_log_enable or self._behavior(error) == "log"
         if is_logged and config.errors_log_include_messages and record is not None:
             _log.error("Task %s: %s Key: %r. Value: %r", self._task, text, record.key, record.value)
         elif is_logged:
             _log.error("Task %s: %s", self._task, text)
+
         if not (is_requested or self.is_tolerated(error)):
             advice = "To continue, set behavior.on.error=log." if self._behavior(error) else _TO_GO_ON
             raise ConnectError(f"{text} {advice}" if error.is_invalid_record else text) from error
+
         if not self._progress.failed_records and not is_logged:
             _log.warning("Task %s: %s To log all failed records, set errors.log.enable.", self._task, text)
         self._progress.failed_records += 1
@@ -83,15 +86,16 @@ class FailedRecords:
 
     @contextmanager
     def naming_table(self, source_topic: str, topic: str | None = None) -> Iterator[None]:
-        """Around `tolerate`, name the table of a captured change: in the task's error, or else in a warning.
+        """Wrap a call to `tolerate` so that the resulting error or warning names the captured table.
 
         Args:
-            source_topic: The record's topic before all transformations.
-            topic: The topic to which it could not be written.
+            source_topic: The record's topic before any transformations.
+            topic: The topic that the record could not be written to.
         """
         if self._capture is None or (table := self._capture.table_of(source_topic)) is None:
             yield
             return
+
         try:
             yield
         except ConnectError as error:
@@ -100,7 +104,7 @@ class FailedRecords:
         self._capture.on_left_out(table)
 
     def _behavior(self, error: StageError) -> str | None:
-        """Return the sink's `behavior.on.error`, if it is set and concerns this error."""
+        """Return the sink's `behavior.on.error` setting, if it is set and applies to this error."""
         return self._on_refusal if isinstance(error.cause, RejectedByReceiver) else None
 
 

@@ -1,4 +1,4 @@
-"""The interface through which the task of a source reaches its stored offsets."""
+"""The interface through which a source task accesses its stored offsets."""
 
 from collections.abc import Sequence
 from typing import Protocol
@@ -7,14 +7,14 @@ from ottla.connect.core.source_offsets import SourceOffset
 
 
 class OffsetStorage(Protocol):
-    """The offsets of one source connector, which the worker keeps."""
+    """Access to one source connector's offsets, which are managed by the worker."""
 
     async def load(self) -> list[SourceOffset]:
         """Return all committed offsets.
 
-        An exactly-once task calls this after it has started its producer, and so fenced the producers of
-        earlier tasks. Raises ConnectError if the offsets can't be read, or if the task has been replaced
-        meanwhile.
+        An exactly-once task calls this after starting its producer, which fences the producers of earlier
+        tasks. Raises ConnectError if the offsets can't be read, or if the task has been replaced in the
+        meantime.
         """
 
     async def store(self, offsets: Sequence[SourceOffset]) -> None:

@@ -1,4 +1,4 @@
-"""Converters and transformations: from the records of a source to bytes, and from bytes to a sink."""
+"""Runs converters and transformations to encode a source's records or decode records for a sink."""
 
 from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
@@ -29,18 +29,18 @@ _INVALID_TOPIC: Final = (
 """The error message for an invalid topic. It omits the topic name, which may contain record content."""
 RawHeaders = Sequence[tuple[str, bytes | None]]
 Encoded = tuple[str, bytes | None, bytes | None, RawHeaders, int | None, int | None]
-"""Topic, value, key, headers, partition and timestamp.
+"""A serialized record, as a tuple of topic, value, key, headers, partition and timestamp.
 
 This is a plain tuple, because a NamedTuple takes several times as long to create.
 """
 Kind = TypeVar("Kind", bound=Plugin)
 AnyRecord = TypeVar("AnyRecord", bound=Record)
 _POLICY: Final = FailurePolicy(outage_errors=[Retry])
-_NOT_OF_THE_RECORD: Final = (ConnectError, ConfigException, KafkaError, OSError, MemoryError, ImportError)
+_SYSTEM_ERRORS: Final = (ConnectError, ConfigException, KafkaError, OSError, MemoryError, ImportError)
 
 
 class Stage(StrEnum):
-    """The processing stage in which a record has failed. The names are the same as in Kafka."""
+    """The processing stage in which a record failed. The names match Kafka's."""
 
     TASK_POLL = "TASK_POLL"
     TASK_PUT = "TASK_PUT"
@@ -52,10 +52,10 @@ class Stage(StrEnum):
 
 
 class StageError(ConnectError):
-    """A stage has failed for one record."""
+    """A record failed in one of the processing stages."""
 
     def __init__(self, stage: Stage, class_name: str, cause: BaseException, label: str | None = None) -> None:
-        """`label` names the plugin in the message. Default: `class_name`."""
+        """Wrap `cause`. `label` identifies the plugin in the message, and defaults to `class_name`."""
         super().__init__(f"{stage} ({label or class_name}): {explain(cause)}")
         self.stage = stage
         self.class_name = class_name
@@ -63,11 +63,11 @@ class StageError(ConnectError):
         self.refusal = cause if isinstance(cause, RejectedByReceiver) else None
         """The receiver's last response to the record, for its dead letter."""
         self.attempts = cause.attempts if isinstance(cause, RejectedByReceiver) else 1
-        """How often the record has failed, not counting outages."""
+        """How many times the record has failed, not counting outages."""
 
     @property
     def is_outage(self) -> bool:
-        """Whether the stage needs another system, which is unavailable."""
+        """Whether the stage failed because a system that it depends on is unavailable."""
         cause = self.cause
         return isinstance(cause, Exception) and not isinstance(cause, DataError) and _POLICY.is_outage(cause)
 
@@ -78,11 +78,11 @@ class StageError(ConnectError):
             return True
         if self.stage is Stage.TASK_PUT:
             return not isinstance(self.cause, ConnectError)
-        return isinstance(self.cause, Exception) and not isinstance(self.cause, _NOT_OF_THE_RECORD)
+        return isinstance(self.cause, Exception) and not isinstance(self.cause, _SYSTEM_ERRORS)
 
 
 class Condition(Configurable):
-    """The settings that every transformation has."""
+    """The settings common to all transformations, which make them conditional on a predicate."""
 
     predicate: str | None = None
     """The name of a predicate. The transformation applies only to the records that match it."""
@@ -91,7 +91,7 @@ class Condition(Configurable):
 
 
 class _Link(NamedTuple):
-    """A transformation in its chain."""
+    """One transformation in the chain, along with its predicate."""
 
     apply: Callable[[Any], Any]
     test: Callable[[Record], bool] | None
@@ -101,10 +101,10 @@ class _Link(NamedTuple):
 
 
 class Pipeline:
-    """The converters and transformations of one task. It does no I/O of its own."""
+    """Applies a task's converters and transformations. It performs no I/O itself."""
 
     def __init__(self, configured: Configured, worker: WorkerConfig) -> None:
-        """Create the plugins. Raises ConfigException, and any error of the plugins' code."""
+        """Create the plugins. Raises ConfigException, or any error that the plugins' code raises."""
         properties = configured.properties
         config = configured.config
         self.key_converter = create_converter("key", properties, worker)
@@ -113,8 +113,10 @@ class Pipeline:
         if isinstance(configured.connector, Sink) and configured.connector.needs_exact_numbers:
             self.key_converter.use_exact_numbers()
             self.value_converter.use_exact_numbers()
+
         by_header = {KEY_HEADER: self.key_converter, VALUE_HEADER: self.value_converter}
         self._id_headers = [name for name, converter in by_header.items() if converter.has_schema_ids]
+
         drops_schemas = any(
             isinstance(converter, JsonConverter) and not converter.schemas_enable
             for converter in by_header.values()
@@ -123,6 +125,7 @@ class Pipeline:
         self._type_headers = source.type_headers if drops_schemas and isinstance(source, Source) else None
         self._source_class = configured.connector.class_name
         self._internal_topics = worker.internal_topics
+
         predicates = {
             alias: _create(Predicate, f"predicates.{alias}", properties, worker)
             for alias in _unique("predicates", config.predicates)
@@ -132,7 +135,7 @@ class Pipeline:
         ]
 
     def encode(self, record: SourceRecord, *, is_transformed: bool = False) -> Encoded | None:
-        """Return the record for Kafka, or None if a transformation has dropped it. Raises StageError."""
+        """Transform and serialize a record, or return None if it is dropped. Raises StageError."""
         if record.rejection is not None:
             raise StageError(Stage.TASK_POLL, self._source_class, DataError(record.rejection))
         if self._chain and not is_transformed:
@@ -140,13 +143,16 @@ class Pipeline:
             if transformed is None:
                 return None
             record = transformed
+
         topic = record.topic
         headers = record.headers
         if topic in self._internal_topics:
             raise StageError(Stage.KAFKA_PRODUCE, self._source_class, DataError(internal_topic_text(topic)))
+
         raw_headers = self._encode_headers(topic, headers) if headers else ()
         if self._type_headers is not None and (added := self._type_headers(record)):
             raw_headers = [*raw_headers, *self._encode_headers(topic, added)]
+
         try:
             key = self.key_converter.serialize(topic, record.key_schema, record.key)
             if key is not None and key.__class__ is not bytes:
@@ -159,13 +165,15 @@ class Pipeline:
                 raise _not_bytes(value)
         except BaseException as error:
             raise StageError(Stage.VALUE_CONVERTER, self.value_converter.class_name, error) from error
+
         return topic, value, key, raw_headers, record.partition, record.timestamp_ms
 
     def decode(self, raw: RawRecord) -> SinkRecord | None:
-        """Return the record for a sink, or None if a transformation has dropped it. Raises StageError."""
+        """Deserialize and transform a record, or return None if it is dropped. Raises StageError."""
         if self._id_headers and raw.headers:
             raw = ids_from_headers(raw, self._id_headers)
         topic, partition, offset, timestamp_ms, raw_key, raw_value, headers = raw[:7]
+
         try:
             key_schema, key = self.key_converter.deserialize(topic, raw_key)
         except BaseException as error:
@@ -174,6 +182,7 @@ class Pipeline:
             value_schema, value = self.value_converter.deserialize(topic, raw_value)
         except BaseException as error:
             raise StageError(Stage.VALUE_CONVERTER, self.value_converter.class_name, error) from error
+
         record = SinkRecord(
             topic=topic,
             value=value,
@@ -191,7 +200,7 @@ class Pipeline:
         return self.transform(record) if self._chain else record
 
     def transform(self, record: AnyRecord) -> AnyRecord | None:
-        """Apply the transformations. Returns None if one has dropped the record. Raises StageError."""
+        """Apply the transformations, returning None if one drops the record. Raises StageError."""
         topic = record.topic
         for apply, test, is_negated, class_name, alias in self._chain:
             try:
@@ -201,12 +210,14 @@ class Pipeline:
             except BaseException as error:
                 cause = _not_headers(record.headers) or error
                 raise StageError(Stage.TRANSFORMATION, class_name, cause, f"transforms.{alias}") from error
+
             if result is None:
                 return None
             if result.__class__ is not record.__class__:
                 text = f"It has returned a {type(result).__name__}. Return record.replace(...), or None."
                 raise StageError(Stage.TRANSFORMATION, class_name, ConnectError(text), f"transforms.{alias}")
             record = result
+
         if record.topic != topic and isinstance(record, SourceRecord) and topic_name_error(str(record.topic)):
             raise StageError(Stage.KAFKA_PRODUCE, self._source_class, DataError(_INVALID_TOPIC))
         return record
@@ -231,7 +242,8 @@ class Pipeline:
 def create_converter(part: str, properties: Mapping[str, str], worker: WorkerConfig) -> Converter:
     """Return a connector's converter for `key`, `value` or `header`. Raises ConfigException.
 
-    As in Kafka, the converter's settings come from where its class is named: the connector, or the worker.
+    As in Kafka, the converter's settings are read from the same configuration that names its class, which is
+    either the connector's or the worker's.
     """
     key = f"{part}.converter"
     is_own = bool(properties.get(key, "").strip())
@@ -239,6 +251,7 @@ def create_converter(part: str, properties: Mapping[str, str], worker: WorkerCon
     converter_class = _find(Converter, key, name, worker)
     if converter_class.is_only_for_headers and part != "header":
         raise invalid(key, name, "This class converts only headers")
+
     settings = with_prefix(properties if is_own else worker.properties, f"{key}.")
     converter = _configure(converter_class, key, {**settings, "converter.type": part})
     if is_own:
@@ -252,6 +265,7 @@ def _link(
     prefix = f"transforms.{alias}"
     transformation = _create(Transformation, prefix, properties, worker)
     condition = Condition.from_properties(with_prefix(properties, f"{prefix}."))
+
     if condition.predicate and condition.predicate not in predicates:
         raise invalid(f"{prefix}.predicate", condition.predicate, "Add this name to the setting predicates")
     if not condition.predicate and f"{prefix}.negate" in properties:
@@ -259,6 +273,7 @@ def _link(
             f"Config '{prefix}.negate' was provided but there is no config '{prefix}.predicate' defining a "
             "predicate to be negated."
         )
+
     test = predicates[condition.predicate].test if condition.predicate else None
     return _Link(transformation.apply, test, condition.negate, transformation.class_name, alias)
 
@@ -297,9 +312,9 @@ def _unique(key: str, aliases: list[str]) -> list[str]:
 
 
 def _not_headers(headers: object) -> ConnectError | None:
-    """Return the error for headers of the wrong type.
+    """Return an error if the headers have the wrong type, or else None.
 
-    This plugin bug is never tolerated, because every record would be dropped.
+    This indicates a bug in the plugin. It is never tolerated, because every record would be dropped.
     """
     if not headers or (
         isinstance(headers, tuple | list) and all(isinstance(header, Header) for header in headers)

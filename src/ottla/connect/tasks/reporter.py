@@ -1,4 +1,4 @@
-"""Writes the responses that a `ReportingSink` gets to its result topic and its error topic."""
+"""Writes the responses that a `ReportingSink` receives to its result and error topics."""
 
 import asyncio
 import re
@@ -27,13 +27,13 @@ from ottla.protocol.topics import topic_name_error
 
 
 class Reporter:
-    """The reports of one task. Each report is durable before the offset of its record is committed."""
+    """Writes a task's reports, making each one durable before its record's offset is committed."""
 
     def __init__(
         self, spec: TaskSpec, configured: Configured, worker: WorkerConfig, steps: PendingOperations
     ) -> None:
-        """Read the settings `reporter.*`. Raises ConfigException."""
-        assert isinstance(configured.connector, ReportingSink), "the caller has checked it"
+        """Read the `reporter.*` settings. Raises ConfigException."""
+        assert isinstance(configured.connector, ReportingSink), "only a ReportingSink has a reporter"
         self._sink = configured.connector
         self._steps = steps
         self._scrub = scrubber(spec.properties, worker)
@@ -46,7 +46,7 @@ class Reporter:
         self._creation = TopicCreation(clients, worker, steps)
 
     def check(self, consumed: list[str] | re.Pattern[str]) -> None:
-        """Raise ConfigException if the reports can't be written, or would come back to the sink."""
+        """Raise ConfigException if the reports can't be written, or the sink would consume them."""
         for name, *_ in self._topics:
             is_consumed = name in consumed if isinstance(consumed, list) else consumed.fullmatch(name)
             if is_consumed or name in self._reserved or topic_name_error(name):
@@ -54,6 +54,7 @@ class Reporter:
                 raise ConfigException(
                     f"{key} must be a valid topic that has no other use, not {name}.", key=key
                 )
+
         if self._topics:
             check_settings("producer", Producer, self._settings)
 
@@ -72,14 +73,14 @@ class Reporter:
             await self._report(self._results, records, self._text(self._sink.last_response), [])
 
     async def report_error(self, record: RawRecord, error: RejectedByReceiver) -> None:
-        """Report a record that the receiver has refused. Raises ConnectError."""
+        """Report a record that the receiver rejected. Raises ConnectError."""
         if self._errors.name:
             response = self._text(error.response)
             headers = [("status_code", error.code.encode()), ("response_content", response.encode())]
             await self._report(self._errors, [record], f"{self._scrub(str(error))} {response}", headers)
 
     def _text(self, response: bytes) -> str:
-        """Decode a response without the connector's secrets, which a receiver may echo."""
+        """Decode a response and mask the connector's secrets, which a receiver may echo back."""
         return self._scrub(response.decode(errors="replace"))
 
     async def _report(
@@ -103,14 +104,15 @@ class Reporter:
 
 
 def _as_overrides(properties: Mapping[str, str], worker: WorkerConfig) -> dict[str, str]:
-    """Express the reporter's client settings as overrides, so that the worker's limits for those apply."""
+    """Express the reporter's client settings as overrides, so that the worker's restrictions apply."""
     servers = properties.get("reporter.bootstrap.servers", "").replace(" ", "")
     is_elsewhere = servers and not set(servers.split(",")) <= set(worker.bootstrap_servers)
+
     overrides = dict(properties)
     for client in ("producer", "admin"):
-        given = {"bootstrap.servers": servers} if is_elsewhere else {}
-        given |= with_prefix(properties, f"reporter.{client}.")
-        if any(map(is_connection_key, given)):  # the connector's credentials must not reach other brokers
+        settings = {"bootstrap.servers": servers} if is_elsewhere else {}
+        settings |= with_prefix(properties, f"reporter.{client}.")
+        if any(map(is_connection_key, settings)):  # the connector's credentials must not reach other brokers
             overrides = {key: text for key, text in overrides.items() if not key.startswith(f"{client}.")}
-        overrides |= {f"{client}.override.{key}": text for key, text in given.items()}
+        overrides |= {f"{client}.override.{key}": text for key, text in settings.items()}
     return overrides

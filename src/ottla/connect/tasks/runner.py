@@ -12,21 +12,21 @@ __all__ = ["OffsetStorage", "Runner", "create_runner"]
 
 
 class Runner(Protocol):
-    """Runs one task once."""
+    """Runs a task from startup to shutdown. Each restart uses a new runner."""
 
     progress: TaskProgress
 
     async def run(self) -> None:
-        """Move records until `stop` is called. Raises the error that has ended the task."""
+        """Move records until `stop` is called. If the task fails, its error is raised."""
 
     def stop(self) -> None:
         """Make `run` commit the offsets, close the connector and return. May be called before `run`."""
 
 
 def create_runner(spec: TaskSpec, worker: WorkerConfig, offsets: OffsetStorage) -> Runner:
-    """Return the runner of a source or a sink. Raises ConfigException, and errors of the connector's code."""
+    """Create a source or sink runner. Raises ConfigException, or any error from the connector's code."""
     configured = configure_connector(spec.properties, worker)
-    if isinstance(configured.connector, Source):  # each kind imports only the client that it needs
+    if isinstance(configured.connector, Source):  # import lazily, to load only the client we need
         from ottla.connect.tasks.source_runner import SourceRunner
 
         return SourceRunner(spec, configured, worker, offsets)

@@ -1,4 +1,4 @@
-"""Finds the secrets inside the value of a setting, with the parser for its declared syntax."""
+"""Finds the secrets embedded in a setting's value, by parsing it according to its declared syntax."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -12,7 +12,7 @@ from ottla.net.sasl.jaas import parse_jaas
 
 
 def secret_parts(syntax: Syntax, text: str) -> list[str]:
-    """Return the secrets in a value. A value that the parser refuses is one secret as a whole."""
+    """Return the secrets in a value. If it can't be parsed, the whole value counts as a secret."""
     try:
         return _PARSERS[syntax](text.strip())
     except (ValueError, ConfigException):
@@ -20,20 +20,21 @@ def secret_parts(syntax: Syntax, text: str) -> list[str]:
 
 
 def _in_urls(text: str) -> list[str]:
-    """Return the passwords and the values of the queries. A user without a password can be a token."""
+    """Return the passwords and query values in URLs. A username without a password may be a token."""
     secrets = []
     for entry in map(str.strip, text.split(",")):
         url = urlsplit(entry if "://" in entry else f"//{entry}")
         is_host = re.fullmatch(r"[\w.:-]+", url.hostname or "") and url.port != 0
-        # A password without escapes can end the authority early, as in `https://ana:12/34@lab`.
+        # An unescaped password can end the authority early, as in `https://ana:12/34@lab`.
         if not is_host or entry.count("@") != url.netloc.count("@"):
             raise ValueError
+
         login = url.password or url.username or ""
         values = [value or name for name, value in parse_qsl(url.query, keep_blank_values=True)]
         secrets += [login, unquote(login), url.fragment]
         secrets += [
             value for value in values if not re.fullmatch(r"\$\{[^{}:]+\}", value)
-        ]  # a record's field
+        ]  # skip placeholders for record fields
     return list(filter(None, secrets))
 
 

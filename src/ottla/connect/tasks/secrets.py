@@ -1,13 +1,13 @@
-"""Hides the secrets of a connector in responses and logs, and keeps them when a client sends `[hidden]` back.
+"""Masks a connector's secrets in responses and logs, and restores them from `[hidden]` in requests.
 
-A value is shown only if its setting is declared, and not as a secret. A setting that nothing declares may be
-the password of another version of the plugin.
+A value is only shown if its setting is declared and isn't a secret. Undeclared settings are masked, because
+they may be passwords for a different version of the plugin.
 
-A user who may change a connector need not know its password.
+Restoring `[hidden]` values lets a user change a connector without knowing its password.
 
-So that this user can't send the password to another host, a secret is kept only while the other settings of
-its plugin or client stay the same. Changes of the settings that all connectors have, of `topic`, and of
-numbers other than ports are harmless.
+To stop that user from sending the password to another host, a secret is only restored if the other settings
+for its plugin or client stay the same. Changes to the common connector settings, to `topic`, and to numbers
+other than ports are considered harmless.
 """
 
 import re
@@ -43,24 +43,25 @@ _CLIENT_SYNTAXES: Final[Mapping[str, Syntax]] = {
 _PLAIN_OAUTH: Final = tuple(
     f"sasl.oauthbearer.{start}" for start in ("scope", "client.credentials.client.id", "assertion.")
 )
-"""Clients accept any key below `sasl.oauthbearer.`. The others may be secrets, as in librdkafka."""
+"""The OAuth settings that are safe to show. Clients accept any key under `sasl.oauthbearer.`, and the others
+may be secrets, as in librdkafka."""
 _NUMBERS: Final = ("SHORT", "INT", "LONG", "DOUBLE")
 _SCRUBBED_LENGTH_MIN: Final = 4
-"""The minimum length of a secret that is removed from messages.
+"""The minimum length for a secret to be scrubbed from messages.
 
-A shorter secret would match parts of ordinary words.
+Shorter secrets would match parts of ordinary words.
 """
 
 
 class _Declaration(NamedTuple):
-    """What a plugin or a client declares about one setting."""
+    """The type and syntax that a plugin or client declares for a setting."""
 
     type: KafkaType
     syntax: Syntax | None = None
 
 
 class Secrets:
-    """The secrets in the properties of one connector."""
+    """Identifies, masks and restores the secrets in one connector's properties."""
 
     def __init__(self, properties: Properties, plugins: Plugins) -> None:
         self._properties = properties
@@ -70,16 +71,19 @@ class Secrets:
         """Return whether a value must be hidden. A variable such as `${file:PATH:KEY}` stays visible."""
         if not text.strip() or VARIABLE.fullmatch(text.strip()):
             return False
+
         declared = self._declaration(key)
         if declared is None:
             return text.strip().lower() not in ("true", "false")
         if declared.type == "PASSWORD" or declared.syntax is None:
             return declared.type == "PASSWORD"
-        # A password that is only a variable takes the value of each digit that stands in for the variables.
+
+        # Substitute a digit for each variable, so that a password that is just a variable can be recognized.
+        # Trying two digits keeps a literal "1" from passing as a variable.
         return any(set(secret_parts(declared.syntax, VARIABLE.sub(digit, text))) - {digit} for digit in "12")
 
     def values(self) -> Iterator[str]:
-        """Yield the secrets that a message could quote. No plugin gets the settings that are not declared."""
+        """Yield the secrets that a message could quote. Undeclared settings never reach a plugin."""
         yield from (key.partition(SALT_MARK)[2] for key in self._salted)
         for key, text in self._secrets.items():
             if (declared := self._declaration(key)) is not None:
@@ -87,13 +91,13 @@ class Secrets:
                 yield from secret_parts(declared.syntax or "URL", text)
 
     def changed_keys(self, given: Properties) -> list[str]:
-        """Return the settings in which new properties differ, with the names to show."""
+        """Return the display names of the settings whose values differ in `given`."""
         shown = self._salted | without_salts(given)
         changed = (key for key in {*self._properties, *given} if given.get(key) != self._properties.get(key))
         return sorted({shown.get(key, key) for key in changed})
 
     def shown_key(self, key: str) -> str:
-        """Return the name of a setting without the salt in it."""
+        """Return a setting's name with any salt masked."""
         return self._salted.get(key, key)
 
     def redacted(self) -> dict[str, str]:
@@ -115,17 +119,18 @@ class Secrets:
         }
 
     def scrub(self, text: str) -> str:
-        """Return a message without the secrets that it quotes."""
+        """Return a message with any secrets masked."""
         return _replace(_replacements(self.values()), text)
 
     def restore(self, given: Properties) -> dict[str, str]:
-        """Return new properties with the stored secrets instead of `[hidden]`. Raises ConfigException."""
+        """Replace each `[hidden]` in the new properties with the stored secret. Raises ConfigException."""
         kept = [key for key, text in given.items() if text.strip() == HIDDEN]
         for key in kept:
             if key not in self._secrets:
                 raise ConfigException(
                     f"{key} is {HIDDEN}, but the connector has no such secret. Give its value."
                 )
+
         restored = {**given, **{key: self._secrets[key] for key in kept}}
         stored_keys = {shown: key for key, shown in self._salted.items()}
         for key in given:
@@ -138,6 +143,7 @@ class Secrets:
                 raise ConfigException(
                     f"{key} has a hidden salt, but the connector has no such secret. Give it."
                 )
+
         changed = {
             self._owner(key): self.shown_key(key)
             for key in {**self._properties, **restored}
@@ -164,20 +170,20 @@ class Secrets:
         """The installed plugin classes by prefix, even if `transforms` no longer lists them."""
         classes = {}
         for key, name in self._properties.items():
-            if (found := _named_plugin(key)) is not None and name.strip():
+            if (named := _named_plugin(key)) is not None and name.strip():
                 with suppress(UnknownPlugin):
-                    classes[found[1]] = self._plugins.find(found[0], name.strip())
+                    classes[named[1]] = self._plugins.find(named[0], name.strip())
         return classes
 
     @cached_property
     def _declarations(self) -> dict[str, _Declaration]:
-        found = _declarations_of(SourceConfig) | _declarations_of(SinkConfig)
+        declarations = _declarations_of(SourceConfig) | _declarations_of(SinkConfig)
         for prefix, plugin in self._classes.items():
             own = _declarations_of(cast("type", plugin))
             if issubclass(plugin, Transformation):
                 own = dict.fromkeys(("predicate", "negate"), _Declaration("STRING")) | own
-            found |= {prefix + key: declared for key, declared in own.items()}
-        return found
+            declarations |= {prefix + key: declared for key, declared in own.items()}
+        return declarations
 
     @cached_property
     def _plain_prefixes(self) -> tuple[str, ...]:
@@ -194,6 +200,7 @@ class Secrets:
             )
             is_listed = name in SECRET_NAMES or name in _CLIENT_SYNTAXES or name.startswith(_PLAIN_OAUTH)
             return declared if is_listed or is_client_setting(name) else None
+
         is_plain = (
             key == "topic"
             or key.startswith(self._plain_prefixes)
@@ -205,19 +212,21 @@ class Secrets:
     @cached_property
     def _prefixes(self) -> dict[int, set[str]]:
         """The prefixes grouped by length, shortest first, for fast lookups."""
-        found = [named[1].removesuffix(".") for key in self._properties if (named := _named_plugin(key))]
-        prefixes = sorted(filter(None, {*found, *CONVERTERS, *_OVERRIDES}), key=len)
+        plugin_prefixes = [
+            named[1].removesuffix(".") for key in self._properties if (named := _named_plugin(key))
+        ]
+        prefixes = sorted(filter(None, {*plugin_prefixes, *CONVERTERS, *_OVERRIDES}), key=len)
         return {length: set(group) for length, group in groupby(prefixes, len)}
 
     def _owner(self, key: str) -> str:
         """Return the prefix of the plugin or client that owns a setting, or "" for the connector."""
-        ends = (at for at in self._prefixes if key[at : at + 1] in ("", "."))
-        found = next((key[:at] for at in ends if key[:at] in self._prefixes[at]), "")
-        is_new_link = not found and key.startswith(("transforms.", "predicates."))
-        return key.partition(".")[0] if is_new_link else found
+        ends = (length for length in self._prefixes if key[length : length + 1] in ("", "."))
+        owner = next((key[:length] for length in ends if key[:length] in self._prefixes[length]), "")
+        is_new_link = not owner and key.startswith(("transforms.", "predicates."))
+        return key.partition(".")[0] if is_new_link else owner
 
     def _stays_unread(self, key: str, given: Properties) -> bool:
-        """Return whether an installed plugin ignores a setting, and `given` names the same plugins."""
+        """Return whether an installed plugin ignores a setting, and `given` uses the same plugins."""
         is_installed = f"{self._owner(key)}.".removeprefix(".") in self._classes
         are_same = all(given.get(name) == self._properties.get(name) for name in filter(_named_plugin, given))
         return is_installed and are_same and self._declaration(key) is None
@@ -233,9 +242,9 @@ class Secrets:
 
 
 def scrubber(properties: Properties, worker: WorkerConfig) -> Callable[[str], str]:
-    """Return a function that hides secrets in a message, and shows variables instead of their values."""
+    """Return a function that masks secrets in a message, and replaces values with their variables."""
     replacements = _replacements(Secrets(properties, worker.plugins).values())
-    with suppress(ConfigException):  # the connector then gets no values either
+    with suppress(ConfigException):  # the connector can't resolve the values either
         replacements |= _replacements(Secrets(worker.resolve(properties), worker.plugins).values())
         for variable, value in _values(properties.values(), worker).items():
             replacements |= _replacements([value, *value.split(",")], variable)  # it may be a list
@@ -252,22 +261,23 @@ def with_variables(
     """
     resolved = worker.resolve(properties)
     secrets = Secrets(properties, worker.plugins)
-    given = {key: text for key, text in properties.items() if text != resolved[key]}
+    unresolved = {key: text for key, text in properties.items() if text != resolved[key]}
     whole = {
         resolved[key].strip(): text.strip()
-        for key, text in given.items()
+        for key, text in unresolved.items()
         if len(resolved[key].strip()) >= _SCRUBBED_LENGTH_MIN
     }
-    of_secrets = [text for key, text in given.items() if secrets.is_secret(key, resolved[key])]
+
+    secret_texts = [text for key, text in unresolved.items() if secrets.is_secret(key, resolved[key])]
     inner = {
-        value: variable  # with its white space, which the task would get back
-        for variable, value in _values(of_secrets, worker).items()
+        value: variable  # keep whitespace, since resolving restores it
+        for variable, value in _values(secret_texts, worker).items()
         if len(value.strip()) >= _SCRUBBED_LENGTH_MIN
     }
 
     def stored(key: str, text: str) -> str:
-        if key in given and text.strip() == resolved[key].strip():
-            return given[key]
+        if key in unresolved and text.strip() == resolved[key].strip():
+            return unresolved[key]
         return whole.get(text) or _replace(inner, text)
 
     return [{key: stored(key, text) for key, text in part.items()} for part in parts]
@@ -276,21 +286,23 @@ def with_variables(
 def _values(texts: Iterable[str], worker: WorkerConfig) -> dict[str, str]:
     """Return the value of each variable in these strings. Raises ConfigException."""
     variables = list({variable for text in texts for variable in VARIABLE.findall(text)})
-    values = worker.resolve({str(at): variable for at, variable in enumerate(variables)}).values()
+    values = worker.resolve({str(index): variable for index, variable in enumerate(variables)}).values()
     return dict(zip(variables, values, strict=True))
 
 
 def _replacements(secrets: Iterable[str], shown: str = HIDDEN) -> dict[str, str]:
     parts = {secret.strip() for secret in secrets}
-    parts |= {repr(part)[1:-1] for part in parts}  # as in a message that quotes a dict
+    parts |= {repr(part)[1:-1] for part in parts}  # the escaped form, in case a message quotes a dict
     return {part: shown for part in parts if len(part) >= _SCRUBBED_LENGTH_MIN}
 
 
 def _replace(replacements: Mapping[str, str], text: str) -> str:
-    """Replace in one pass, so that a variable stays whole if a secret is a part of its name."""
-    found = sorted((secret for secret in replacements if secret in text), key=len, reverse=True)
+    """Replace all secrets in one pass, so that a variable whose name contains a secret stays intact."""
+    present = sorted((secret for secret in replacements if secret in text), key=len, reverse=True)
     return (
-        re.sub("|".join(map(re.escape, found)), lambda match: replacements[match[0]], text) if found else text
+        re.sub("|".join(map(re.escape, present)), lambda match: replacements[match[0]], text)
+        if present
+        else text
     )
 
 
@@ -308,7 +320,7 @@ def _named_plugin(key: str) -> tuple[Callable[..., Plugin], str] | None:
 
 @cache
 def _declarations_of(configurable: type) -> dict[str, _Declaration]:
-    with suppress(ConfigException, NameError):  # such a class has never passed validation
+    with suppress(ConfigException, NameError):  # such a class can't have passed validation
         return {
             key: _Declaration(definition.type, definition.syntax)
             for definition in definitions(configurable)

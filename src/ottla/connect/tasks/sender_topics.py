@@ -1,4 +1,4 @@
-"""Limits how long a source waits for a topic that the sender of a record has chosen."""
+"""Limits how long a source waits for a topic that was chosen by a record's sender."""
 
 import asyncio
 from functools import partial
@@ -18,12 +18,12 @@ _MISSING_MAX: Final = 10_000
 
 
 class SenderTopics:
-    """Waits a limited time for the topics that senders choose.
+    """Waits a limited time for sender-chosen topics to appear.
 
-    Kafka responds alike for a topic that it is creating and for a topic that it will never create. So the
-    source waits 10 s for the first missing topic. If that topic does not appear, the source waits only once
-    per minute, for 1 s, and requests other missing topics without waiting. This lasts until Kafka creates a
-    topic again. Time in which no broker responds does not count.
+    Kafka's response is the same for a topic that it is still creating as for one that it will never create.
+    The source therefore waits 10 s for the first missing topic. If that topic doesn't appear, the source only
+    waits for 1 s, at most once a minute, and requests any other missing topics without waiting. This
+    continues until Kafka creates a topic again. Time during which no broker responds doesn't count.
     """
 
     def __init__(self, cluster: Cluster, steps: PendingOperations) -> None:
@@ -31,22 +31,24 @@ class SenderTopics:
         self._steps = steps
         self._missing: set[str] = set()
         self._next_wait_s: float | None = None
-        """The earliest time of the next wait. None unless Kafka failed to create the last topic."""
+        """The earliest time at which to wait again. None unless Kafka failed to create the last topic."""
         self._found: dict[str, int] = {}
-        """For each topic that was once found, the number of later checks in which the topic was missing."""
+        """For each topic that has existed, the number of consecutive checks that have since found it
+        missing."""
 
     async def wait_for(self, topic: str) -> None:
-        """Raise DataError if the topic stays missing. The producer reports the other errors of a topic."""
+        """Wait for a topic, or raise DataError if it stays missing. The producer reports other errors."""
         pauses: int | None = None
         while await self._is_missing(topic):
             if not (pauses := self._pauses_for(topic) if pauses is None else pauses):
                 if len(self._missing) >= _MISSING_MAX:
                     self._missing.pop()
                 self._missing.add(topic)
-                self._cluster.view.topics.pop(topic, None)  # otherwise invented names would fill the memory
+                self._cluster.view.topics.pop(topic, None)  # don't let made-up names fill up memory
                 raise DataError("The topic does not exist. Create it, or set the settings topic.creation.*.")
             pauses -= 1
             await asyncio.sleep(_PAUSE_S)
+
         if pauses is not None or topic in self._missing:
             self._next_wait_s = None
         self._missing.discard(topic)
@@ -55,8 +57,8 @@ class SenderTopics:
     def check_deletions(self) -> None:
         """Raise ConnectError if a topic stays deleted, because the producer would wait for it forever."""
         for topic, misses in self._found.items():
-            found = self._cluster.view.topics.get(topic)
-            is_missing = found is not None and found.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+            metadata = self._cluster.view.topics.get(topic)
+            is_missing = metadata is not None and metadata.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
             self._found[topic] = misses + 1 if is_missing else 0
             if self._found[topic] >= _CHECKS_BEFORE_DELETED:
                 raise ConnectError(
@@ -73,5 +75,5 @@ class SenderTopics:
 
     async def _is_missing(self, topic: str) -> bool:
         refresh = partial(self._cluster.refresh, [topic], create=True)
-        found = (await self._steps.of_kafka(f"the topic {topic}", refresh)).topics.get(topic)
-        return found is None or found.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        metadata = (await self._steps.of_kafka(f"the topic {topic}", refresh)).topics.get(topic)
+        return metadata is None or metadata.error == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION

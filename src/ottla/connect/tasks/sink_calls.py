@@ -1,4 +1,4 @@
-"""The calls of a sink's `write` and `flush`, and the `SinkTask` through which it reports on records."""
+"""Calls a sink's `write` and `flush`, and implements the `SinkTask` that the sink reports back to."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -28,14 +28,14 @@ _ONLY_IN_WRITE: Final = "`reject` and `postpone` work only during the `write` th
 
 @dataclass
 class Write:
-    """The records of one `write`, and what the sink has reported about them."""
+    """The records passed to one `write`, and any rejections or postponements that the sink reported."""
 
     records: list[SinkRecord]
     originals: list[RawRecord]
-    """The consumed record for each of `records`."""
+    """The raw consumed record that corresponds to each of `records`."""
     rejected: dict[int, DataError] = field(default_factory=dict)
     postponed: dict[int, str | None] = field(default_factory=dict)
-    """The reasons. Like `rejected`, by the index of the record."""
+    """The reason for each postponed record. Like `rejected`, this is keyed by record index."""
 
     def index_of(self, record: SinkRecord) -> int:
         index = self._indexes.get((record.original_topic, record.original_partition, record.offset))
@@ -52,7 +52,7 @@ class Write:
 
 
 class SinkCalls:
-    """Runs one `write` or `flush` at a time, with a timeout. It is also the sink's `SinkTask`."""
+    """Runs one `write` or `flush` at a time, with a timeout. Also serves as the sink's `SinkTask`."""
 
     def __init__(
         self,
@@ -74,12 +74,14 @@ class SinkCalls:
         self._write: Write | None = None
         self._call: TimedCall[None] | None = None
         self.is_hung = False
-        """Whether a call goes on although it was cancelled. The sink must get no further call then."""
+        """Whether a call is still running despite being cancelled. If so, the sink must not be called
+        again."""
         self.late_rejections: asyncio.Queue[tuple[RawRecord, DataError]] = asyncio.Queue()
         self.may_reject_late = False
         self._is_reopened = not isinstance(sink, SelfReconnecting)
         self.needs_reopening = False
-        """Whether the sink's connection may be broken. It then loses its buffer before its next call."""
+        """Whether the sink's connection may be broken. If so, it is reopened before its next call, and loses
+        its buffer."""
 
     # --- for the sink ----------------------------------------------------------------------------
 
@@ -113,51 +115,53 @@ class SinkCalls:
     # --- for the task ----------------------------------------------------------------------------
 
     async def write(self, write: Write) -> None:
-        """Call `write`. Raises HandlerTimedOut, SkippedByOperator, and `ConnectorCalls.attempt` errors."""
-        records = list(write.records)  # the sink may change the list
+        """Call `write`. Raises HandlerTimedOut, SkippedByOperator, or `ConnectorCalls.attempt`'s errors."""
+        records = list(write.records)  # copy, since the sink may mutate the list
         await self._run(partial(self._attempt, "write", self._sink.write, records), write)
 
     async def flush(self, write: Write | None = None) -> None:
-        """Call `flush`. Raises like `write`, and Interrupted.
+        """Call `flush`. Raises the same errors as `write`, plus Interrupted.
 
-        Without `write`, the call is repeated after Retry if the sink reconnects by itself.
+        If `write` is None and the sink reconnects by itself, the call is retried after Retry.
         """
         call = self._calls.call if write is None and not self._is_reopened else self._attempt
         await self._run(partial(call, "flush", self._sink.flush), write)
 
     async def stored_offsets(self, partitions: Sequence[TopicPartition]) -> object:
-        """Call `stored_offsets` until it does not raise Retry. Raises CallFailed and Interrupted."""
+        """Call `stored_offsets`, retrying after Retry. Raises CallFailed or Interrupted."""
         sink = self._sink
         if type(sink).stored_offsets is Sink.stored_offsets:
             return {}
+
         may_have_buffer = type(sink).flush is not Sink.flush and not self.needs_reopening
         attempt = self._calls.attempt if may_have_buffer else self._attempt
         call = partial(attempt, "stored_offsets", sink.stored_offsets, partitions)
         return await self._calls.steps.of_connector("the sink's stored_offsets", call)
 
     async def release(self, partitions: Sequence[TopicPartition]) -> None:
-        """Call `release` until it does not raise Retry. Raises CallFailed and Interrupted."""
+        """Call `release`, retrying after Retry. Raises CallFailed or Interrupted."""
         if not self.needs_reopening:
             await self._calls.call("release", self._sink.release, partitions)
         elif self._calls.is_open:
-            with suppress(Retry, CallFailed):  # its connection is broken, and `close` follows
+            with suppress(Retry, CallFailed):  # the connection is broken and about to be closed
                 await self._calls.attempt("release", self._sink.release, partitions)
 
     async def _attempt(self, name: str, method: Callable[..., MaybeAsync[Any]], *arguments: Any) -> Any:
-        """Call a method once. If the last call has failed, close and open the sink first."""
+        """Call a method once, reopening the sink first if the previous call failed."""
         try:
             if self.needs_reopening:
                 await self._calls.reopen(self._sink)
                 self.needs_reopening = False
             return await self._calls.attempt(name, method, *arguments)
         except (Retry, CallFailed, asyncio.CancelledError) as error:
-            is_answer = isinstance(error, CallFailed) and isinstance(error.cause, DataError | WriteRefused)
-            self.needs_reopening = self._is_reopened and not is_answer
+            is_rejection = isinstance(error, CallFailed) and isinstance(error.cause, DataError | WriteRefused)
+            self.needs_reopening = self._is_reopened and not is_rejection
             raise
 
     async def _run(self, work: Callable[[], Awaitable[None]], write: Write | None) -> None:
-        assert self._call is None, "a sink has one call at a time"
-        assert not self.is_hung, "a hung call ends the task"
+        assert self._call is None, "calls to a sink must not overlap"
+        assert not self.is_hung, "a hung call must end the task"
+
         self._write = write
         self._call = call = TimedCall(work, self._timeouts, self._overdue)
         try:
@@ -175,7 +179,7 @@ class SinkCalls:
         )
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
-        """Cancel the current call if it has this record."""
+        """Cancel the current call if it includes this record."""
         originals = self._write.originals if self._write else ()
         if self._call and any(place_of(record) == (*partition, offset) for record in originals):
             self._call.give_up(SkippedByOperator("An operator has skipped a record of the call."))

@@ -36,14 +36,14 @@ from ottla.net.backoff import Backoff
 from ottla.protocol.errors import ApiError, RecordTooLarge
 
 _POLICY: Final = FailurePolicy(outage_errors=[Retry], permanent_errors=[DataError, WriteRefused])
-_OF_THE_TASK: Final = (ConfigException, ImportError)
+_FATAL_ERRORS: Final = (ConfigException, ImportError)
 
 
 class SinkFailures:
-    """The failure policy of one sink's task.
+    """Applies a sink task's failure policy.
 
-    If a record is given up and `errors.tolerance` does not allow that, the task fails. But with a dead-letter
-    topic the record waits instead, so that an operator can skip it.
+    If the task gives up on a record and `errors.tolerance` doesn't allow that, the task fails. With a
+    dead-letter topic, however, the record waits instead, so that an operator can skip it.
     """
 
     def __init__(
@@ -60,37 +60,39 @@ class SinkFailures:
         self._steps = steps
         self.earlier_letters = EarlierLetters()
         self.producer: Producer | None = None
-        """Writes the dead letters. None without a dead-letter topic."""
+        """The producer for dead letters, or None if there is no dead-letter topic."""
 
     def ends_task(self, cause: Exception) -> bool:
-        """Return whether an error of `write` or `flush` ends the task, whichever record has caused it."""
+        """Return whether a `write` or `flush` error is fatal, regardless of which record caused it."""
         if isinstance(cause, Retry | DataError):
             return False
-        if isinstance(cause, _OF_THE_TASK):
+        if isinstance(cause, _FATAL_ERRORS):
             return True
         return self.producer is None and (isinstance(cause, ConnectError) or not _POLICY.is_outage(cause))
 
     def decide(self, record: RawRecord, error: StageError, previous: Decision) -> Decision:
-        """Return the next step for a record that has failed by itself."""
+        """Decide what to do with a record that failed on its own."""
         cause = error.cause
         if error.is_outage or not isinstance(cause, Exception):
             return wait_for_outage(previous) if error.is_outage else Decision(Action.GIVE_UP, 0, 1)
+
         attempts = previous.attempts + 1
         retry = Decision(Action.RETRY, self._backoff.without_jitter_ms(attempts), attempts)
         if isinstance(cause, RetriableDataError):
             if self._timeout_ms < 0:
                 return retry
-            if (left_ms := self._timeout_ms - self._waited_ms(attempts)) > 0:
-                return retry._replace(delay_ms=min(retry.delay_ms, left_ms))
+            if (remaining_ms := self._timeout_ms - self._waited_ms(attempts)) > 0:
+                return retry._replace(delay_ms=min(retry.delay_ms, remaining_ms))
+
         decision = _POLICY.decide(cause, previous, is_permanent=error.stage is not Stage.TASK_PUT)
-        is_of_record = error.is_invalid_record or (
+        is_record_error = error.is_invalid_record or (
             error.stage is Stage.TASK_PUT and isinstance(cause, ConnectError)
         )
-        may_wait = self.producer is not None and is_of_record and not self.is_tolerated(record, error)
+        may_wait = self.producer is not None and is_record_error and not self.is_tolerated(record, error)
         return retry if decision.action is Action.GIVE_UP and may_wait else decision
 
     def report_wait(self, record: RawRecord, error: StageError, previous: FailedAttempt | None) -> None:
-        """Report that a record is tried again. Of several refusals in a row, log only the first response."""
+        """Report that a record will be retried. For repeated rejections, log only the first response."""
         location = location_in_kafka(record)
         self._steps.survive(f"{location} is tried again after {error}")
         was_refused = previous is not None and isinstance(previous.error, RetryAfterRefusal)
@@ -98,10 +100,11 @@ class SinkFailures:
             self._failed_records.log_response(location, error.cause.refusal)
 
     async def give_up(self, failures: Sequence[tuple[RawRecord, StageError]]) -> None:
-        """Count records, and write durable dead letters. Raises ConnectError unless they are tolerated."""
+        """Count failed records and durably write their dead letters. Raises ConnectError if not tolerated."""
         for record, error in failures:
             is_tolerated = self.is_tolerated(record, error)
             self._failed_records.tolerate(location_in_kafka(record), error, is_requested=is_tolerated)
+
         if failures and self.producer is not None:
             with self._steps.step("Kafka's acknowledgement of dead letters"):
                 writes = [self._write_dead_letter(record, error) for record, error in failures]
@@ -110,18 +113,19 @@ class SinkFailures:
                         raise result
 
     def is_tolerated(self, record: RawRecord, error: StageError) -> bool:
-        """Return whether the task goes on after it has given a record up.
+        """Return whether the task continues after giving up on a record.
 
-        The dead letter of a replay only replaces an earlier one, so it needs no tolerance.
+        A failed replay is always tolerated, because its dead letter only replaces an earlier one.
         """
         is_failed_replay = record.is_replay and error.is_invalid_record
         is_skipped = isinstance(error.cause, SkippedByOperator)
         return is_skipped or is_failed_replay or self._failed_records.is_tolerated(error)
 
     async def has_dead_letter(self, record: RawRecord) -> bool:
-        """Return whether an earlier task has written a dead letter for a record after the stored offset."""
+        """Return whether an earlier task already dead-lettered this record, past the stored offset."""
         if self.producer is None or record.is_replay:
             return False
+
         letters = self._dead_letters
         cover = partial(
             self.earlier_letters.cover, record, cluster_of(self.producer), letters.topic, letters.reader
@@ -146,6 +150,6 @@ class SinkFailures:
             ) from cause
 
     async def _send(self, letter: Encoded) -> None:
-        assert self.producer is not None, "the connector has dead letters"
+        assert self.producer is not None, "a dead-letter topic must be configured"
         topic, value, key, headers, _, timestamp_ms = letter
         await self.producer.send(topic, value, key=key, headers=headers, timestamp_ms=timestamp_ms)

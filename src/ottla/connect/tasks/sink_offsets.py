@@ -1,4 +1,4 @@
-"""The offsets of a sink between its `write` and their commit."""
+"""Tracks a sink's offsets from the time that records are written until they are committed."""
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -18,7 +18,7 @@ from ottla.protocol.ids import TopicPartition
 
 _WRITTEN_BYTES_MAX: Final = 67_108_864
 _RECORD_BYTES: Final = 250
-"""The estimated memory overhead of a record, besides its content."""
+"""The estimated memory overhead per record, in addition to its content."""
 _KEY = attrgetter("key")
 _VALUE = attrgetter("value")
 _OFFSET = attrgetter("offset")
@@ -26,7 +26,7 @@ _PARTITION: Final = itemgetter(0, 1)
 
 
 class _Next(NamedTuple):
-    """The offset of the next record. It becomes invalid if the topic is deleted and created again."""
+    """The next offset to consume, and the id of its topic. Recreating the topic invalidates it."""
 
     offset: int
     topic_id: bytes | None
@@ -52,7 +52,7 @@ class SinkOffsets:
         self._flushed: dict[TopicPartition, _Next] = {}
         """Flushed but uncommitted offsets. Includes revoked partitions, which may be assigned again."""
         self._given_up: dict[TopicPartition, set[tuple[int, int]]] = {}
-        """The offset and timestamp of each record that was given up, until a flush has passed it."""
+        """The offset and timestamp of each record that the task gave up on, kept until a flush covers it."""
 
     @property
     def is_full(self) -> bool:
@@ -67,13 +67,14 @@ class SinkOffsets:
         return bool(self._written)
 
     def unflushed(self) -> dict[TopicPartition, range]:
-        """Return the offsets of the records that are written and not flushed."""
+        """Return the offset ranges that have been written but not flushed."""
         return {name: range(self._unflushed_from[name], end.offset) for name, end in self._written.items()}
 
     def mark_written(self, records: Sequence[RawRecord], positions: Mapping[TopicPartition, int]) -> None:
-        """Called when the sink has these records, or they are dropped on purpose."""
+        """Record that the sink has accepted these records, or that they were deliberately dropped."""
         contents = filter(None, chain(map(_KEY, records), map(_VALUE, records)))
         self._written_bytes += sum(map(len, contents)) + len(records) * _RECORD_BYTES
+
         first = dict(zip(map(_PARTITION, reversed(records)), map(_OFFSET, reversed(records)), strict=True))
         for partition, offset in positions.items():
             start = min(first[partition], offset)
@@ -82,12 +83,12 @@ class SinkOffsets:
             self._steps.progress.topics.add(partition.topic)
 
     def mark_given_up(self, records: Iterable[RawRecord]) -> None:
-        """Remember dead letters, because the task may have to read the records around them again."""
+        """Remember dead-lettered records, because the task may have to re-read the records around them."""
         for record in records:
             self._given_up.setdefault(partition_of(record), set()).add((record.offset, record.timestamp))
 
     def given_up(self, records: Iterable[RawRecord]) -> list[RawRecord]:
-        """Return the records that this task has given up already."""
+        """Return those of `records` that this task has already given up on."""
         if not self._given_up:
             return []
         return [
@@ -101,18 +102,19 @@ class SinkOffsets:
             end = self._written[partition].offset
             if later := {place for place in self._given_up.pop(partition) if place[0] >= end}:
                 self._given_up[partition] = later
+
         self._flushed |= self._written
         self._written.clear()
         self._unflushed_from.clear()
         self._written_bytes = 0
 
     def forget_written(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-        """Forget the records that are not flushed, and return the offset of the first in each partition."""
+        """Forget unflushed records, and return the first unflushed offset in each partition."""
         forgotten = [partition for partition in partitions if self._written.pop(partition, None)]
         return {partition: self._unflushed_from.pop(partition) for partition in forgotten}
 
     def continue_at(self, partitions: Iterable[TopicPartition], stored: Mapping[TopicPartition, int]) -> None:
-        """Seek newly assigned partitions past the records that the target is known to have."""
+        """Seek newly assigned partitions past the records that are known to be in the target."""
         for partition in partitions:
             flushed = self._flushed.pop(partition, None)
             position = self._consumer.position(partition)
@@ -125,7 +127,7 @@ class SinkOffsets:
                 self._flushed[partition] = flushed
 
     async def commit(self) -> None:
-        """Commit the flushed offsets. Raises ApiError only if the next commit would fail too."""
+        """Commit the flushed offsets. Raises ApiError only if later commits would fail too."""
         assigned = set(self._consumer.assignment)
         offsets = {
             partition: self._with_metadata(partition, flushed.offset)
@@ -134,6 +136,7 @@ class SinkOffsets:
         }
         if not offsets:
             return
+
         try:
             async with asyncio.timeout(self._timeout_ms / 1000):
                 await commit_with_metadata(self._consumer, offsets)

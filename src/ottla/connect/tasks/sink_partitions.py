@@ -1,4 +1,4 @@
-"""The partitions of a sink's task: where they begin, when they are committed, and how they are given away."""
+"""Manages a sink task's partitions: their start offsets, their commits, and their revocation."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -28,7 +28,7 @@ _ADVICE: Final = "After a restore, `ottla connect confirm-offsets` lets JDBC and
 
 
 class SinkPartitions(RebalanceListener):
-    """The consumer's rebalance listener. Each call of the sink needs `lock`."""
+    """The consumer's rebalance listener. Hold `lock` for every call to the sink."""
 
     def __init__(
         self,
@@ -52,19 +52,20 @@ class SinkPartitions(RebalanceListener):
         self.offsets = SinkOffsets(consumer, calls.steps, self._with_metadata, commit_timeout_ms)
         self.lock = asyncio.Lock()
         self.open: set[TopicPartition] = set()
-        """The assigned partitions for which the sink is ready."""
+        """The assigned partitions that the sink is ready to write."""
         self.at_stored_offset: set[TopicPartition] = set()
-        """The partitions of which the sink has written no record since it has returned a stored offset."""
+        """The partitions for which the sink has returned a stored offset, but has not written a record
+        since."""
         self.may_have_lost_records = False
-        """True after a call that has failed or was cancelled: the sink may have dropped its buffer."""
+        """Set after a call fails or is cancelled, since the sink may have dropped its buffer."""
         self.is_closed = False
         self._has_buffer = type(sink).flush is not Sink.flush
         self._commits_ranges = not has_state(sink)
-        """Whether commits list the records that have overtaken another."""
+        """Whether commits include the ranges of records that finished out of order."""
         self._suspect_ends: dict[TopicPartition, int] = {}
-        """The offset after the records of a `flush` that has failed."""
+        """For each partition, the offset just past the records that were part of a failed `flush`."""
         self._failed_flush: tuple[Exception, float] | None = None
-        """The error of a flush and the time at which it began, until the sink is open again."""
+        """The error and start time of a failed flush, kept until the sink is reopened."""
         self._paused: set[TopicPartition] = set()
         self._interrupters = 0
 
@@ -81,7 +82,7 @@ class SinkPartitions(RebalanceListener):
             self._paused = full
 
     async def commit(self) -> None:
-        assert self.lock.locked(), "no record is written between a flush and the commit of its offsets"
+        assert self.lock.locked(), "no record may be written between a flush and its offset commit"
         if not self._has_buffer:
             self.offsets.mark_flushed()
         elif self.offsets.needs_flush and not self.may_have_lost_records:
@@ -89,7 +90,7 @@ class SinkPartitions(RebalanceListener):
         await self.offsets.commit()
 
     def needs_own_flush(self, records: Sequence[RawRecord]) -> bool:
-        """Return whether a `flush` is part of the attempt for these records, so that its error is theirs."""
+        """Return whether writing these records must include a `flush`, whose errors count against them."""
         if not self._has_buffer:
             return False
         ends = self._suspect_ends
@@ -98,7 +99,7 @@ class SinkPartitions(RebalanceListener):
         )
 
     async def _flush(self) -> None:
-        """Flush all written records. If that fails and the task goes on, `reopen` must follow."""
+        """Flush all written records. If this fails and the task continues, call `reopen` next."""
         began_s = asyncio.get_running_loop().time()
         self.may_have_lost_records = True
         try:
@@ -112,6 +113,7 @@ class SinkPartitions(RebalanceListener):
                 ) from None
             if isinstance(error, CallFailed) and self._failures.ends_task(error.cause):
                 raise
+
             unflushed = self.offsets.unflushed()
             for partition, offsets in unflushed.items():
                 self._suspect_ends[partition] = max(offsets.stop, self._suspect_ends.get(partition, 0))
@@ -126,17 +128,20 @@ class SinkPartitions(RebalanceListener):
             self.offsets.mark_flushed()
 
     async def reopen(self) -> None:
-        """Bring the sink into a known state after a `write` or `flush` that has ended at an unknown point.
+        """Return the sink to a known state after a `write` or `flush` that stopped at an unknown point.
 
-        Its buffer may lack earlier records, or have a part of the last ones. And its target may have stored
-        new offsets. So the sink releases its partitions, and gets all records since the last flush again.
+        The sink's buffer may be missing earlier records or contain part of the last batch, and its target may
+        have stored new offsets. To recover, the sink releases its partitions, and then receives every record
+        since the last flush again.
         """
         if not has_state(self._sink):
             self.may_have_lost_records = False
             return
+
         if not self._has_buffer:
             self.offsets.mark_flushed()
-        await self.offsets.commit()  # `_open` forgets the flushed offsets
+        await self.offsets.commit()  # commit first, as `_open` forgets flushed offsets
+
         partitions = sorted(self.open)
         starts = self._backlog.first_offsets() | self.offsets.forget_written(partitions)
         try:
@@ -145,12 +150,14 @@ class SinkPartitions(RebalanceListener):
             starts |= await self._open(partitions)
         except Interrupted:
             raise ConnectError("The sink has not recovered from a failed write before a rebalance.") from None
+
         for partition, offset in starts.items():
             self._backlog.rewind(partition, offset)
             if self._failed_flush and offset < self._suspect_ends.get(partition, 0):
                 self._backlog.fail_flush(
                     {partition: offset}, *self._failed_flush
-                )  # it may have stored a part
+                )  # the flush may have partly succeeded
+
         self._failed_flush = None
         self.may_have_lost_records = False
 
@@ -160,8 +167,9 @@ class SinkPartitions(RebalanceListener):
         if not partitions or self._ended.is_set():
             return
         async with self.interrupting():
-            pass  # a flush that retries for other partitions gives up, and is repeated later
-        # Only a shutdown interrupts this call: without the stored offsets, the sink could get records twice.
+            pass  # interrupt any flush that is retrying; it will run again later
+        # Only a shutdown may interrupt this call, because without its stored offsets the sink could receive
+        # records twice.
         async with self.lock:
             with suppress(Interrupted):
                 await self._open(partitions)
@@ -187,7 +195,7 @@ class SinkPartitions(RebalanceListener):
 
     @asynccontextmanager
     async def interrupting(self) -> AsyncIterator[None]:
-        """Get exclusive use of the sink after its current call. Retries are interrupted meanwhile."""
+        """Take exclusive use of the sink once its current call returns, interrupting any retries."""
         self._interrupters += 1
         self._calls.steps.interrupt.set()
         try:
@@ -199,17 +207,19 @@ class SinkPartitions(RebalanceListener):
                 self._calls.steps.interrupt.clear()
 
     async def _open(self, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
-        """Continue at the offsets that the target has stored, and return them."""
-        stored = _checked(await self._task.stored_offsets(partitions))
+        """Resume from the offsets stored in the target, and return them."""
+        stored = _check_stored_offsets(await self._task.stored_offsets(partitions))
         stored = {partition: stored[partition] for partition in partitions if partition in stored}
         check_cluster(stored, self._consumer.cluster_id, _ADVICE)
         offsets = {partition: offset for partition, (offset, _) in stored.items()}
+
         self.offsets.continue_at(sorted({*partitions} & {*self._consumer.assignment}), offsets)
         if self._commits_ranges:
             group_id = group_id_of(self._consumer)
             commits, _ = await start_positions(cluster_of(self._consumer), group_id, partitions)
             for partition, commit in commits.items():
                 self._backlog.resume(partition, HandledRanges.of(commit))
+
         self._failures.earlier_letters.start_at(offsets)
         self.at_stored_offset.update(offsets)
         self.open.update(partitions)
@@ -225,7 +235,7 @@ class SinkPartitions(RebalanceListener):
             self._consumer.seek(partition, offsets[partition])
 
 
-def _checked(stored: object) -> dict[TopicPartition, StoredOffset]:
+def _check_stored_offsets(stored: object) -> dict[TopicPartition, StoredOffset]:
     with suppress(TypeError):
         if isinstance(stored, Mapping):
             offsets = stored_offsets_of(stored)

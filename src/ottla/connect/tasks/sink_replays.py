@@ -1,4 +1,4 @@
-"""A sink's side of the operator's requests: replay, send again, and skip."""
+"""Handles operators' requests to replay, resend or skip a sink's records."""
 
 import asyncio
 from collections.abc import Iterable, Sequence
@@ -16,7 +16,7 @@ from ottla.protocol.ids import TopicPartition
 
 
 class SinkReplays(ReplayTarget):
-    """Gives the replays a backlog of their own, so that one that waits holds no fetched record."""
+    """Keeps replays in their own backlog, so that a waiting replay doesn't block fetched records."""
 
     def __init__(self, parts: SinkParts, fetched: SinkBacklog, settings: BacklogSettings) -> None:
         self._parts = parts
@@ -38,7 +38,7 @@ class SinkReplays(ReplayTarget):
         return self._fetched.watch.waiting_records(*times) + self._replayed.watch.waiting_records(*times)
 
     def waiting_reason(self, records: Sequence[WaitingRecord]) -> str | None:
-        """Return the last error of the first record that stalls its partition, or else of the first one."""
+        """Return the last error for the first record that stalls its partition, or else the first record."""
         if not records:
             return None
         record = next((record for record in records if record.stalls_partition), records[0])
@@ -53,12 +53,13 @@ class SinkReplays(ReplayTarget):
                 self._parts.task.skip(partition, offset)
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Write the replays that are due, each with its receipt, until one of them must wait."""
+        """Write the replays that are due and send their receipts, stopping when one has to wait."""
         for replay in replays:
             self._replays[place_of(replay.record)] = replay
             self._replayed.add_replay(replay.record)
+
         producer = self._parts.failures.producer
-        assert producer is not None, "the connector has dead letters"
+        assert producer is not None, "a dead-letter topic must be configured"
         has_written = True
         while has_written and self._replays and await next(iter(self._replays.values())).read_state():
             async with self._partitions.lock:

@@ -1,4 +1,4 @@
-"""Runs the task of a sink: fetches records, has them written, and commits at intervals."""
+"""Runs a sink task, which fetches records, passes them to the sink, and commits periodically."""
 
 import asyncio
 import re
@@ -33,19 +33,21 @@ from ottla.java.regex import compile_java
 
 _TICK_S: Final = 1.0
 _START_S: Final = 5
-"""After this time, a task whose consumer is not ready counts as started, and says what it waits for."""
+"""How long to wait for the consumer before reporting the task as started anyway, along with what it is
+waiting for."""
 _START_CHECK_S: Final = 0.05
 
 
 class SinkRunner(BaseRunner):
-    """Connects the parts of a sink's task, and runs its loop."""
+    """Wires up a sink task's components, and runs its main loop."""
 
     def __init__(self, spec: TaskSpec, configured: Configured, worker: WorkerConfig) -> None:
         super().__init__(spec, configured, worker)
         sink, config, _ = configured
-        assert isinstance(sink, Sink), "the caller has checked it"
+        assert isinstance(sink, Sink), "only a Sink has a SinkRunner"
         assert isinstance(config, SinkConfig), "the connector is a sink"
         self._sink = sink
+
         settings = consumer_settings(configured, worker, f"connector-consumer-{spec.id}")
         self._consumer: Consumer[Any, Any] = check_settings(
             "consumer", partial(Consumer, subscription(config)), settings
@@ -53,14 +55,16 @@ class SinkRunner(BaseRunner):
         poll_interval_ms = max(int(settings["properties"].get("max.poll.interval.ms", 300_000)), 1)
         poll_records_max = int(settings["properties"].get("max.poll.records", 500))
         self._tick_s = min(_TICK_S, poll_interval_ms / 3000, max(worker.task_stuck_timeout_ms, 10) / 1000)
+
         self._producer_settings = producer_settings(configured, worker, f"connector-dlq-producer-{spec.id}")
         self._reporter: Reporter | None = None
         if isinstance(sink, ReportingSink):
             self._reporter = Reporter(spec, configured, worker, self._steps)
             self._reporter.check(subscription(config))
+
         limits = BacklogSettings(
             keeps_partition_order=sink.keeps_partition_order or has_state(sink),
-            # Small batches at first find a record whose write has ended the previous task.
+            # After a failure, start with small batches to isolate any record that ended the previous task.
             first_batch_size=1 if spec.follows_failure else poll_records_max,
             batch_size_max=poll_records_max,
             delay_ms_max=max(config.errors_retry_delay_max_ms, 1),
@@ -68,6 +72,7 @@ class SinkRunner(BaseRunner):
         )
         self._backlog = SinkBacklog(limits)
         self._failures = SinkFailures(config, self._failed_records, self._dead_letters, self._steps)
+
         self._task = SinkCalls(
             sink,
             self._calls,
@@ -87,6 +92,7 @@ class SinkRunner(BaseRunner):
             commit_timeout_ms=worker.offset_flush_timeout_ms,
         )
         self._consumer.rebalance_listener = self._partitions
+
         parts = SinkParts(
             sink=sink,
             calls=self._calls,
@@ -97,6 +103,7 @@ class SinkRunner(BaseRunner):
             reporter=self._reporter,
             requests=OperatorRequests(),
         )
+
         self._writer = SinkWriter(parts, self._backlog)
         self.replays = SinkReplays(parts, self._backlog, limits)
 
@@ -106,9 +113,11 @@ class SinkRunner(BaseRunner):
     async def _consume(self) -> None:
         with suppress(Interrupted):
             await self._connect()
+
             now_s = asyncio.get_running_loop().time
             interval_s = (self._sink.flush_interval_ms or self._worker.offset_flush_interval_ms) / 1000
             due_s = now_s() + interval_s
+
             while not self._ended.is_set():
                 async with self._partitions.lock:
                     has_written = await self._writer.write_next()
@@ -116,55 +125,59 @@ class SinkRunner(BaseRunner):
                         await self._partitions.commit()
                         due_s = now_s() + interval_s
                     if self._partitions.may_have_lost_records and not self._ended.is_set():
-                        await self._partitions.reopen()  # after a flush that has failed
+                        await self._partitions.reopen()  # recover from a failed flush
                 if not has_written:
                     await self._fetch(min(due_s, self._backlog.next_due_s) - now_s())
 
     async def _fetch(self, timeout_s: float) -> None:
         if self._backlog or self._partitions.offsets.needs_flush:
-            timeout_s = min(timeout_s, self._tick_s)  # an operator may skip a record, or a flush may fail
+            timeout_s = min(timeout_s, self._tick_s)  # wake up to notice skips and failed flushes
         self._partitions.limit_fetching()
         self._backlog.add(await self._consumer.poll(timeout_ms=max(1, int(timeout_s * 1000))))
 
     async def _connect(self) -> None:
         self._sink.task = self._task
         await self._open()
+
         if self._dead_letters.topic:
             check_settings("producer", Producer, self._producer_settings)
             self._failures.producer = await self._start_producer(self._producer_settings)
             await self._topics.ensure(self._dead_letters.topic)
         if self._reporter is not None:
             await self._reporter.start(self._start_producer)
+
         self._closers.append(self._consumer.close)
         await self._steps.of_kafka("a connection to Kafka", self._consumer.start)
         self._spawn(self._watch())
         self._spawn(self._report_late_rejections())
+
         if self._failures.producer is not None:
             self._follow_replays(self._failures.producer, self.replays)
             await self.replays.requests.first_reads[self._dead_letters.topic].wait()
 
     async def _watch(self) -> None:
-        """Keep the consumer in its group while the sink is slow, and show the lag and the waiting records."""
+        """Keep the consumer in its group while the sink is slow, and report lag and waiting records."""
         consumer = self._consumer
         with suppress(TimeoutError):
             async with asyncio.timeout(_START_S):
-                while not consumer.health:  # noqa: ASYNC110  # health has no event
+                while not consumer.health:  # noqa: ASYNC110  # there is no event to wait on
                     await asyncio.sleep(_START_CHECK_S)
+
         self.progress.is_started = True
         while True:
-            if need := self._missing_need():
+            if blocker := self._consumer_blocker():
                 self.progress.lag = None
-                with self._steps.step(need):
-                    self.progress.outage = need
-                    while self._missing_need() == need:
+                with self._steps.step(blocker):
+                    self.progress.outage = blocker
+                    while self._consumer_blocker() == blocker:
                         await self._tick()
                 continue
             await self._tick()
             lags = [consumer.current_lag(partition) for partition in consumer.assignment]
             self.progress.lag = None if None in lags else len(self._backlog) + sum(filter(None, lags))
 
-    def _missing_need(self) -> str:
-        """Return what the consumer waits for, or ""."""
+    def _consumer_blocker(self) -> str:
+        """Return what the consumer is waiting for, or an empty string if it isn't waiting."""
         health = self._consumer.health
         if health.status != "waiting":
             return ""
@@ -200,15 +213,16 @@ class SinkRunner(BaseRunner):
     async def _close(self) -> None:
         self._ended.set()
         self._partitions.is_closed = True
-        self._calls.is_open &= not self._task.is_hung  # the end of the process releases what the sink holds
+        self._calls.is_open &= not self._task.is_hung  # don't close a hung sink; process exit cleans up
         await super()._close()
 
 
 def subscription(config: SinkConfig) -> list[str] | re.Pattern[str]:
-    """Return the topics of a sink. Raises ConfigException with Kafka's messages."""
+    """Return a sink's topic list or pattern. Raises ConfigException with the same messages as Kafka."""
     topics = [topic for topic in config.topics if topic]
     expression = config.topics_regex
     dead_letters = config.errors_deadletterqueue_topic_name
+
     if topics and expression:
         raise ConfigException("topics and topics.regex are mutually exclusive options, but both are set.")
     if not topics and not expression:
@@ -218,8 +232,10 @@ def subscription(config: SinkConfig) -> list[str] | re.Pattern[str]:
             f"The DLQ topic '{dead_letters}' may not be included in the list of topics "
             f"('topics=[{', '.join(topics)}]') consumed by the connector"
         )
+
     if topics:
         return topics
+
     try:
         pattern = compile_java(expression)
     except ValueError as error:

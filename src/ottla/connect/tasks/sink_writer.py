@@ -1,4 +1,4 @@
-"""Makes one attempt for the next batch of a backlog: decodes it, writes it, and settles each record."""
+"""Attempts to write a backlog's next batch: decodes it, writes it, and resolves each record."""
 
 import asyncio
 from collections.abc import Sequence
@@ -31,16 +31,16 @@ from ottla.connect.tasks.sink_partitions import SinkPartitions
 from ottla.connect.tasks.steps import Interrupted
 
 _STEP: Final = "the sink's write"
-_DECLARED: Final = (Retry, DataError, WriteRefused)
-"""The errors that a sink raises on purpose. After any other error, its state is unknown."""
+_DELIBERATE_ERRORS: Final = (Retry, DataError, WriteRefused)
+"""The errors that a sink raises deliberately. Any other error leaves the sink in an unknown state."""
 
 
 class Postponed(DataError):
-    """A record needs another record first."""
+    """A record can't be written until another record has been."""
 
 
 class SinkParts(NamedTuple):
-    """The components of a task that its writers use."""
+    """The task components that a sink's writers depend on."""
 
     sink: Sink
     calls: ConnectorCalls
@@ -53,7 +53,7 @@ class SinkParts(NamedTuple):
 
 
 class SinkWriter:
-    """Writes the records of one backlog: the fetched records, or a replay."""
+    """Writes the records in one backlog, which holds either fetched records or replays."""
 
     def __init__(self, parts: SinkParts, backlog: SinkBacklog) -> None:
         self._sink, self._calls, self._task, self._pipeline, self._partitions, self._failures, *_ = parts
@@ -63,10 +63,11 @@ class SinkWriter:
         self._backlog = backlog
 
     async def write_next(self) -> bool:
-        """Return whether a batch was due, and none of its records has to wait. Raises ConnectError."""
-        assert self._partitions.lock.locked(), "no rebalance changes the backlog during an attempt"
+        """Write the next batch. Return True if one was due and no record has to wait. Raises ConnectError."""
+        assert self._partitions.lock.locked(), "a rebalance must not change the backlog during an attempt"
         if not self._partitions.can_write or not (batch := self._backlog.take(_now_s())):
             return False
+
         with suppress(Interrupted):
             batch = await self._without_earlier(batch)
             if batch and (self._backlog.is_skipped(batch[0]) or self._requests.is_skipped(batch[0])):
@@ -77,6 +78,7 @@ class SinkWriter:
                 )
             else:
                 await self._write_batch(batch)
+
         if self._backlog.is_backing_off:
             self._steps.progress.outage = _STEP
         elif self._steps.progress.outage == _STEP:
@@ -84,9 +86,10 @@ class SinkWriter:
         return not self._backlog.has_failed
 
     async def _without_earlier(self, batch: list[RawRecord]) -> list[RawRecord]:
-        """Finish the records that an earlier task or attempt has finished, and return the others.
+        """Finish the records that an earlier task or attempt already handled, and return the rest.
 
-        A target stores no offset for a dead letter. So such records can follow its stored offset.
+        The target doesn't store an offset for a dead letter, so handled records can appear after its stored
+        offset.
         """
         earlier = self._backlog.finished_earlier(batch)
         if unsure := self._partitions.at_stored_offset:
@@ -94,6 +97,7 @@ class SinkWriter:
             earlier += [record for record in after_stored if await self._failures.has_dead_letter(record)]
         if not batch[0].is_replay:
             earlier += self._partitions.offsets.given_up(batch)
+
         if not (places := {place_of(record) for record in earlier}):
             return batch
         self._finish([record for record in batch if place_of(record) in places])
@@ -102,15 +106,18 @@ class SinkWriter:
     async def _write_batch(self, batch: list[RawRecord]) -> None:
         whole, dropped, invalid = self._decode(batch)
         self._finish(dropped)
-        await self._settle(invalid)  # before the sink can store offsets beyond these records
+        await self._settle(invalid)  # do this before the sink stores any later offsets
+
         if not whole.records:
             return
         if not self._sink.commits_each_write:
             await self._write(whole)
             return
+
         parts = list(map(whole.part, await self._calls.call("batches", self._sink.batches, whole.records)))
         wanted = {place_of(record) for part in parts for record in part.originals}
         self._finish([record for record in whole.originals if place_of(record) not in wanted])
+
         for part in parts:
             if not self._partitions.can_write or self._steps.interrupt.is_set():
                 return
@@ -121,9 +128,10 @@ class SinkWriter:
     def _decode(
         self, batch: list[RawRecord]
     ) -> tuple[Write, list[RawRecord], list[tuple[RawRecord, StageError]]]:
-        """Return the records for the sink, those that a transformation has dropped, and the failed ones.
+        """Decode a batch into records to write, records that a transformation dropped, and failures.
 
-        Decoding ends at a record that can't be given up now. The next batch begins with that record.
+        Decoding stops at the first failed record that can't be skipped yet, and the next batch starts with
+        that record.
         """
         decode = self._pipeline.decode
         keeps_order = self._sink.commits_each_write
@@ -150,13 +158,14 @@ class SinkWriter:
         return whole, dropped, invalid
 
     async def _write(self, write: Write) -> bool:
-        """Call the sink's `write`, and return whether it has returned."""
+        """Call the sink's `write`, and return whether it succeeded."""
         failure = self._backlog.failure_of(write.originals[0])
         has_own_flush = self._partitions.needs_own_flush(write.originals)
-        if has_own_flush or (failure is not None and not isinstance(failure.error, _DECLARED)):
-            await self._partitions.commit()  # so that the same error does not repeat the earlier records
+        if has_own_flush or (failure is not None and not isinstance(failure.error, _DELIBERATE_ERRORS)):
+            await self._partitions.commit()  # so another failure won't repeat earlier records
             if self._partitions.may_have_lost_records:
                 return False
+
         self._backlog.begin(write.originals, _now_s())
         is_buffered = False
         try:
@@ -170,6 +179,7 @@ class SinkWriter:
         except BaseException:
             self._partitions.may_have_lost_records = True
             raise
+
         await self._complete(write)
         if has_own_flush:
             self._partitions.offsets.mark_flushed()
@@ -179,16 +189,19 @@ class SinkWriter:
         originals = write.originals
         if self._reporter is not None:
             await self._reporter.report_result(originals)
-        if originals[0].is_replay and write.postponed:  # no later record can help a replay
+        if originals[0].is_replay and write.postponed:  # a replay has no later records to wait for
             write.rejected[0] = Postponed(write.postponed.pop(0) or "The record needs another record first.")
+
         unwritten = write.rejected.keys() | write.postponed.keys()
         written = [record for index, record in enumerate(originals) if index not in unwritten]
         self._steps.progress.records += len(written)
         if self._partitions.at_stored_offset and not originals[0].is_replay:
             self._partitions.at_stored_offset.difference_update(map(partition_of, written))
         self._finish(written)
+
         rejected = sorted(write.rejected.items())
-        await self._settle([(originals[index], self._of_write(error)) for index, error in rejected])
+        await self._settle([(originals[index], self._write_error(error)) for index, error in rejected])
+
         if waiting := sorted(write.postponed.keys() - write.rejected.keys()):
             self._backlog.postpone([originals[index] for index in waiting], Postponed(), _now_s())
         if (first := next(filter(write.postponed.get, waiting), None)) is not None:
@@ -197,14 +210,15 @@ class SinkWriter:
                 self._steps.survive(text)
 
     async def _recover(self, write: Write, raised: Exception, *, is_buffered: bool) -> None:
-        """Apply the failure policy after a `write`, or its own `flush`, has failed or was cancelled."""
+        """Apply the failure policy after a `write` or its accompanying `flush` fails or is cancelled."""
         cause = raised.cause if isinstance(raised, CallFailed) else raised
-        error = self._of_write(cause)
+        error = self._write_error(cause)
         loses_state = self._task.needs_reopening and has_state(self._sink)
-        is_declared = isinstance(cause, _DECLARED) and not is_buffered and not loses_state
+        is_declared = isinstance(cause, _DELIBERATE_ERRORS) and not is_buffered and not loses_state
         self._partitions.may_have_lost_records = not is_declared
         if isinstance(raised, CallFailed) and self._failures.ends_task(cause):
             raise raised
+
         was_flushed = not self._partitions.offsets.needs_flush
         skipped = list(filter(self._backlog.is_skipped, write.originals))
         if len(write.originals) > 1:
@@ -213,10 +227,12 @@ class SinkWriter:
                 self._steps.survive(f"The records of a write are tried again one by one after {error}")
         elif not skipped:
             await self._settle([(write.originals[0], error)])
-        if skipped and self._task.is_hung:  # otherwise it is the next batch
+
+        if skipped and self._task.is_hung:  # otherwise the next batch handles the skip
             await self._skip(skipped[0])
-        if was_flushed and not is_declared:  # a dead letter needs no flush, and must not be repeated
+        if was_flushed and not is_declared:  # dead letters need no flush and must not repeat
             self._partitions.offsets.mark_flushed()
+
         if self._task.is_hung:
             raise ConnectError(
                 f"{location_in_kafka(write.originals[0])} is in a write that hangs and can't be cancelled. "
@@ -228,15 +244,16 @@ class SinkWriter:
     async def _skip(self, record: RawRecord) -> None:
         failure = self._backlog.failure_of(record)
         last_error = "" if failure is None else f" Its last error was: {explain(failure.error)}"
-        error = self._of_write(SkippedByOperator(f"An operator has skipped the record.{last_error}"))
+        error = self._write_error(SkippedByOperator(f"An operator has skipped the record.{last_error}"))
         if failure is not None and isinstance(failure.error, RetryAfterRefusal):
             error.refusal = failure.error.refusal
         error.attempts = 1 if failure is None else max(failure.decision.attempts, 1)
+
         await self._give_up([(record, error)])
         await self._partitions.commit()
 
     async def _settle(self, failed: Sequence[tuple[RawRecord, StageError]]) -> None:
-        """Give up each of these records, or let it wait. Raises ConnectError if it is not tolerated."""
+        """Give up on each record or schedule its retry. Raises ConnectError if a failure isn't tolerated."""
         given_up = []
         for record, error in failed:
             decision = self._decide(record, error)
@@ -265,10 +282,10 @@ class SinkWriter:
 
     def _finish(self, records: list[RawRecord]) -> None:
         positions = self._backlog.finish(records, _now_s())
-        if records and not records[0].is_replay:  # a replay would move the position back
+        if records and not records[0].is_replay:  # a replay's old offset would rewind the position
             self._partitions.offsets.mark_written(records, positions)
 
-    def _of_write(self, cause: Exception) -> StageError:
+    def _write_error(self, cause: Exception) -> StageError:
         return StageError(Stage.TASK_PUT, self._sink.class_name, cause)
 
 

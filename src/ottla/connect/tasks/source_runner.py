@@ -1,4 +1,4 @@
-"""Runs the task of a source: gets its records, and commits their offsets."""
+"""Runs a source task, which collects the source's records and commits their offsets."""
 
 import asyncio
 from collections.abc import Callable, Hashable, Sequence
@@ -29,21 +29,24 @@ from ottla.protocol.ids import TopicPartition
 _TRANSACTION_TIMEOUT_MS: Final = 60_000
 """The margin that is added to the commit interval to get the transaction timeout."""
 _INTERVAL_MS_MAX: Final = 840_000
-"""Keeps the timeout of transactions within the brokers' default of `transaction.max.timeout.ms`."""
+"""The longest commit interval that keeps the transaction timeout within the brokers' default
+`transaction.max.timeout.ms`."""
 _SHARE_OF_LAST_RECORDS: Final = 0.5
-"""The fraction of `task.shutdown.graceful.timeout.ms` for pending records. The rest is for offsets."""
+"""The fraction of `task.shutdown.graceful.timeout.ms` allowed for pending records. The rest is for storing
+offsets."""
 _NEVER_GIVE_UP: Final = dict.fromkeys(("delivery_timeout_ms", "max_block_ms", "retries"), 2**40)
-"""The producer settings of a source that can't get its records again. As a time, the value is 34 years."""
+"""Producer settings for a source that can't re-read its records. As a timeout, the value is 34 years."""
 _BACKLOG_CHECK_S: Final = 0.2
 _CERTIFICATE_CHECK_S: Final = 5.0
 _RECOVERY_S: Final = 1.0
 _ATTEMPT_S_MAX: Final = 20.0
-"""Limits the time until a recovery is noticed, which must stay below `task.stuck.timeout.ms`."""
+"""Caps the attempt time that is used to detect recovery, so that detection stays within
+`task.stuck.timeout.ms`."""
 
 
 @runtime_checkable
 class _SingleTopicSource(Protocol):
-    """A source whose records all have one topic, before any transformation."""
+    """A source that sends all of its records to one topic, before any transformations."""
 
     @property
     def only_topic(self) -> str: ...
@@ -57,26 +60,29 @@ class _TlsServer(Protocol):
 
 
 class SourceRunner(BaseRunner, ReplayTarget):
-    """Runs a source, and is its `SourceTask`."""
+    """Runs a source, and serves as its `SourceTask`."""
 
     def __init__(
         self, spec: TaskSpec, configured: Configured, worker: WorkerConfig, storage: OffsetStorage
     ) -> None:
         super().__init__(spec, configured, worker)
-        assert isinstance(configured.connector, Source), "the caller has checked it"
+        assert isinstance(configured.connector, Source), "only a Source has a SourceRunner"
         self.connector, self.id = spec.id
         self.count = spec.count_of_tasks
         self._source = configured.connector
         self._source_calls = SourceCalls(self._source, self._calls.caller)
         self._storage = storage
+
         self._is_pushed = type(self._source).run is not Source.run
         if self._is_pushed == (type(self._source).poll is not Source.poll):
             raise ConfigException(f"{self._source.class_name} must override either `poll` or `run`.")
+
         self._needs_drain = type(self._source).drain is not Source.drain
         self._transactions = _transaction_settings(configured, worker)
         if self._needs_drain and not self._source.can_resume_exactly:
-            self._transactions = None  # an outage would abort the transaction, and lose its records
-        defaults = {"linger.ms": "0"}  # `send` must not wait, and batches grow while a request is in flight
+            self._transactions = None  # an outage would abort it and lose records
+
+        defaults = {"linger.ms": "0"}  # `send` shouldn't wait; batches still fill during requests
         own: dict[str, Any] = dict(_NEVER_GIVE_UP) if self._needs_drain else {}
         if self._transactions is not None and isinstance(worker, DistributedConfig):
             timeout_ms = int(self._transactions.interval_s * 1000) + _TRANSACTION_TIMEOUT_MS
@@ -91,11 +97,13 @@ class SourceRunner(BaseRunner, ReplayTarget):
                 "Sources do not support producer.enable.tracing. Remove the setting, or set "
                 "producer.override.enable.tracing=false. A source can set the header traceparent itself."
             )
+
         self._writer: SourceWriter
         self._writing: asyncio.Task[None] | None = None
         self.requests = OperatorRequests()
         self._replay_topic: str | None = None
-        """The only topic that replays may write to, if it is known. A forged letter can name any topic."""
+        """The only topic that replays may write to, if known. This matters because a forged dead letter could
+        name any topic."""
         if isinstance(self._source, _SingleTopicSource) and not configured.config.transforms:
             self._replay_topic = self._source.only_topic
         self._replaying = asyncio.Lock()
@@ -155,7 +163,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
         if self._ended.is_set() and not self._needs_drain:
             raise TaskStopped
 
-    # --- the work --------------------------------------------------------------------------------
+    # --- reading and writing ---------------------------------------------------------------------
 
     def _start(self) -> None:
         self._spawn(self._read())
@@ -178,6 +186,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             stored = await self._storage.load()
         if self._dead_letters.topic:
             await self._topics.ensure(self._dead_letters.topic)
+
         is_strict = self._configured.config.errors_tolerance != "all"
         parts = Parts(
             producer=producer,
@@ -186,18 +195,20 @@ class SourceRunner(BaseRunner, ReplayTarget):
             failed_records=self._failed_records,
             dead_letters=self._dead_letters,
             topics=self._topics,
-            # A transaction is aborted instead. A source that drains can't get the later records again.
+            # Halting is unnecessary with transactions, which abort instead, and would lose the later records
+            # of a source that drains.
             halts_at_refusal=is_strict and not self.is_exactly_once and not self._needs_drain,
         )
         if self._transactions is None:
             self._writer = SourceWriter(parts, stored)
         else:
             self._writer = TransactionalWriter(parts, stored, self._transactions)
+
         self._writing = self._spawn(self._writer.write())
         self._confirming = self._spawn(self._writer.confirm())
         self._spawn(self._writer.watch())
         self._storing = self._spawn(self._store_regularly())
-        # A replay does not involve the source, so one task takes them all.
+        # Replays don't involve the source, so the first task handles all of them.
         if self.id == 0 and self._dead_letters.has_replays:
             self._follow_replays(producer, self)
 
@@ -207,7 +218,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             self._check_running()
             if records:
                 self._writer.accept(records)
-                del records  # the writer lets go of each record when it is encoded
+                del records  # let the writer free each record once it is encoded
                 await self._writer.until_room()
             else:
                 await asyncio.sleep(self._source.poll_interval_ms / 1000)
@@ -219,7 +230,10 @@ class SourceRunner(BaseRunner, ReplayTarget):
         return await self._calls.attempt("poll", poll)
 
     async def _reopen(self) -> None:
-        """Let all `on_durable` run first. On a new connection, they could acknowledge other messages."""
+        """Reopen the source once all pending `on_durable` callbacks have run.
+
+        If they ran on the new connection, they could acknowledge the wrong messages.
+        """
         await self._writer.finish()
         self._check_running()
         await self._calls.reopen(self._source)
@@ -228,17 +242,18 @@ class SourceRunner(BaseRunner, ReplayTarget):
     async def _run(self) -> None:
         """Call the source's `run`, and call it again after Retry.
 
-        A `run` that returns is not called again, because an import would repeat its records.
+        If `run` returns normally, it is not called again, because a one-off import would repeat its records.
         """
         run: Callable[[], MaybeAsync[None]] = self._source_calls.run
         loop = asyncio.get_running_loop()
         failures = 0
         failed_after_s = 0.0
-        with ExitStack() as outage:  # one step for all attempts, so that a long outage counts as a stall
+        with ExitStack() as outage:  # one step spans all attempts, so a long outage counts as a stall
             while True:
                 written = self.progress.records
                 began_s = loop.time()
-                # A `run` without records may be healthy. It counts so when it outlasts the last attempt.
+                # A healthy `run` may not produce any records, so it also counts as recovered once it has
+                # clearly outlasted the previous attempt.
                 recovery = loop.call_later(2 * failed_after_s + _RECOVERY_S, outage.close)
                 try:
                     await self._calls.attempt("run", run)
@@ -268,7 +283,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
         while True:
             try:
                 self.progress.certificate_expiries = server.certificate_expiries()
-            except Exception as error:  # noqa: BLE001  # a metric must not stop a feed
+            except Exception as error:  # noqa: BLE001  # a metric must not interrupt the data
                 # OpenSSL serves some certificates that the stricter parser in `cryptography` rejects.
                 if not has_warned:
                     self._steps.survive(f"The certificate's expiry time is not exported: {explain(error)}")
@@ -284,6 +299,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
         self._unstored |= self._writer.take_offsets()
         if not self._unstored:
             return
+
         timeout_ms = self._worker.offset_flush_timeout_ms
         try:
             async with asyncio.timeout(timeout_ms / 1000):
@@ -314,12 +330,13 @@ class SourceRunner(BaseRunner, ReplayTarget):
         async with self._replaying:
             await self._writer.replay(replays)
 
-    # --- the end ---------------------------------------------------------------------------------
+    # --- shutdown --------------------------------------------------------------------------------
 
     async def _finish(self) -> None:
-        """Write the accepted records while the source still runs, so that it can acknowledge them."""
+        """Write the accepted records while the source is still open, so that it can acknowledge them."""
         if self._writing is None:
             return
+
         self._storing.cancel()
         timeout_s = min(self._worker.offset_flush_timeout_ms / 1000, self._grace_s * _SHARE_OF_LAST_RECORDS)
         try:
@@ -342,7 +359,7 @@ class SourceRunner(BaseRunner, ReplayTarget):
             drain: Callable[[], MaybeAsync[None]] = self._source.drain
             await self._calls.attempt("drain", drain)
         self._needs_drain = False
-        async with self._replaying:  # without their receipts, replayed records would repeat
+        async with self._replaying:  # wait for receipts, or replays would repeat
             await self._writer.finish()
 
     async def _close(self) -> None:
@@ -361,6 +378,7 @@ def _transaction_settings(configured: Configured, worker: WorkerConfig) -> Trans
         if config.exactly_once_support == "required":
             raise ConfigException("This worker does not have exactly-once source support enabled.")
         return None
+
     interval_ms = 0
     if config.transaction_boundary == "interval":
         given_ms = config.transaction_boundary_interval_ms

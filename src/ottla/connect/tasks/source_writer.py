@@ -1,4 +1,4 @@
-"""Writes the records of a source to Kafka, in the order in which the source has passed them."""
+"""Writes a source's records to Kafka, in the order in which the source submitted them."""
 
 import asyncio
 from collections import deque
@@ -37,17 +37,17 @@ from ottla.protocol.errors import (
 
 _INBOX_BYTES_MAX: Final = 1_048_576
 _RECORD_BYTES: Final = 2_048
-"""The estimated size of a record in the inbox, in addition to a string or bytes value."""
+"""The estimated size of a record in the inbox, not counting a string or bytes value."""
 _ABANDONED_BYTES_MAX: Final = 16_777_216
 _SUBMITTED_MAX: Final = 20_000
 """The maximum number of pending records. The producer's `buffer.memory` limits only their bytes."""
 _WATCH_INTERVAL_S: Final = 1.0
 _PRODUCER: Final = "ottla.client.Producer"
-_OF_ONE_RECORD: Final = (RecordTooLarge, RecordRejected, InvalidTopic, UnknownTopicOrPartition, DataError)
+_RECORD_ERRORS: Final = (RecordTooLarge, RecordRejected, InvalidTopic, UnknownTopicOrPartition, DataError)
 
 
 class Parts(NamedTuple):
-    """The components of a task that its writer uses."""
+    """The task components that a source's writer depends on."""
 
     producer: Producer
     pipeline: Pipeline
@@ -56,42 +56,43 @@ class Parts(NamedTuple):
     dead_letters: DeadLetters
     topics: TopicCreation
     halts_at_refusal: bool
-    """Whether a partition gets no more records after a broker has refused one. The task then fails."""
+    """Whether to stop writing to a partition once a broker rejects a record. The task then fails."""
 
 
 class Outgoing(Submitted):
-    """An in-flight record. It is also the record's ticket in the producer's batch."""
+    """An in-flight record, which also serves as the record's ticket in the producer's batch."""
 
     partition: Position | None
     record: SourceRecord | None
-    """The source's record. None after encoding, and for an entry that only advances an offset."""
+    """The source's record. None once it is encoded, or if this entry only advances an offset."""
     encoded: Encoded | None = None
     error: StageError | None = None
-    """Set if `encoded` is a dead letter."""
+    """The reason that the record failed, if `encoded` is a dead letter."""
     is_isolated: bool = False
-    """Whether any error counts as one of this record, which is then not tried in a batch of its own."""
+    """Whether any error is attributed to this record directly, instead of first retrying it in a batch of its
+    own."""
     number: int = 0
-    """The sequence number, in the order of the source."""
+    """The record's sequence number, in the order that the source submitted it."""
     is_offered: bool = False
     """Whether the record came from `offer`, which returns errors to the source."""
     is_dropped: bool = False
     is_topic_from_sender: bool = False
     source_topic: str = ""
-    """The record's topic before all transformations."""
+    """The record's topic before any transformations."""
     earlier_attempts: int = 0
-    """How often a replayed record has failed before."""
+    """How many times a replayed record has already failed."""
     is_without_content: bool = False
-    """Whether `encoded` is the dead letter of a record that is too large."""
+    """Whether `encoded` is a dead letter that omits its content because the record is too large."""
     is_receipt: bool = False
-    """Whether `encoded` closes a replayed dead letter."""
+    """Whether `encoded` is the receipt that marks a dead letter as replayed."""
     original: bytes | None = None
-    """The start of the record's `original` that the next dead letter without content tries to keep."""
+    """The prefix of the record's `original` bytes to try to keep in the next truncated dead letter."""
 
 
 class SourceWriter:
-    """Delivers records at least once. `write`, `confirm` and `watch` are its background tasks.
+    """Delivers records at least once, using `write`, `confirm` and `watch` as background tasks.
 
-    A record is accepted without waiting, so a cancelled call can't leave a gap. Backpressure comes
+    Records are accepted without waiting, so a cancelled call can't leave a gap. Backpressure is applied
     afterwards, when the caller waits in `until_room`.
     """
 
@@ -103,7 +104,7 @@ class SourceWriter:
         self.progress = parts.steps.progress
         self.submitted = SubmittedRecords(stored)
         self._written: list[tuple[int, Encoded]] | None = None
-        """The acknowledged records with their numbers, if they may have to be written again."""
+        """The acknowledged records and their sequence numbers, kept only if they may need to be rewritten."""
         self._has_acknowledgements = asyncio.Event()
         self._has_work = asyncio.Event()
         self._has_progressed = asyncio.Event()
@@ -112,21 +113,23 @@ class SourceWriter:
         self._sends: dict[asyncio.Future[None], None] = {}
         self._refused: deque[tuple[Outgoing, Exception]] = deque()
         self._known_topics: dict[str, tuple[bytes | None, int]] = {}
-        """The id of each topic, and its number of partitions."""
+        """Each topic's id and partition count."""
         self._sender_topics = SenderTopics(cluster_of(parts.producer), parts.steps)
         self._is_closed = False
         self._awaits_first_record = parts.halts_at_refusal
-        """A refused record is the first of the next task. Records that pass it would repeat at each start."""
+        """Whether to flush the first record on its own. A rejected record comes first after a restart, and
+        any records that overtook it would be duplicated on every restart."""
         self._producer.buffer.deliveries.on_outcome = self._on_outcome
 
     # --- for the source --------------------------------------------------------------------------
 
     def accept(self, records: Sequence[SourceRecord], on_durable: OnDurable | None = None) -> None:
-        """Take records for writing. Raises ConnectError."""
+        """Queue records for writing. Raises ConnectError."""
         _check_last_offset(records)
         submit = self.submitted.submit
         append = self._inbox.append
         self._has_work.set()
+
         for record in records:
             if not isinstance(record, SourceRecord):
                 raise ConnectError(f"The source has passed a {type(record).__name__}, not a SourceRecord.")
@@ -135,7 +138,7 @@ class SourceWriter:
             try:
                 if offset is None:
                     outgoing = Outgoing(None, False, on_durable, False, partition, record)
-                else:  # a copy, because the source may change its mapping for the next record
+                else:  # copy it, because the source may reuse the mapping
                     outgoing = Outgoing({**offset}, True, on_durable, False, partition, record)
                 submit(partition, outgoing)
             except (TypeError, ValueError, AttributeError):
@@ -148,17 +151,19 @@ class SourceWriter:
         await self._make_room(_size(record))
 
     async def send(self, record: SourceRecord, *, is_offered: bool) -> bool:
-        """Return when the record is durable or dropped, and whether it was written."""
+        """Wait until the record is durable or dropped, and return whether it was written."""
         self._check_not_overrun()
         durable: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self.accept((record,), partial(_complete, durable))
         outgoing = self._inbox[-1]
         outgoing.is_offered = is_offered
+
         self._sends[durable] = None
         try:
             await self._wait_or_abandon(durable, _size(record))
         finally:
             del self._sends[durable]
+
         if is_offered and outgoing.error is not None:
             raise DataError(f"The record has failed in {outgoing.error}") from outgoing.error.cause
         return not outgoing.is_dropped
@@ -173,7 +178,7 @@ class SourceWriter:
         await self._make_room(_RECORD_BYTES)
 
     async def until_room(self) -> None:
-        """Wait until the writer has started on the accepted records, and has room for more records."""
+        """Wait until the writer has picked up the accepted records and has room for more."""
         while self._inbox or self.submitted.count >= _SUBMITTED_MAX:
             await self._until_progress()
 
@@ -181,7 +186,7 @@ class SourceWriter:
     def is_in_block(self) -> bool:
         """Whether the source is inside a `transaction()` block.
 
-        Its records become durable only after the block.
+        Records sent inside the block only become durable after it ends.
         """
         return False
 
@@ -202,21 +207,21 @@ class SourceWriter:
             raise
 
     def _check_not_overrun(self) -> None:
-        """Raise Retry if cancelled calls have left too many records, because they bypass backpressure."""
+        """Raise Retry if cancelled calls, which bypass backpressure, have left too many records queued."""
         if self._abandoned_bytes >= _ABANDONED_BYTES_MAX:
             raise Retry("The buffer is full, because Kafka has not acknowledged earlier records.")
 
     # --- for the runner --------------------------------------------------------------------------
 
     def take_offsets(self) -> dict[Hashable, SourceOffset]:
-        """Return the offsets that the worker can store now. Raises ConnectError."""
+        """Return the offsets that are now safe to store. Raises ConnectError."""
         offsets = self.submitted.take_offsets()
         for offset in offsets.values():
             check_positions(*offset)
         return offsets
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Write the records of dead letters, and then their receipts. No source offset changes."""
+        """Rewrite dead-lettered records, followed by their receipts. Source offsets are unaffected."""
         await self._accept_own([self._replayed(replay.letter) for replay in replays]).wait()
         await self._accept_own([self._receipt(replay.receipt) for replay in replays]).wait()
 
@@ -239,7 +244,7 @@ class SourceWriter:
         return Outgoing(None, False, None, False, None, None, encoded=encoded, is_receipt=True)
 
     def _accept_own(self, batch: list[Outgoing]) -> asyncio.Event:
-        """Take records that the source has not passed. The event is set when they are durable."""
+        """Queue records that didn't come from the source. The event is set once they are durable."""
         durable = asyncio.Event()
         batch[-1].on_durable = durable.set
         for outgoing in batch:
@@ -254,7 +259,7 @@ class SourceWriter:
             await self._until_progress()
 
     async def salvage(self) -> None:
-        """After `write` has failed, wait for the records before the failure."""
+        """After `write` has failed, wait for the records that were sent before the failure."""
         await self._producer.flush()
         self._advance()
 
@@ -299,7 +304,7 @@ class SourceWriter:
                     )
 
     def refuse(self, outgoing: Outgoing, error: Exception) -> None:
-        """Called when a record was not written."""
+        """Queue a record that could not be written, so that `write` can handle its error."""
         self._refused.append((outgoing, error))
         self._has_work.set()
 
@@ -310,11 +315,13 @@ class SourceWriter:
         self._inbox = []
         self._inbox_bytes = 0
         self._has_progressed.set()
-        self._has_acknowledgements.set()  # for dropped records, and so that `confirm` shows its step
+        self._has_acknowledgements.set()  # wake `confirm` to show its step and handle drops
+
         encode = self._pipeline.encode
         append = self._producer.buffer.appender.append
         first = self._taken_count
         self._taken_count = self._taken_count + len(taken)
+
         for number, outgoing in enumerate(taken, first):
             record = outgoing.record
             outgoing.record = None
@@ -323,6 +330,7 @@ class SourceWriter:
                 outgoing.is_topic_from_sender |= record.is_topic_from_sender
                 outgoing.original = record.original
                 outgoing.source_topic = record.topic
+
             try:
                 outgoing.encoded = encoded = outgoing.encoded if record is None else encode(record)
             except StageError as error:
@@ -331,6 +339,7 @@ class SourceWriter:
             if encoded is None:
                 self._drop(outgoing)
                 continue
+
             try:
                 batch = append(*encoded)
             except (TypeError, ValueError):  # `_append` reports it
@@ -340,6 +349,7 @@ class SourceWriter:
                 await self._handle_refused()
             else:
                 batch.tickets.append((batch.count - 1, outgoing))
+
             if self._awaits_first_record and not outgoing.is_offered:
                 self._awaits_first_record = False
                 await self._producer.flush()
@@ -349,12 +359,12 @@ class SourceWriter:
         await self._handle_refused()
 
     async def _recover(self, outgoing: Outgoing, record: SourceRecord, error: StageError) -> Encoded | None:
-        """Return the record after a retry, its dead letter, or None to drop it. Raises ConnectError."""
+        """Retry a record, falling back to its dead letter, or to None to drop it. Raises ConnectError."""
         location = location_in_source(record.source_partition, record.source_offset)
         try:
             return await self._steps.retry_stage(error, location, partial(self._pipeline.encode, record))
         except StageError as final:
-            final.__traceback__ = None  # a reference cycle that keeps the record until a garbage collection
+            final.__traceback__ = None  # avoid a reference cycle that keeps the record alive
             outgoing.has_offset &= not outgoing.is_offered
             if outgoing.is_offered and outgoing.original is None and final.is_invalid_record:
                 self._return_to_source(outgoing, final)
@@ -369,8 +379,8 @@ class SourceWriter:
             )
 
     async def _append(self, outgoing: Outgoing) -> None:
-        """Add a record to the producer's buffer, and wait for its topic and for memory."""
-        assert outgoing.encoded is not None, "it is not written yet"
+        """Add a record to the producer's buffer, waiting for its topic and for free memory if needed."""
+        assert outgoing.encoded is not None, "the record must not have been written yet"
         topic, value, key, headers, partition, timestamp_ms = outgoing.encoded
         try:
             check_record(topic, headers, partition, timestamp_ms)
@@ -378,6 +388,7 @@ class SourceWriter:
             outgoing.is_isolated = True
             self.refuse(outgoing, DataError("Its topic, partition, timestamp or a header is invalid."))
             return
+
         try:
             if topic not in self._known_topics:
                 await self._find(topic, is_from_sender=outgoing.is_topic_from_sender)
@@ -403,25 +414,27 @@ class SourceWriter:
         while self._refused:
             outgoing, error = self._refused.popleft()
             is_forbidden = outgoing.is_topic_from_sender and _is_forbidden_topic(error)
-            if not is_forbidden and not isinstance(error, _OF_ONE_RECORD):
+            if not is_forbidden and not isinstance(error, _RECORD_ERRORS):
                 location = location_in_source(outgoing.partition, outgoing.offset)
                 raise ConnectError(f"{location} was not written to Kafka: {explain(error)}") from error
-            # RecordTooLarge always concerns one record, because the producer splits large batches.
+
+            # RecordTooLarge is always about a single record, because the producer splits oversized batches.
             if is_forbidden or outgoing.is_isolated or isinstance(error, RecordTooLarge):
                 await self._replace(outgoing, error)
-            else:  # a broker refuses a whole batch because of one record
+            else:  # one bad record fails its whole batch, so retry this one alone
                 await self._producer.flush()
                 outgoing.is_isolated = True
                 await self._append(outgoing)
                 await self._producer.flush()
 
     async def _replace(self, outgoing: Outgoing, cause: Exception) -> None:
-        """Write the dead letter of a refused record, or drop the record. Raises ConnectError."""
-        assert outgoing.encoded is not None, "it is not written yet"
+        """Replace a rejected record with its dead letter, or drop it. Raises ConnectError."""
+        assert outgoing.encoded is not None, "the record must not have been written yet"
         outgoing.has_offset &= not outgoing.is_offered
         if outgoing.is_offered and outgoing.original is None:
             self._return_to_source(outgoing, StageError(Stage.KAFKA_PRODUCE, _PRODUCER, cause))
             return
+
         dead_letters = self._parts.dead_letters
         location = location_in_source(outgoing.partition, outgoing.offset)
         if outgoing.error is None:
@@ -436,13 +449,14 @@ class SourceWriter:
             if outgoing.is_without_content or not isinstance(cause, RecordTooLarge):
                 message = f"{location} is invalid, and {dead_letters.topic} refuses its dead letter"
                 raise ConnectError(f"{message}: {explain(cause)}") from cause
-            if start:  # the limit of the topic is unknown, so each attempt is shorter
+            if start:  # the topic's limit is unknown, so shrink and retry
                 outgoing.original = start[: len(start) * 7 // 8]
             else:
                 outgoing.is_without_content = True
                 self._steps.survive(
                     f"{location} is too large for {dead_letters.topic}. Its dead letter has no content."
                 )
+
         if dead_letters.topic:
             outgoing.encoded = letter
             outgoing.is_isolated = False
@@ -460,15 +474,17 @@ class SourceWriter:
     # --- acknowledging ---------------------------------------------------------------------------
 
     def _on_outcome(self, outcome: Outcome) -> None:
-        """Acknowledge or refuse all records of a batch that the producer has completed."""
+        """Acknowledge or fail every record in a batch that the producer has completed."""
         tickets = cast("list[tuple[int, Outgoing]]", outcome.batch.tickets)
         if isinstance(outcome, Failed):
             self._on_failure(outcome, [outgoing for _, outgoing in tickets])
             return
+
         if self._written is not None:
             self._written += [
                 (outgoing.number, outgoing.encoded) for _, outgoing in tickets if outgoing.encoded
             ]
+
         count = 0
         for _, outgoing in tickets:
             outgoing.is_acknowledged = True
@@ -479,13 +495,14 @@ class SourceWriter:
         self._has_acknowledgements.set()
 
     def _on_failure(self, failure: Failed, records: list[Outgoing]) -> None:
-        """Refuse the records of a batch. A partition has one batch in flight, so no later one is sent yet."""
+        """Fail a batch's records. No later batch was sent, as a partition has only one in flight."""
         error = failure.error
         is_final = self._parts.halts_at_refusal and not any(outgoing.is_offered for outgoing in records)
         if is_final:
             self._producer.buffer.halt(failure)
             if isinstance(error, RecordRejected) and len(records) > 1:
                 error = ApiError(error.code, f"This record or a later one of its batch is refused: {error}")
+
         for outgoing in records:
             outgoing.is_isolated |= is_final
             self.refuse(outgoing, error)
@@ -518,8 +535,8 @@ class SourceWriter:
 def _check_last_offset(records: Sequence[SourceRecord]) -> None:
     """Validate the last offset before writing.
 
-    If the offset failed only after its records were written, each restart would write them again. Validating
-    every offset would be slow.
+    If an invalid offset were only detected after its records were written, every restart would write them
+    again. Only the last offset is checked, because checking all of them would be slow.
     """
     for record in reversed(records):
         if isinstance(record, SourceRecord) and record.source_offset is not None:
@@ -541,7 +558,7 @@ def _complete(durable: "asyncio.Future[None]") -> None:
 
 
 def call_all(callbacks: list[OnDurable]) -> None:
-    """Tell the source that records are durable. Raises ConnectError."""
+    """Notify the source that its records are durable. Raises ConnectError."""
     for callback in callbacks:
         try:
             result = callback()

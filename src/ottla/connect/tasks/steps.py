@@ -25,11 +25,11 @@ _log = logging.getLogger("ottla.connect")
 
 
 class Interrupted(Exception):
-    """A retry was given up, because the task stops or its partitions move."""
+    """A retry was abandoned because the task is stopping or its partitions are being reassigned."""
 
 
 class PendingOperations:
-    """The operations (steps) that one task is waiting for. The task's progress shows the oldest step."""
+    """Tracks the operations (steps) that a task is waiting for, and reports the oldest as its progress."""
 
     def __init__(self, task: TaskId, config: ConnectorConfig, progress: TaskProgress) -> None:
         self.task = task
@@ -38,11 +38,11 @@ class PendingOperations:
         self._backoff = Backoff(FIRST_DELAY_MS, max(config.errors_retry_delay_max_ms, 1))
         self._running: dict[object, tuple[str, float]] = {}
         self.interrupt = asyncio.Event()
-        """While it is set, an attempt that fails raises Interrupted instead of being repeated."""
+        """While this is set, a failed attempt raises Interrupted instead of being retried."""
 
     @contextmanager
     def step(self, name: str) -> Iterator[None]:
-        """Show that the task waits for `name` during the block."""
+        """Report that the task is waiting for `name` for the duration of the block."""
         token = object()
         self._running[token] = name, _now_s()
         self._show()
@@ -60,44 +60,46 @@ class PendingOperations:
         _log.warning("Task %s: %s", self.task, text)
 
     async def of_connector(self, name: str, attempt: Callable[[], Awaitable[Result]]) -> Result:
-        """Call a method of the connector, and repeat the call while it raises Retry."""
+        """Call a connector method, retrying for as long as it raises Retry."""
         with self.step(name):
             return await self._repeat(name, attempt, (Retry,), self._backoff)
 
     async def of_kafka(self, name: str, attempt: Callable[[], Awaitable[Result]]) -> Result:
-        """Call Kafka, and retry while no broker responds."""
+        """Call Kafka, retrying for as long as no broker responds."""
         with self.step(name):
             return await self._repeat(name, attempt, _KAFKA_UNAVAILABLE, _KAFKA_BACKOFF)
 
     async def retry_stage(self, error: StageError, location: str, convert: Callable[[], Result]) -> Result:
-        """Apply the failure policy to a source's record, and return the result of its conversion.
+        """Retry a source record's conversion according to the failure policy, and return the result.
 
-        An outage is waited for without limit. RetriableDataError is retried until its back-offs add up to
-        `errors.retry.timeout`. Raises the last StageError if the record is given up, and Interrupted.
+        Outages are retried indefinitely, and RetriableDataError is retried until its back-offs add up to
+        `errors.retry.timeout`. Raises the last StageError after giving up, or Interrupted.
         """
-        left_s = self._timeout_ms / 1000 if self._timeout_ms >= 0 else inf
+        remaining_s = self._timeout_ms / 1000 if self._timeout_ms >= 0 else inf
         name = f"the stage {error.stage}"
         failures = count(1)
         attempts = 1
+
         with self.step(name):
-            while error.is_outage or (isinstance(error.cause, RetriableDataError) and left_s > 0):
+            while error.is_outage or (isinstance(error.cause, RetriableDataError) and remaining_s > 0):
                 delay_s = self._backoff.delay_s(next(failures), current_ports().entropy)
                 if error.is_outage:
                     await self._report_and_pause(name, error, delay_s)
                 else:
                     self.survive(f"{location} is tried again after {error}")
-                    await self._pause(min(left_s, delay_s))
-                    left_s -= delay_s
+                    await self._pause(min(remaining_s, delay_s))
+                    remaining_s -= delay_s
                     attempts += 1
                 try:
                     return convert()
                 except StageError as again:
                     error = again
+
         error.attempts = attempts
         raise error
 
     async def back_off(self, name: str, error: BaseException, failures: int) -> None:
-        """Report that a method of the connector has raised Retry, and pause."""
+        """Report that a connector method raised Retry, and wait before the next attempt."""
         with self.step(name):
             await self._report_and_pause(
                 name, error, self._backoff.delay_s(failures, current_ports().entropy)
@@ -134,7 +136,7 @@ class PendingOperations:
 
 
 def sentence(text: str) -> str:
-    """Return a string with a full stop at its end."""
+    """Add a full stop to a string, unless it already ends in punctuation."""
     return text if text.endswith((".", "!", "?")) else f"{text}."
 
 

@@ -1,4 +1,4 @@
-"""Creates the topics of a source by its topic creation groups (KIP-158), and the dead letter topic."""
+"""Creates a source's topics according to its creation groups (KIP-158), and the dead letter topic."""
 
 import asyncio
 import re
@@ -43,20 +43,20 @@ def _compile_all(expressions: list[str]) -> list[re.Pattern[str]]:
 
 
 class GroupConfig(Configurable):
-    """The settings `topic.creation.NAME.*`. All other settings with this prefix are topic configs."""
+    """The `topic.creation.NAME.*` settings. Any other setting with this prefix is a topic config."""
 
     partitions: int = setting(type="INT", check=_check_size)
-    """The number of partitions. -1: the default of the brokers."""
+    """The number of partitions. Use -1 for the brokers' default."""
     replication_factor: int = setting(type="SHORT", check=_check_size)
-    """The number of replicas. -1: the default of the brokers."""
+    """The number of replicas. Use -1 for the brokers' default."""
     include: list[str] = setting(default=[], check=_compile_all)
-    """Regular expressions for the topics of this group."""
+    """Regular expressions that match the topics in this group."""
     exclude: list[str] = setting(default=[], check=_compile_all)
-    """Regular expressions for exceptions from `include`."""
+    """Regular expressions for topics to exclude, even if they match `include`."""
 
 
 class TopicCreationGroup(NamedTuple):
-    """How the topics of a group are created."""
+    """The settings for creating the topics that match a group's patterns."""
 
     partitions: int
     replication_factor: int | None
@@ -73,12 +73,13 @@ class TopicCreationGroup(NamedTuple):
 def creation_groups(configured: Configured) -> list[TopicCreationGroup]:
     """Return a source's topic creation groups, if it has any.
 
-    The default group is last. Raises ConfigException.
+    The default group comes last. Raises ConfigException.
     """
     config = configured.config
     settings = with_prefix(configured.properties, _PREFIX)
     if not isinstance(config, SourceConfig) or not settings:
         return []
+
     default = with_prefix(settings, "default.") | {"include": "(?s).*", "exclude": ""}
     last = _group("default", default)
     sizes = {key: default[key] for key in _SIZES}
@@ -101,7 +102,7 @@ def _group(name: str, settings: Mapping[str, str]) -> TopicCreationGroup:
 
 
 class TopicCreation:
-    """Creates the missing topics of a task. `topic in self` means that brokers must not auto-create it."""
+    """Creates a task's missing topics. `topic in self` means that brokers must not auto-create it."""
 
     def __init__(self, configured: Configured, worker: WorkerConfig, steps: PendingOperations) -> None:
         """Read the connector's creation groups. Raises ConfigException."""
@@ -110,6 +111,7 @@ class TopicCreation:
         self._groups = creation_groups(configured) if worker.topic_creation_enable else []
         own = configured.config.offsets_storage_topic if isinstance(configured.config, SourceConfig) else None
         self._compacted = (*worker.internal_topics, own)
+
         if topic := configured.config.errors_deadletterqueue_topic_name:
             factor = configured.config.errors_deadletterqueue_topic_replication_factor
             is_chosen = _DEAD_LETTERS_FACTOR in configured.properties
@@ -143,13 +145,14 @@ class TopicCreation:
                     await self.ensure(topic)
 
     async def ensure(self, topic: str, *, is_from_sender: bool = False) -> None:
-        """Create a topic if it is missing and has a group. Raises ConnectError, and InvalidTopic.
+        """Create a topic if it is missing and matches a group. Raises ConnectError or InvalidTopic.
 
-        Raises AuthorizationFailed if the sender of a record has chosen a forbidden topic.
+        Raises AuthorizationFailed if a record's sender chose a forbidden topic.
         """
         group = next((group for group in self._groups if group.matches(topic)), None)
         if group is None:
             return
+
         try:
             await self._steps.of_kafka(f"the creation of topic {topic}", partial(self._create, topic, group))
         except (InvalidConfiguration, AuthorizationFailed) as error:
@@ -163,7 +166,7 @@ class TopicCreation:
     async def _create(self, topic: str, group: TopicCreationGroup) -> None:
         async with Admin(**self._settings) as admin:
             try:
-                await admin.describe_topics([topic])  # it needs fewer permissions than a creation
+                await admin.describe_topics([topic])  # this needs fewer permissions than creating it
             except UnknownTopicOrPartition:
                 factor = group.replication_factor or await capped_replication_factor(
                     cluster_of(admin), topic, 3

@@ -1,4 +1,4 @@
-"""Writes the records of a source and their offsets in transactions (KIP-618)."""
+"""Writes a source's records and their offsets together in transactions (KIP-618)."""
 
 import asyncio
 from collections.abc import AsyncIterator, Hashable, Iterable, Sequence
@@ -16,11 +16,11 @@ from ottla.protocol.errors import ApiError
 
 _WRITTEN_BYTES_MAX: Final = 33_554_432
 _RECORD_BYTES: Final = 250
-"""The estimated memory overhead of a written record, besides its content."""
+"""The estimated memory overhead per written record, in addition to its content."""
 
 
 class TransactionSettings(NamedTuple):
-    """Where the offsets go, and when a transaction ends."""
+    """Controls where a task's offsets are written, and how often its transactions commit."""
 
     offsets_topic: str
     is_copied: bool
@@ -29,14 +29,15 @@ class TransactionSettings(NamedTuple):
     If so, offsets are also copied to the workers' topic.
     """
     interval_s: float
-    """The commit interval. With 0, a transaction commits as soon as the accepted records are written."""
+    """The commit interval. If 0, a transaction commits as soon as the accepted records are written."""
 
 
 class TransactionalWriter(SourceWriter):
     """Delivers records exactly once.
 
-    After Kafka has refused a record, its transaction can only be aborted. So the writer keeps the written
-    records, and writes them again in a new transaction, with the dead letter instead of the refused record.
+    Once Kafka has rejected a record, its transaction can only be aborted. The writer therefore keeps the
+    records that it has written, and rewrites them in a new transaction, with a dead letter in place of the
+    rejected record.
     """
 
     def __init__(self, parts: Parts, stored: Iterable[SourceOffset], settings: TransactionSettings) -> None:
@@ -48,7 +49,7 @@ class TransactionalWriter(SourceWriter):
         self._blocks = asyncio.Lock()
         self._callbacks: list[OnDurable] = []
         self._written_bytes = self._counted = 0
-        """The bytes of the first `_counted` records of `_written`."""
+        """The total size of the first `_counted` records in `_written`."""
         self._uncopied: dict[Hashable, SourceOffset] = {}
 
     def accept(self, records: Sequence[SourceRecord], on_durable: OnDurable | None = None) -> None:
@@ -84,9 +85,9 @@ class TransactionalWriter(SourceWriter):
         return offsets
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Write the records of dead letters and their receipts in one transaction."""
+        """Write replayed records and their receipts in a single transaction."""
         records = [self._replayed(replay.letter) for replay in replays]
-        async with self._blocks:  # not inside a transaction that the source may abort
+        async with self._blocks:  # stay out of transactions that the source may abort
             durable = self._accept_own(records + [self._receipt(replay.receipt) for replay in replays])
             self._is_awaited = True
         await durable.wait()
@@ -122,23 +123,27 @@ class TransactionalWriter(SourceWriter):
         now_s = asyncio.get_running_loop().time
         if self._must_abort:
             await self._abort()
+
         if self._inbox and self._due_s is None:
             self._producer.begin_transaction()
             self._due_s = now_s() + self._settings.interval_s
             self._written = []
         if self._due_s is None:
             return
+
         was_in_block = self._is_in_block
         await self._write_inbox()
-        if was_in_block or self._must_abort:  # if the block has ended meanwhile, the inbox has its rest
+        # If the block just ended, its last records are still in the inbox.
+        if was_in_block or self._must_abort:
             return
         if self._is_awaited or now_s() >= self._due_s or self._written_bytes > _WRITTEN_BYTES_MAX:
             await self._commit()
 
     async def _commit(self) -> None:
-        assert self._due_s is not None, "offsets are committed in the transaction of their records"
-        assert not self._is_in_block, "a transaction that the source defines is never committed in part"
-        assert not self._must_abort, "a transaction that the source has aborted is never committed"
+        assert self._due_s is not None, "offsets must be committed in the same transaction as their records"
+        assert not self._is_in_block, "a source-defined transaction must not be partially committed"
+        assert not self._must_abort, "a transaction that the source aborted must not be committed"
+
         with self._steps.step("the commit of a transaction"):
             self._is_awaited = any(outgoing.on_durable is not None for outgoing in self._inbox)
             await self._producer.flush()
@@ -147,6 +152,7 @@ class TransactionalWriter(SourceWriter):
                 await self._producer.flush()
             if self._has_refusal:
                 await self._write_again()
+
             self._advance()
             offsets = super().take_offsets()
             topic = self._settings.offsets_topic
@@ -154,9 +160,11 @@ class TransactionalWriter(SourceWriter):
                 key, value = encode_offset(self._steps.task.connector, offset)
                 await self._producer.enqueue(topic, value, key=key)
             await self._producer.commit_transaction()
+
         self.submitted.mark_stored(offsets)
         if self._settings.is_copied:
             self._uncopied |= offsets
+
         callbacks = self._callbacks
         self._callbacks = []
         self._end()
@@ -170,6 +178,7 @@ class TransactionalWriter(SourceWriter):
                 "Kafka has refused a record of a transaction that is too large to write again without it. "
                 f"{self.progress.last_error}"
             )
+
         await self._producer.abort_transaction()
         self._producer.begin_transaction()
         for _, (topic, value, key, headers, partition, timestamp_ms) in sorted(written, key=itemgetter(0)):
@@ -195,10 +204,12 @@ class TransactionalWriter(SourceWriter):
         self._callbacks += callbacks
         if self._written is None:
             return
+
         for _, (_, value, key, headers, _, _) in self._written[self._counted :]:
             self._written_bytes += len(value or b"") + len(key or b"") + _RECORD_BYTES
             if headers:
                 self._written_bytes += sum(len(data or b"") + _RECORD_BYTES for _, data in headers)
+
         self._counted = len(self._written)
         if self._written_bytes > _WRITTEN_BYTES_MAX and self._is_in_block:
             self._written = None

@@ -1,4 +1,4 @@
-"""JSON that preserves Python types. A type that JSON lacks is tagged, as in `{"$decimal":"1.10"}`."""
+"""JSON that preserves Python types by tagging those that JSON lacks, as in `{"$decimal":"1.10"}`."""
 
 import json
 import math
@@ -22,7 +22,7 @@ _READERS: Final[Mapping[str, Callable[[Any], object]]] = {
 
 
 def write_typed(value: object) -> bytes:
-    """Serialize a value with type tags. Dataclasses become dicts. Raises DataError and ValueError."""
+    """Serialize a value with type tags. Dataclasses become dicts. Raises DataError or ValueError."""
     text = json.dumps(_tagged(value), separators=(",", ":"), ensure_ascii=False)
     return text.encode(errors="backslashreplace")
 
@@ -49,7 +49,7 @@ def _tagged(value: Any) -> object:
         return _tagged_dict(value)
     if isinstance(value, Decimal):
         return {"$decimal": str(value)}
-    for temporal in (datetime, date, time):  # a datetime is also a date
+    for temporal in (datetime, date, time):  # check datetime first, as it subclasses date
         if isinstance(value, temporal):
             return {f"${temporal.__name__}": value.isoformat()}
     return _tagged(simplified(value))

@@ -1,4 +1,9 @@
-"""Transformations and predicates, under the names of Kafka's classes."""
+"""The built-in single message transforms (SMTs) and predicates.
+
+They are registered under the same class names as Kafka's, and each transformation has its own module. Most
+derive from `shared.key_or_value.KeyOrValue`, which gives them a `$Key` and a `$Value` variant. `HoistField`
+is a short example to start with.
+"""
 
 from typing import Final
 

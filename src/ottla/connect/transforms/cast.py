@@ -1,4 +1,4 @@
-"""The transformation Cast."""
+"""The `Cast` transformation."""
 
 import math
 import re
@@ -29,9 +29,10 @@ _PURPOSE: Final = "cast types"
 
 
 def _parse_spec(spec: list[str]) -> dict[str | None, Type]:
-    """Return the type of each field. The key None stands for the whole value. Raises ValueError."""
+    """Parse `spec` into a target type per field, with None for the whole value. Raises ValueError."""
     if not spec:
         raise ValueError("Must specify at least one field to cast.")
+
     casts: dict[str | None, Type] = {}
     for entry in spec:
         *names, target = [part.strip() for part in split_pair(entry)]
@@ -42,6 +43,7 @@ def _parse_spec(spec: list[str]) -> dict[str | None, Type]:
                 f"Invalid type found in casting spec: {target}. Use {', '.join(_TARGETS).lower()}"
             )
         casts[names[0] if names else None] = Type(target.upper())
+
     if None in casts and len(spec) > 1:
         raise ValueError(
             "Cast transformations that specify a type to cast the entire value to may only specify a single "
@@ -54,8 +56,10 @@ class Cast(KeyOrValue, ReadsFields):
     """Converts fields, or the whole key or value, to another primitive type."""
 
     spec: list[str] = setting(check=_parse_spec, importance="HIGH")
-    """Pairs such as `bpm:int16,bed:string`, or one type for the whole value. The types are `int8`, `int16`,
-    `int32`, `int64`, `float32`, `float64`, `boolean` and `string`. Bytes can only become a string, in Base64.
+    """A list of `field:type` pairs such as `bpm:int16,bed:string`, or a single type for the whole value.
+
+    The supported types are `int8`, `int16`, `int32`, `int64`, `float32`, `float64`, `boolean` and `string`.
+    Bytes can only be cast to a string, which is encoded in Base64.
     """
 
     def __post_init__(self) -> None:
@@ -67,11 +71,13 @@ class Cast(KeyOrValue, ReadsFields):
             return schema, None
         if None in self._casts:
             return schema and self._schemas.get(schema), _cast(schema, value, self._casts[None])
+
         if schema is None:
             entries = require_map(value, _PURPOSE)
             return None, changed_copy(
                 entries, {name: self._field(name, None, entries) for name in self._casts}
             )
+
         fields = self.fields_of(schema, value, _PURPOSE)
         for name in self._casts:
             if name is not None and name in schema.fields:
@@ -101,12 +107,14 @@ def _cast(schema: Schema | None, value: Any, target: Type) -> Any:
         if isinstance(simple := simplified(value), list | dict):
             raise InvalidValue(f"Cast transformation does not support casting from {type_name(value)}")
         return _cast(schema, simple, target)
+
     if target is Type.STRING:
         return header_text(schema, value)
     if isinstance(value, bytes):
         raise InvalidValue("Unexpected type in Cast transformation: bytes. Bytes can only become a string.")
     if isinstance(value, str):
         return _from_text(value, target)
+
     if isinstance(value, date | time):
         value = to_ms(value) // (1 if isinstance(value, datetime | time) else DAY_MS)
     elif isinstance(value, float) and schema is not None and schema.type is Type.FLOAT32:
@@ -122,7 +130,7 @@ def _from_text(text: str, target: Type) -> Any:
             return _from_number(parse_double(text.strip(BLANKS)), target)
         except (ValueError, OverflowError):
             pass
-    elif (found := _INTEGER.fullmatch(text)) and fits(number := int(found[1] + found[2]), BITS[target]):
+    elif (match := _INTEGER.fullmatch(text)) and fits(number := int(match[1] + match[2]), BITS[target]):
         return number
     raise InvalidValue(f"Value was out of range for requested data type {target}, or is not a number.")
 
@@ -132,8 +140,9 @@ def _from_number(number: float | Decimal, target: Type) -> Any:
         raise InvalidValue("A Decimal must be finite.")
     if target in FLOATS:
         return short_float32(to_float(number)) if target is Type.FLOAT32 else to_float(number)
+
     bits = BITS.get(target, 64)
-    if isinstance(number, float):  # Java first converts to an int or a long, and stops at their limits
+    if isinstance(number, float):  # Java first converts to an int or long, clamping to its range
         limit = 1 << max(bits, 32) - 1
         number = 0 if math.isnan(number) else int(max(-limit, min(limit - 1, number)))
     whole = wrapped(number, bits)

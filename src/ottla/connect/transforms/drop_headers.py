@@ -1,4 +1,4 @@
-"""The transformation DropHeaders."""
+"""The `DropHeaders` transformation."""
 
 from ottla.config.settings import setting
 from ottla.connect.api.records import Record
@@ -8,7 +8,7 @@ from ottla.connect.transforms.shared.key_or_value import PACKAGE
 
 
 class DropHeaders(Transformation):
-    """Removes headers."""
+    """Removes the named headers from each record."""
 
     class_name = f"{PACKAGE}.DropHeaders"
 

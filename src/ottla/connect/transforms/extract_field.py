@@ -1,4 +1,4 @@
-"""The transformation ExtractField."""
+"""The `ExtractField` transformation."""
 
 import re
 from typing import Any, Final, Literal
@@ -16,12 +16,13 @@ _STEP: Final = re.compile(r"`(.*?)(?<!\\)`(?=\.|\Z)|(?!`)([^.]*)", re.DOTALL)
 
 
 class ExtractField(KeyOrValue, ReadsFields):
-    """Replaces the key or value by one of its fields. Null stays null."""
+    """Replaces the key or value with one of its fields. Nulls are passed through unchanged."""
 
     field: str
-    """The name of the field."""
+    """The name of the field to extract."""
     field_syntax_version: Literal["V1", "V2"] = setting(default="V1", importance="HIGH")
-    """With `V2`, `field` is a path such as `patient.id`. A name with a dot then stands between backticks."""
+    """With `V2`, `field` is a path such as `patient.id`, and names that contain dots must be wrapped in
+    backticks."""
 
     def __post_init__(self) -> None:
         self._path = _parse_path(self.field) if self.field_syntax_version == "V2" else [self.field]
@@ -46,12 +47,12 @@ def _parse_path(path: str) -> list[str]:
     steps = []
     position = 0
     while position <= len(path):
-        found = _STEP.match(path, position)
-        if found is None:
+        match = _STEP.match(path, position)
+        if match is None:
             raise ConfigException(
                 f"Incomplete backtick pair in path: [{path}], consider adding a backslash before backtick at "
                 f"position {position} to escape it"
             )
-        steps.append(found[2] if found[1] is None else found[1].replace("\\`.", "`."))
-        position = found.end() + 1
+        steps.append(match[2] if match[1] is None else match[1].replace("\\`.", "`."))
+        position = match.end() + 1
     return steps

@@ -1,4 +1,4 @@
-"""The transformation Filter."""
+"""The `Filter` transformation."""
 
 from ottla.connect.api.records import Record
 from ottla.connect.api.transformation import Transformation
@@ -6,7 +6,7 @@ from ottla.connect.transforms.shared.key_or_value import PACKAGE
 
 
 class Filter(Transformation):
-    """Drops every record. With a `predicate`, it drops the records that match."""
+    """Drops records. Use it with a `predicate` to drop only the records that match."""
 
     class_name = f"{PACKAGE}.Filter"
 

@@ -1,4 +1,4 @@
-"""The transformation Flatten."""
+"""The `Flatten` transformation."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -15,15 +15,16 @@ from ottla.connect.transforms.shared.structs import require_map, require_struct,
 
 _PURPOSE: Final = "flattening"
 _NAMES_LENGTH_MAX: Final = 16 * 1024 * 1024
-"""Limits the total length of flattened names. Each repeats its parents, so they can grow quadratically."""
+"""The limit on the total length of flattened names. Each name repeats its parents, so the total can grow
+quadratically."""
 _LEAVES: Final = frozenset({str, int, float, bool, list, type(None)})
 
 
 class Flatten(KeyOrValue):
-    """Turns nested fields into fields such as `patient.id`. Arrays stay as they are."""
+    """Flattens nested fields into top-level fields such as `patient.id`. Arrays are left unchanged."""
 
     delimiter: str = "."
-    """The text between the name of a field and the name of its parent."""
+    """The separator to insert between a parent's name and its field's name."""
 
     def __post_init__(self) -> None:
         self._schemas = SchemaCache(self._new_schema)
@@ -64,7 +65,7 @@ class Flatten(KeyOrValue):
         return struct_like(schema, self._leaves(schema, ""))
 
     def _leaves(self, parent: Schema, prefix: str) -> Iterator[tuple[str, Schema]]:
-        """Flatten the fields of a schema. Each inherits `optional` and its default from its parent."""
+        """Flatten a schema's fields. Each inherits `optional` and its default from its parent."""
         defaults = as_dict(parent.default) or {}
         for name, child in parent.fields.items():
             default = defaults.get(name) if child.default is None else child.default

@@ -1,4 +1,4 @@
-"""The transformation HeaderFrom."""
+"""The `HeaderFrom` transformation."""
 
 from typing import Any, Literal
 
@@ -18,11 +18,11 @@ class HeaderFrom(KeyOrValue, ReadsFields):
     """Copies or moves fields into headers."""
 
     fields: list[str] = setting(check=has_entries, importance="HIGH")
-    """The names of the fields."""
+    """The names of the fields to copy or move."""
     headers: list[str] = setting(check=has_entries, importance="HIGH")
-    """The names of the headers, one for each field."""
+    """The header names to use, one for each field."""
     operation: Literal["move", "copy"] = setting(importance="HIGH")
-    """Whether the fields are removed from the key or value."""
+    """Whether to `move` the fields out of the key or value, or `copy` them and leave them in place."""
 
     def __post_init__(self) -> None:
         if len(self.fields) != len(self.headers):
@@ -39,11 +39,13 @@ class HeaderFrom(KeyOrValue, ReadsFields):
             (record.key_schema, record.key) if self.is_for_key else (record.value_schema, record.value)
         )
         fields = self.fields_of(schema, value, self._purpose) if schema else require_map(value, self._purpose)
+
         headers = list(record.headers)
         for name, header in zip(self.fields, self.headers, strict=True):
             if schema is not None and name not in schema.fields:
                 raise DataError(f"Field does not exist: {name}")
             headers.append(Header(header, fields.get(name), schema and schema.fields[name]))
+
         return super().apply(record).replace(headers=tuple(headers))
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:

@@ -1,4 +1,4 @@
-"""The transformation HoistField."""
+"""The `HoistField` transformation."""
 
 from typing import Any
 
@@ -9,10 +9,10 @@ from ottla.connect.transforms.shared.key_or_value import KeyOrValue, Typed
 
 
 class HoistField(KeyOrValue):
-    """Wraps the key or value in a struct with one field. Without a schema, it wraps it in a map."""
+    """Wraps the key or value in a single-field struct, or in a map if it has no schema."""
 
     field: str
-    """The name of the field."""
+    """The name of the field that will hold the original key or value."""
 
     def __post_init__(self) -> None:
         self._schemas = SchemaCache(lambda schema: Schema(Type.STRUCT, fields={self.field: schema}))

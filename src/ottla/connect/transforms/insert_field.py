@@ -1,4 +1,4 @@
-"""The transformation InsertField."""
+"""The `InsertField` transformation."""
 
 import re
 from collections.abc import Callable
@@ -19,20 +19,23 @@ _STRING: Final = Schema(Type.STRING)
 
 
 class InsertField(KeyOrValue, ReadsFields):
-    """Adds fields with record metadata or a fixed string. A name that ends in `!` makes a required field."""
+    """Adds fields that contain record metadata or a fixed string.
+
+    End a field's name with `!` to make the field required.
+    """
 
     topic_field: str | None = None
-    """The field for the topic."""
+    """The name of the field that receives the record's topic."""
     partition_field: str | None = None
-    """The field for the partition."""
+    """The name of the field that receives the record's partition."""
     offset_field: str | None = None
-    """The field for the offset. Only for sinks."""
+    """The name of the field that receives the record's offset. Only sinks support this."""
     timestamp_field: str | None = None
-    """The field for the timestamp."""
+    """The name of the field that receives the record's timestamp."""
     static_field: str | None = None
-    """The field for `static.value`."""
+    """The name of the field that receives `static.value`."""
     static_value: str | None = None
-    """The string to insert."""
+    """The fixed string to insert into `static.field`."""
 
     def __post_init__(self) -> None:
         possible: list[tuple[str | None, Schema, Callable[[Record], Any]]] = [
@@ -47,10 +50,12 @@ class InsertField(KeyOrValue, ReadsFields):
             for name, schema, read in possible
             if name is not None
         ]
+
         if not self._added:
             raise ConfigException("No field insertion configured")
         if self.static_field is not None and self.static_value is None:
             raise invalid("static.value", None, f"No value specified for static field: {self.static_field}")
+
         added = [(name, schema) for name, schema, _ in self._added]
         self._schemas = SchemaCache(lambda schema: struct_like(schema, [*schema.fields.items(), *added]))
 
@@ -60,6 +65,7 @@ class InsertField(KeyOrValue, ReadsFields):
         if schema is None:
             facts = {name: fact for name, _, read in self._added if (fact := read(record)) is not None}
             return None, changed_copy(require_map(value, _PURPOSE), facts)
+
         fields = self.fields_of(schema, value, _PURPOSE)
         for name, field_schema, read in self._added:
             fact = read(record)

@@ -1,4 +1,4 @@
-"""The transformation InsertHeader."""
+"""The `InsertHeader` transformation."""
 
 from ottla.config.settings import setting
 from ottla.connect.api.records import Header, Record
@@ -15,7 +15,8 @@ class InsertHeader(Transformation):
     header: str = setting(importance="HIGH")
     """The name of the header."""
     value_literal: str = setting(importance="HIGH")
-    """The value. Its type is inferred as by SimpleHeaderConverter, so `007` is the number 7."""
+    """The header's value. Its type is inferred the same way as in SimpleHeaderConverter, so `007` becomes the
+    number 7."""
 
     def __post_init__(self) -> None:
         schema, value = parse_string(self.value_literal)

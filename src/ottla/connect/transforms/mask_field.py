@@ -1,4 +1,4 @@
-"""The transformation MaskField."""
+"""The `MaskField` transformation."""
 
 from datetime import date, datetime, time
 from decimal import Decimal
@@ -23,12 +23,15 @@ _MASKED_TYPES: Final = (str, bool, int, float, Decimal, list, dict)
 
 
 class MaskField(KeyOrValue, ReadsFields):
-    """Replaces fields by the empty value of their type, such as `0`, or by a fixed value. Null stays null."""
+    """Masks fields with a fixed value, or with their type's empty value, such as `0`.
+
+    Nulls are passed through unchanged.
+    """
 
     fields: list[str] = setting(check=has_names, importance="HIGH")
-    """The names of the fields. Nested fields can't be named: use Flatten first."""
+    """The names of the fields to mask. To mask nested fields, apply Flatten first."""
     replacement: str | None = setting(default=None, check=is_not_empty, importance="LOW")
-    """The value for all these fields. It works for strings and numbers."""
+    """The value to mask all of the fields with. Only string and numeric fields support this."""
 
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         if value is None:
@@ -37,6 +40,7 @@ class MaskField(KeyOrValue, ReadsFields):
             entries = require_map(value, _PURPOSE)
             masked = {name: self._mask(name, None, entries.get(name)) for name in self.fields}
             return None, changed_copy(entries, hash_map(masked, max(copy_capacity(masked), 16)))
+
         fields = self.fields_of(schema, value, _PURPOSE)
         for name in self.fields:
             if name in fields:
@@ -73,6 +77,7 @@ def _replaced(kind: Type | None, value: Any, replacement: str) -> Any:
         return replacement
     if value.__class__ not in (int, float, Decimal):
         raise InvalidValue(f"Cannot mask value of type {type_name(value)} with custom replacement.")
+
     number = parse_decimal(replacement)
     if number is None:
         raise InvalidValue("Unable to convert the replacement to number")

@@ -9,7 +9,7 @@ from ottla.java.regex import compile_java
 
 
 class HasHeaderKey(Predicate):
-    """Matches records that have a header with this name."""
+    """Matches records that have a header with the given name."""
 
     class_name = f"{PACKAGE}.predicates.HasHeaderKey"
 
@@ -40,7 +40,7 @@ class TopicNameMatches(Predicate):
     class_name = f"{PACKAGE}.predicates.TopicNameMatches"
 
     pattern: str = setting(check=_check_pattern)
-    """A regular expression, in Java's syntax, for the whole name of the topic."""
+    """A regular expression, in Java syntax, that must match the whole topic name."""
 
     def __post_init__(self) -> None:
         self._pattern = compile_java(self.pattern)

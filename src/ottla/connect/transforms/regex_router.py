@@ -1,4 +1,4 @@
-"""The transformation RegexRouter."""
+"""The `RegexRouter` transformation."""
 
 import re
 from functools import lru_cache
@@ -18,14 +18,14 @@ _PART: Final = re.compile(r"\\(.)|\$\{([a-zA-Z][a-zA-Z0-9]*)\}|\$([0-9]+)|([^\\$
 
 
 class RegexRouter(Transformation):
-    """Changes the topic if a regular expression matches its whole name."""
+    """Renames a record's topic if a regular expression matches the whole name."""
 
     class_name = f"{PACKAGE}.RegexRouter"
 
     regex: str = setting(check=is_regex, importance="HIGH")
-    """The regular expression, in Java's syntax."""
+    """The regular expression to match, in Java syntax."""
     replacement: str = setting(importance="HIGH")
-    """The new topic. `$1` and `${name}` stand for groups."""
+    """The new topic name. Use `$1` or `${name}` to refer to capture groups."""
 
     def __post_init__(self) -> None:
         self._pattern = compile_java(self.regex)
@@ -38,15 +38,16 @@ class RegexRouter(Transformation):
     def _new_topic(self, topic: str) -> str:
         return self._pattern.sub(self._template, topic, count=1) if self._pattern.fullmatch(topic) else topic
 
-    def _translate(self, found: re.Match[str]) -> str:
-        """Return a part of Java's replacement in Python's syntax. Raises ConfigException."""
-        escaped, name, digits, plain = found.groups()
+    def _translate(self, match: re.Match[str]) -> str:
+        """Translate one part of a Java replacement string to Python syntax. Raises ConfigException."""
+        escaped, name, digits, plain = match.groups()
         if escaped or plain:
             return str(escaped or plain).replace("\\", "\\\\")
         if name in self._pattern.groupindex:
             return f"\\g<{name}>"
+
         # Use the longest prefix of the digits that is a valid group number.
         for end in range(min(len(digits or ""), 9), 0, -1):
             if int(digits[:end]) <= self._pattern.groups:
                 return f"\\g<{int(digits[:end])}>{digits[end:]}"
-        raise invalid("replacement", self.replacement, f"{found[0]} is not a group of the regex")
+        raise invalid("replacement", self.replacement, f"{match[0]} is not a group of the regex")

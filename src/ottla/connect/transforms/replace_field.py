@@ -1,4 +1,4 @@
-"""The transformation ReplaceField."""
+"""The `ReplaceField` transformation."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -26,11 +26,11 @@ class ReplaceField(KeyOrValue, ReadsFields):
     """Removes and renames fields."""
 
     exclude: list[str] = setting(default=[], other_key="blacklist", check=has_no_empty_names)
-    """The fields to remove, even if `include` names them."""
+    """The fields to remove. This takes precedence over `include`."""
     include: list[str] = setting(default=[], other_key="whitelist", check=has_no_empty_names)
-    """The only fields to keep. If it is empty, all are kept."""
+    """The fields to keep. If empty, all fields are kept."""
     renames: list[str] = setting(default=[], check=_parse_renames)
-    """Pairs of an old and a new name, such as `hr:bpm,room:bed`."""
+    """The fields to rename, as `old:new` pairs such as `hr:bpm,room:bed`."""
 
     def __post_init__(self) -> None:
         self._renames = _parse_renames(self.renames)

@@ -1,4 +1,4 @@
-"""The transformation SetSchemaMetadata."""
+"""The `SetSchemaMetadata` transformation."""
 
 from dataclasses import replace
 from typing import Any, Final
@@ -16,12 +16,12 @@ _PURPOSE: Final = "updating schema metadata"
 
 
 class SetSchemaMetadata(KeyOrValue, ReadsFields):
-    """Sets the name or the version of the schema."""
+    """Sets the schema's name, its version, or both."""
 
     schema_name: str | None = setting(default=None, importance="HIGH")
-    """The new name."""
+    """The new schema name."""
     schema_version: int | None = setting(default=None, type="INT", importance="HIGH")
-    """The new version."""
+    """The new schema version."""
 
     def __post_init__(self) -> None:
         given: dict[str, Any] = {"name": self.schema_name, "version": self.schema_version}

@@ -1,4 +1,4 @@
-"""The transformation TimestampConverter."""
+"""The `TimestampConverter` transformation."""
 
 from dataclasses import replace
 from datetime import date, time
@@ -31,24 +31,26 @@ _PER_SECOND: Final = {"seconds": 1, "milliseconds": 10**3, "microseconds": 10**6
 
 
 class TimestampConverter(KeyOrValue, ReadsFields):
-    """Converts a time between a string, a Unix time, and the types Date, Time and Timestamp. It uses UTC."""
+    """Converts between strings, Unix times, and the Date, Time and Timestamp types, always in UTC."""
 
     field: str = setting(default="", importance="HIGH")
-    """The field with the time. If it is empty, the whole key or value is the time."""
+    """The field to convert. If empty, the whole key or value is converted."""
     target_type: Literal["string", "unix", "Date", "Time", "Timestamp"] = setting(importance="HIGH")
-    """The type of the result."""
+    """The type to convert to."""
     format: str = ""
-    """The pattern of strings, as for Java's `SimpleDateFormat`: `yyyy-MM-dd'T'HH:mm:ss.SSSXXX`."""
+    """The pattern for string timestamps, in Java's `SimpleDateFormat` syntax, such as
+    `yyyy-MM-dd'T'HH:mm:ss.SSSXXX`."""
     unix_precision: Literal["nanoseconds", "microseconds", "milliseconds", "seconds"] = setting(
         default="milliseconds", importance="LOW"
     )
-    """The unit of Unix times. Parts of a millisecond are dropped."""
+    """The unit for Unix times. Fractions of a millisecond are dropped."""
 
     def __post_init__(self) -> None:
         if self.target_type == "string" and not self.format:
             raise ConfigException(
                 "TimestampConverter requires format option to be specified when using string timestamps"
             )
+
         try:
             self._pattern = compile_pattern(self.format)
         except ValueError as error:
@@ -56,6 +58,7 @@ class TimestampConverter(KeyOrValue, ReadsFields):
                 "TimestampConverter requires a SimpleDateFormat-compatible pattern for string timestamps: "
                 f"{self.format} ({error})"
             ) from None
+
         self._this_year = timestamp_at(wall_ms()).year
         self._schemas = SchemaCache(self._new_schema)
 
@@ -81,6 +84,7 @@ class TimestampConverter(KeyOrValue, ReadsFields):
         target = _SCHEMAS[self.target_type]
         if not self.field:
             return replace(target, optional=schema.optional)
+
         require_struct(schema, {}, _PURPOSE)
         fields = dict(schema.fields)
         if self.field in fields:
@@ -92,6 +96,7 @@ class TimestampConverter(KeyOrValue, ReadsFields):
             raise InvalidValue(f"Schema {schema.type} does not correspond to a known timestamp type format")
         if value is None:
             return None
+
         at_ms = self._to_ms(value)
         match self.target_type:
             case "unix":
@@ -109,6 +114,7 @@ class TimestampConverter(KeyOrValue, ReadsFields):
             return to_ms(value)
         if value.__class__ is int:
             return _rescaled(value, _PER_SECOND[self.unix_precision], 1000)
+
         if not isinstance(value, str):
             raise InvalidValue(
                 f"TimestampConverter does not support {type_name(value)} objects as timestamps"
@@ -124,6 +130,6 @@ class TimestampConverter(KeyOrValue, ReadsFields):
 
 
 def _rescaled(number: int, per_second: int, new_per_second: int) -> int:
-    """Change the unit like Java's `TimeUnit`: round towards zero, and stop at the limits of a long."""
+    """Convert units like Java's `TimeUnit`, rounding towards zero and clamping to the range of a long."""
     size = abs(number) * new_per_second // per_second
     return max(-size, -(2**63)) if number < 0 else min(size, 2**63 - 1)

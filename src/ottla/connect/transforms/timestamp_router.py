@@ -1,4 +1,4 @@
-"""The transformation TimestampRouter."""
+"""The `TimestampRouter` transformation."""
 
 from ottla.config.settings import setting
 from ottla.connect.api.errors import DataError
@@ -10,14 +10,14 @@ from ottla.java.date_format import compile_pattern, format_date
 
 
 class TimestampRouter(Transformation):
-    """Builds the topic from the old topic and the timestamp of the record, in UTC."""
+    """Renames a record's topic based on its original name and the record's timestamp, in UTC."""
 
     class_name = f"{PACKAGE}.TimestampRouter"
 
     topic_format: str = setting(default="${topic}-${timestamp}", importance="HIGH")
-    """The new topic, with the placeholders `${topic}` and `${timestamp}`."""
+    """The new topic name, which can use the placeholders `${topic}` and `${timestamp}`."""
     timestamp_format: str = setting(default="yyyyMMdd", check=compile_pattern, importance="HIGH")
-    """The pattern of `${timestamp}`, as for Java's `SimpleDateFormat`."""
+    """The pattern for `${timestamp}`, in Java's `SimpleDateFormat` syntax."""
 
     def __post_init__(self) -> None:
         self._pattern = compile_pattern(self.timestamp_format)

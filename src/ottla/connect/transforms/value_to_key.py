@@ -1,4 +1,4 @@
-"""The transformation ValueToKey."""
+"""The `ValueToKey` transformation."""
 
 from typing import Final
 
@@ -16,12 +16,12 @@ _PURPOSE: Final = "copying fields from value to key"
 
 
 class ValueToKey(ReadsFields):
-    """Replaces the key by a struct with fields of the value. Without a schema, the key is a map."""
+    """Replaces the key with a struct built from fields of the value, or a map if there is no schema."""
 
     class_name = f"{PACKAGE}.ValueToKey"
 
     fields: list[str] = setting(check=has_names, importance="HIGH")
-    """The fields of the value that form the key."""
+    """The fields to copy from the value into the key."""
 
     def __post_init__(self) -> None:
         self._schemas = SchemaCache(self._key_schema)

@@ -1,1 +1,1 @@
-"""JsonConverter, and the JSON form of values and schemas."""
+"""`JsonConverter`, and the JSON representation of Connect values and schemas."""

@@ -1,4 +1,4 @@
-"""The converter of JSON."""
+"""A converter for JSON."""
 
 from decimal import Decimal
 from typing import Any, Final, Literal
@@ -29,22 +29,24 @@ _decode_envelope: Final = msgspec.json.Decoder(_Envelope, float_hook=Decimal).de
 
 
 class JsonConverter(Converter):
-    """Reads and writes JSON, plain or in an envelope with its schema."""
+    """Reads and writes JSON, either plain or wrapped in an envelope that carries its schema."""
 
     class_name = "org.apache.kafka.connect.json.JsonConverter"
 
     converter_type: Literal["key", "value", "header"] = setting(default="value", importance="LOW")
-    """What the converter is used for. The worker sets this."""
+    """Whether this instance converts keys, values or headers. The worker sets this automatically."""
     schemas_enable: bool = setting(default=True, importance="HIGH")
-    """Whether each value is in an envelope `{"schema": ..., "payload": ...}`. Use `false` for plain JSON."""
+    """Whether to wrap each value in a `{"schema": ..., "payload": ...}` envelope. Use `false` for plain
+    JSON."""
     schemas_cache_size: int = setting(default=1000, type="INT", importance="HIGH")
     """The maximum number of cached schemas."""
     schema_content: str | None = setting(default=None, importance="HIGH")
-    """With `schemas.enable=true`: a fixed schema, as JSON, for reading values that have no envelope."""
+    """A fixed schema, as JSON, for reading values that lack an envelope. Only applies with
+    `schemas.enable=true`."""
     decimal_format: Literal["BASE64", "NUMERIC"] = setting(default="BASE64", importance="LOW")
-    """How a Decimal with a schema is written: its unscaled bytes in Base64, or a JSON number."""
+    """How to write a Decimal that has a schema: as its unscaled bytes in Base64, or as a JSON number."""
     replace_null_with_default: bool = setting(default=True, importance="LOW")
-    """Whether a null becomes the default of its schema."""
+    """Whether to replace nulls with their schema's default value."""
 
     def __post_init__(self) -> None:
         self._writers = Writers(self.replace_null_with_default, self.decimal_format == "NUMERIC")
@@ -53,6 +55,7 @@ class JsonConverter(Converter):
         self._readers: dict[bytes, tuple[Schema | None, Reader]] = {}
         self._cached_bytes = 0
         self._rules = Rules(self.replace_null_with_default)
+
         try:
             self._fixed = self._reader(self.schema_content.encode()) if self.schema_content else None
         except (DataError, RecursionError, UnicodeError) as error:
@@ -76,6 +79,7 @@ class JsonConverter(Converter):
     def deserialize(self, topic: str, data: bytes | None) -> tuple[Schema | None, Any]:
         if data is None:
             return None, None
+
         try:
             if not self.schemas_enable:
                 fractions = self._rules.fractions
@@ -97,13 +101,14 @@ class JsonConverter(Converter):
         )
 
     def _open(self, data: bytes) -> tuple[tuple[Schema | None, Reader], Any]:
-        """Return the schema and reader of an envelope, and its payload."""
+        """Parse an envelope into its schema, the reader for that schema, and its payload."""
         try:
             envelope = _decode_envelope(data)
         except (ValueError, ArithmeticError, msgspec.DecodeError):
             tree = read_json(data, Decimal)
         else:
             return self._reader(bytes(envelope.schema)), envelope.payload
+
         if not isinstance(tree, dict) or tree.keys() != {"schema", "payload"}:
             prefix = f"{self.converter_type}.converter"
             raise DataError(
@@ -116,15 +121,15 @@ class JsonConverter(Converter):
         return self._with_reader(tree["schema"]), tree["payload"]
 
     def _reader(self, text: bytes) -> tuple[Schema | None, Reader]:
-        found = self._readers.get(text)
-        if found is None:
+        entry = self._readers.get(text)
+        if entry is None:
             if len(self._readers) >= self.schemas_cache_size or self._cached_bytes > _CACHED_BYTES_MAX:
                 self._readers.clear()
                 self._cached_bytes = 0
             allowance = self._rules.allowance
-            found = self._readers[text] = self._with_reader(read_json(text, Decimal))
+            entry = self._readers[text] = self._with_reader(read_json(text, Decimal))
             self._cached_bytes += len(text) + allowance - self._rules.allowance
-        return found
+        return entry
 
     def _with_reader(self, tree: Any) -> tuple[Schema | None, Reader]:
         schema = read_schema(tree, self._rules)

@@ -28,13 +28,13 @@ class Rules:
 
     replaces_null: bool
     allowance: int = ALLOWANCE
-    """How much the current record may still grow, in about one unit per character.
+    """How much more the current record may grow, roughly in characters.
 
-    Each record brings its own schema. Without a limit, the defaults and optional fields of that schema could
-    expand a small record until it fills the memory.
+    Each record brings its own schema. Without a limit, that schema's defaults and optional fields could
+    expand a small record until it exhausts memory.
     """
     fractions: type[float] | type[Decimal] = float
-    """The type of fractional numbers without a schema."""
+    """The type to use for fractional numbers in schemaless data."""
 
     def spend(self, size: int) -> None:
         self.allowance -= size
@@ -63,6 +63,7 @@ def reader_of(schema: Schema | None, rules: Rules) -> Reader:
     """
     if schema is None:
         return lambda node: read_schemaless(node, rules.fractions)
+
     read = _logical_reader(schema) or _plain_reader(schema, rules)
     default = schema.default if rules.replaces_null else None
     is_mutable = default.__class__ in (list, dict)
@@ -81,7 +82,7 @@ def reader_of(schema: Schema | None, rules: Rules) -> Reader:
 
 
 def _default_size(schema: Schema) -> int:
-    """Return an upper bound on the size of a default. Each null in it may expand to a nested default."""
+    """Return an upper bound on a default's size, given that each null may expand to a nested default."""
     own = len(repr(schema.default)) * (8 if schema.default.__class__ in (list, dict) else 1)
     parts = filter(None, (*schema.fields.values(), schema.key_schema, schema.value_schema))
     return (1 if schema.default is None else own) * max(map(_default_size, parts), default=1)
@@ -91,9 +92,9 @@ def _logical_reader(schema: Schema) -> Reader | None:
     if schema.name == DECIMAL_NAME:
         return lambda node: _read_decimal(schema, node)
     if schema.name == DATE_SCHEMA.name:
-        return lambda node: timestamp_at(_as(int, "Date", node) * DAY_MS).date()
+        return lambda node: timestamp_at(_expect(int, "Date", node) * DAY_MS).date()
     if schema.name == TIMESTAMP_SCHEMA.name:
-        return lambda node: timestamp_at(_as(int, "Timestamp", node))
+        return lambda node: timestamp_at(_expect(int, "Timestamp", node))
     return _read_time if schema.name == TIME_SCHEMA.name else None
 
 
@@ -109,20 +110,22 @@ def _plain_reader(schema: Schema, rules: Rules) -> Reader:
         return _map_reader(schema, rules)
     if kind is Type.ARRAY:
         read = reader_of(schema.value_schema, rules)
-        return lambda node: [read(child) for child in _as(list, kind, node)]
+        return lambda node: [read(child) for child in _expect(list, kind, node)]
     if kind is Type.BYTES:
         return _read_bytes
     expected = str if kind is Type.STRING else bool
-    return lambda node: node if node.__class__ is expected else _as(expected, kind, node)
+    return lambda node: node if node.__class__ is expected else _expect(expected, kind, node)
 
 
 def _struct_reader(schema: Schema, rules: Rules) -> Reader:
-    fields = [(name, *_unchanged(field), reader_of(field, rules)) for name, field in schema.fields.items()]
+    fields = [
+        (name, *_passthrough_values(field), reader_of(field, rules)) for name, field in schema.fields.items()
+    ]
     size = sum(len(name) + 8 for name in schema.fields)
 
     def read_struct(node: Any) -> Any:
         rules.spend(size)
-        get = (node if node.__class__ is dict else _as(dict, Type.STRUCT, node)).get
+        get = (node if node.__class__ is dict else _expect(dict, Type.STRUCT, node)).get
         value = {}
         for name, unchanged, limit, read in fields:
             child: Any = get(name)
@@ -137,8 +140,8 @@ def _struct_reader(schema: Schema, rules: Rules) -> Reader:
     return read_struct
 
 
-def _unchanged(schema: Schema) -> tuple[Any, int]:
-    """Return the Python class of JSON values that need no conversion and, for integers, their range limit."""
+def _passthrough_values(schema: Schema) -> tuple[Any, int]:
+    """Return the class of JSON values that need no conversion, and the range limit if they're integers."""
     if schema.name:
         return None, 0
     if schema.type in BITS:
@@ -150,11 +153,13 @@ def _map_reader(schema: Schema, rules: Rules) -> Reader:
     keys = schema.key_schema
     read = reader_of(schema.value_schema, rules)
     if keys is None or keys.type is Type.STRING:
-        return lambda node: hash_map({key: read(child) for key, child in _as(dict, Type.MAP, node).items()})
+        return lambda node: hash_map(
+            {key: read(child) for key, child in _expect(dict, Type.MAP, node).items()}
+        )
     read_key = reader_of(keys, rules)
 
     def read_pairs(node: Any) -> Any:
-        if any(len(_as(list, "an entry of a map", pair)) != 2 for pair in _as(list, Type.MAP, node)):
+        if any(len(_expect(list, "an entry of a map", pair)) != 2 for pair in _expect(list, Type.MAP, node)):
             raise InvalidValue("Found invalid map entry, expected length 2")
         if node and keys.type in (Type.ARRAY, Type.MAP, Type.STRUCT):
             raise InvalidValue(f"A key of a map can't be of type {keys.type} in Python.")
@@ -170,7 +175,7 @@ def _integer_reader(kind: Type) -> Reader:
         if node.__class__ is int and -limit <= node < limit:
             return node
         if node.__class__ is not int:
-            _as(Decimal, kind, node)
+            _expect(Decimal, kind, node)
         if fits(node, BITS[kind]) and int(node) == node:
             return int(node)
         raise InvalidValue(f"The number does not fit into {kind}.")
@@ -181,12 +186,14 @@ def _integer_reader(kind: Type) -> Reader:
 def _read_float(node: Any) -> float:
     if node.__class__ is int:
         return to_float(node)
-    return float(node if node.__class__ is Decimal or node in _NOT_FINITE else _as(Decimal, "a float", node))
+    return float(
+        node if node.__class__ is Decimal or node in _NOT_FINITE else _expect(Decimal, "a float", node)
+    )
 
 
 def _read_bytes(node: Any) -> bytes:
     try:
-        return a2b_base64("".join(_as(str, Type.BYTES, node).split()), strict_mode=True)
+        return a2b_base64("".join(_expect(str, Type.BYTES, node).split()), strict_mode=True)
     except ValueError:
         raise InvalidValue("Invalid bytes field: the text is not Base64.") from None
 
@@ -194,18 +201,18 @@ def _read_bytes(node: Any) -> bytes:
 def _read_decimal(schema: Schema, node: Any) -> Decimal:
     if node.__class__ is str:
         return decimal_from_bytes(_read_bytes(node), schema)
-    return Decimal(node if node.__class__ is int else _as(Decimal, "Decimal", node))
+    return Decimal(node if node.__class__ is int else _expect(Decimal, "Decimal", node))
 
 
 def _read_time(node: Any) -> Any:
-    if not 0 <= _as(int, "Time", node) < DAY_MS:
+    if not 0 <= _expect(int, "Time", node) < DAY_MS:
         raise InvalidValue(
             "Time values must use number of milliseconds greater than 0 and less than 86400000"
         )
     return timestamp_at(node).time()
 
 
-def _as(expected: type, name: str, node: Any) -> Any:
+def _expect(expected: type, name: str, node: Any) -> Any:
     if node.__class__ is not expected:
         raise InvalidValue(
             f"Invalid type for {name}: the JSON has {_NODE_TYPES.get(node.__class__, 'NUMBER')}"

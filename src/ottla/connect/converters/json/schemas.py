@@ -1,4 +1,4 @@
-"""The JSON form of schemas, as in the field `schema` of an envelope."""
+"""Converts schemas to and from the JSON form used in an envelope's `schema` field."""
 
 from dataclasses import replace
 from typing import Any, Final
@@ -28,6 +28,7 @@ def write_schema(schema: Schema | None, writers: Writers) -> Any:
             tree["fields"] = [
                 write_schema(field, writers) | {"field": name} for name, field in schema.fields.items()
             ]
+
     details = {
         "optional": schema.optional,
         "name": schema.name,
@@ -50,10 +51,12 @@ def _read(node: Any, rules: Rules) -> Schema:
         raise DataError("Schema must contain 'type' field")
     if type_name not in _TYPES:
         raise DataError(f"Unknown schema type. The types are: {', '.join(_TYPES)}.")
+
     parameters = _member(node, "parameters", dict)
     version = _member(node, "version", int)
     if parameters and not all(isinstance(value, str) for value in parameters.values()):
         raise DataError("Schema parameters must have string values.")
+
     schema = Schema(
         _TYPES[type_name],
         optional=node.get("optional") is True,
@@ -63,6 +66,7 @@ def _read(node: Any, rules: Rules) -> Schema:
         parameters=parameters or None,
         **_read_parts(_TYPES[type_name], node, rules),
     )
+
     if "default" not in node:
         return schema
     return replace(schema, default=reader_of(schema, rules)(node["default"]))
@@ -83,6 +87,7 @@ def _read_parts(kind: Type, node: dict[str, Any], rules: Rules) -> dict[str, Any
         }
     if kind is not Type.STRUCT:
         return {}
+
     if _member(node, "fields", list) is None:
         raise DataError('Struct schema\'s "fields" argument is not an array.')
     fields = {_member(field, "field", str): _read(field, rules) for field in node["fields"]}
@@ -92,6 +97,6 @@ def _read_parts(kind: Type, node: dict[str, Any], rules: Rules) -> dict[str, Any
 
 
 def _member(node: Any, name: str, expected: type) -> Any:
-    """Return a member of an object, or None if it is missing or has another type."""
+    """Return a member of a JSON object, or None if it is missing or has the wrong type."""
     member = node.get(name) if isinstance(node, dict) else None
     return member if member.__class__ is expected else None

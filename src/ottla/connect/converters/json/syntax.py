@@ -1,4 +1,4 @@
-"""Reads and writes JSON like Jackson. Uses msgspec, and corrects the few differences."""
+"""Reads and writes JSON the way Jackson does, using msgspec and correcting the few differences."""
 
 import json
 import re
@@ -18,31 +18,31 @@ _DECODERS: Final[dict[Any, Callable[[Any], Any]]] = {
 }
 _ESCAPE_OR_ASTRAL: Final = re.compile(rb"\\\\|\\u00..|[\xf0-\xf4]...", re.DOTALL)
 _OTHER_BYTES: Final = bytes(range(0xF0))
-"""All bytes of UTF-8, except those that begin a character above U+FFFF."""
+"""Every byte except those that start a UTF-8 character above U+FFFF."""
 _STRING_OR_ZEROS: Final = re.compile(r'("(?:[^"\\]++|\\.)*+"?)|(?<![0-9.])0+(?=[0-9])', re.DOTALL)
 
 
 def write_json(tree: Any) -> bytes:
-    """Return the JSON of built-in values and `msgspec.Raw`. Raises DataError."""
+    """Serialize a tree of built-in values and `msgspec.Raw` to JSON. Raises DataError."""
     try:
         data = _encode(tree)
     except UnicodeEncodeError:
         raise DataError("A string is not valid Unicode: it has half of a surrogate pair.") from None
     if data.find(b"\\u00") < 0 and (data.isascii() or not _has_astral(data)):
         return data
-    return _ESCAPE_OR_ASTRAL.sub(_escaped, data)
+    return _ESCAPE_OR_ASTRAL.sub(_escape, data)
 
 
 def write_json_lines(trees: Sequence[Any]) -> list[bytes]:
-    """Like `write_json` for each tree, but faster. Raises ValueError."""
+    """Serialize each tree, faster than calling `write_json` in a loop. Raises ValueError."""
     data = _encode_lines(trees)
     if b"\\u00" in data or (not data.isascii() and _has_astral(data)):
-        data = _ESCAPE_OR_ASTRAL.sub(_escaped, data)
+        data = _ESCAPE_OR_ASTRAL.sub(_escape, data)
     return data.split(b"\n")[:-1]
 
 
 def read_json(data: bytes | msgspec.Raw, fractions: type[float] | type[Decimal]) -> Any:
-    """Return the value in `data`, or None if it is blank. Raises DataError."""
+    """Parse `data` as JSON, returning None if it is blank. Raises DataError."""
     try:
         return _DECODERS[fractions](data)
     except (ValueError, ArithmeticError, msgspec.DecodeError):
@@ -50,29 +50,32 @@ def read_json(data: bytes | msgspec.Raw, fractions: type[float] | type[Decimal])
 
 
 def _has_astral(data: bytes) -> bool:
-    """Return whether UTF-8 has a character above U+FFFF, such as an emoji. Much faster than an expression."""
+    """Return whether UTF-8 data contains a character above U+FFFF. Much faster than using a regex."""
     return bool(data.translate(None, delete=_OTHER_BYTES))
 
 
-def _escaped(found: re.Match[bytes]) -> bytes:
-    """Escape like Jackson: upper-case hexadecimal digits, and surrogate pairs above U+FFFF."""
-    if found[0].startswith(b"\\"):
-        return found[0][:2] + found[0][2:].upper()
-    units = found[0].decode().encode("utf-16-be").hex().upper()
+def _escape(match: re.Match[bytes]) -> bytes:
+    """Escape a character as Jackson does, with upper-case hex digits and surrogate pairs above U+FFFF."""
+    if match[0].startswith(b"\\"):
+        return match[0][:2] + match[0][2:].upper()
+    units = match[0].decode().encode("utf-16-be").hex().upper()
     return f"\\u{units[:4]}\\u{units[4:]}".encode()
 
 
 def _read_leniently(data: bytes, fractions: Callable[[str], Any]) -> Any:
-    """Accept what Kafka accepts too: a byte order mark, UTF-16, leading zeros and very large exponents."""
+    """Parse the extras that Kafka accepts: a byte order mark, UTF-16, leading zeros and huge exponents."""
     try:
         text = _STRING_OR_ZEROS.sub(r"\1", data.decode(json.detect_encoding(data)))
-        return json.loads(text.strip(" \t\r\n") or "null", parse_float=fractions, parse_constant=_refuse)
+        return json.loads(
+            text.strip(" \t\r\n") or "null", parse_float=fractions, parse_constant=_reject_constant
+        )
     except json.JSONDecodeError as error:
         reason = f"it is not JSON near character {error.pos + 1}"
     except UnicodeDecodeError:
         reason = "it is not text"
     except (ValueError, ArithmeticError):
         reason = "it has a number that JSON does not allow, or that is too large"
+
     advice = "Use StringConverter for plain text, and ByteArrayConverter for other formats."
     if data.startswith(b"\x00"):
         advice = (
@@ -83,5 +86,5 @@ def _read_leniently(data: bytes, fractions: Callable[[str], Any]) -> Any:
     )
 
 
-def _refuse(constant: str) -> NoReturn:
+def _reject_constant(constant: str) -> NoReturn:
     raise ValueError

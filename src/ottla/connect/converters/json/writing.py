@@ -1,4 +1,4 @@
-"""Checks a value against its schema, and turns it into a tree for `write_json`."""
+"""Validates a value against its schema, and converts it to a tree for `write_json`."""
 
 import math
 from collections.abc import Callable, Sequence
@@ -110,15 +110,16 @@ def _write_float(value: float) -> Any:
 
 @dataclass(frozen=True)
 class Writers:
-    """Compiles one function per schema. The functions raise DataError."""
+    """Compiles a writer function for each schema. Writers raise DataError on invalid values."""
 
     replaces_null: bool
     has_numeric_decimals: bool
 
     def of(self, schema: Schema | None) -> Writer:
-        """Return the writer of a schema."""
+        """Compile the writer for a schema."""
         if schema is None:
             return write_schemaless
+
         write = self._of_present(schema)
         default = schema.default if self.replaces_null else None
 
@@ -152,7 +153,9 @@ class Writers:
         return lambda value: value if value.__class__ is expected else as_builtin(expected, kind, value)
 
     def _of_struct(self, schema: Schema) -> Writer:
-        fields = [(name, *self._unchanged(field), self.of(field)) for name, field in schema.fields.items()]
+        fields = [
+            (name, *self._passthrough_values(field), self.of(field)) for name, field in schema.fields.items()
+        ]
         nulls = dict.fromkeys(schema.fields)
 
         def write_struct(value: Any) -> Any:
@@ -173,8 +176,8 @@ class Writers:
 
         return write_struct
 
-    def _unchanged(self, schema: Schema) -> tuple[set[type], int, int]:
-        """Return the values that the writer of a schema returns as they are: classes, and a range of ints."""
+    def _passthrough_values(self, schema: Schema) -> tuple[set[type], int, int]:
+        """Return the classes and the integer range that a schema's writer passes through unchanged."""
         classes: set[type] = set()
         if schema.optional and (schema.default is None or not self.replaces_null):
             classes.add(type(None))
@@ -205,7 +208,7 @@ class Writers:
 
 
 def as_builtin(expected: type, kind: Type, value: Any) -> Any:
-    """Return the value as the built-in class of its schema."""
+    """Coerce a value to the built-in class that its schema requires."""
     if value.__class__ is expected:
         return value
     if value.__class__ is not bool:
@@ -240,6 +243,7 @@ def _write_number(kind: Type, value: Any) -> Any:
 def _write_temporal(schema: Schema, value: Any) -> int:
     if not isinstance(value, date | time):
         raise invalid_type(str(schema.name).rpartition(".")[2], value)
+
     wall_ms = to_ms(value)
     if schema.name == DATE_SCHEMA.name:
         if wall_ms % DAY_MS:

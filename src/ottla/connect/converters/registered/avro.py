@@ -1,4 +1,4 @@
-"""The converter of Avro."""
+"""A converter for Avro."""
 
 import json
 from dataclasses import replace
@@ -15,7 +15,7 @@ from ottla.connect.converters.registered.defaults import with_defaults
 
 
 class AvroConverter(RegisteredConverter):
-    """Reads and writes Avro, with its schemas in a registry."""
+    """Reads and writes Avro, keeping the schemas in a schema registry."""
 
     class_name = "io.confluent.connect.avro.AvroConverter"
     kind = "AVRO"
@@ -27,7 +27,7 @@ class AvroConverter(RegisteredConverter):
         return avro_encoder(registered, schema if self._encoder_validates() else None)
 
     def _encoder_validates(self) -> bool:
-        # The latest version can have a different structure, so the two schemas need separate passes.
+        # The latest version may have a different structure, so validation needs a separate pass.
         return not self.use_latest_version
 
     def _decoder(self, registered: ResolvedSchema) -> Decoder:
@@ -35,6 +35,7 @@ class AvroConverter(RegisteredConverter):
         decode = PlainAvro(root, is_labelled).decode
         values = DatumReaders()
         read = values.reader_of(root)
+
         try:
             schema = AvroReader(values.default_of).read(root)
         except NotInConnect:

@@ -1,4 +1,4 @@
-"""Converts the Avro data that `PlainAvro` reads, and Avro's defaults, to Connect values."""
+"""Converts Avro data read by `PlainAvro`, as well as field defaults, to Connect values."""
 
 from collections.abc import Mapping
 from functools import partial
@@ -18,16 +18,17 @@ from ottla.schemas.avro.values import is_scalar_of
 
 
 def is_labelled(union: Type) -> bool:
-    """Return whether a union has more than one branch beside null."""
+    """Return whether a union has more than one non-null branch."""
     return sum(branch.kind != "null" for branch in union.inner) > 1
 
 
 class DatumReaders:
-    """Compiles one function for each type of an Avro schema. The functions raise DataError."""
+    """Compiles a reader function for each type in an Avro schema. Readers raise DataError."""
 
     def __init__(self) -> None:
         self._readers: dict[Type, Convert] = {}
-        """The readers of records. Each is entered before its fields are compiled, which may refer to it."""
+        """The readers for record types. Each is cached before its fields are compiled, to allow recursive
+        types."""
 
     def reader_of(self, type_: Type) -> Convert:
         """Return the function that converts an Avro datum to a Connect value."""
@@ -48,7 +49,7 @@ class DatumReaders:
         return _unchanged if logical is None else partial(logical_value, logical=logical)
 
     def default_of(self, field: Field) -> Any:
-        """Return the default of a field as a Connect value, or None if Connect can't express it."""
+        """Return a field's default as a Connect value, or None if Connect can't represent it."""
         try:
             datum = _default_datum(field.attributes.get("default"), field.type)
             return None if datum is None else self.reader_of(field.type)(datum)
@@ -83,13 +84,13 @@ def _unchanged(datum: Any) -> Any:
 
 
 def _or_null(convert: Convert) -> Convert:
-    return _unchanged if convert is _unchanged else lambda given: None if given is None else convert(given)
+    return _unchanged if convert is _unchanged else lambda datum: None if datum is None else convert(datum)
 
 
 def _default_datum(default: Any, type_: Type) -> Any:
     match type_.kind, default:
         case "union", _ if type_.inner and (default is None or not is_labelled(type_)):
-            # The default of a union has the type of its first branch.
+            # A union's default belongs to its first branch.
             return _default_datum(default, type_.inner[0])
         case "record", dict() if default.keys() >= type_.fields.keys():
             return {name: _default_datum(default[name], field.type) for name, field in type_.fields.items()}

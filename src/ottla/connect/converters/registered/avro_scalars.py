@@ -39,14 +39,14 @@ _UNCHANGED_CLASSES: Final = {
     "double": float,
     "string": str,
 }
-"""The class of the values that are their own datum, by kind. Integers must also be within their limit."""
+"""For each Avro kind, the Python class whose values need no conversion. Integers must also be in range."""
 _INTEGER_LIMITS: Final = {"int": 2**31, "long": 2**63}
 _BIG_DECIMAL: Final[Any] = {
     "type": "record",
     "name": "BigDecimal",
     "fields": [{"name": "unscaled", "type": "bytes"}, {"name": "scale", "type": "int"}],
 }
-"""The content of the bytes of a `big-decimal`."""
+"""The record that is encoded inside a `big-decimal`'s bytes."""
 
 
 def misfit(value: Any, type_: Type) -> InvalidValue:
@@ -69,12 +69,14 @@ def scalar_writer(type_: Type, origin: Schema | None = None) -> Convert:
     def write_scalar(value: Any) -> Any:
         if value.__class__ is unchanged and (not limit or -limit <= value < limit):
             return value
+
         if check is not None:
             check(value)
         if isinstance(value, _LOGICAL_CLASSES) or (kind == "bytes" and isinstance(value, str)):
             value = _logical_datum(value, type_, logical)
         elif value.__class__ not in _PLAIN:
             value = simplified(value)
+
         if kind in ("bytes", "fixed"):
             if isinstance(value, bytes) and len(value) == type_.attributes.get("size", len(value)):
                 return value
@@ -86,7 +88,7 @@ def scalar_writer(type_: Type, origin: Schema | None = None) -> Convert:
 
 
 def _unchanged_values(type_: Type, origin: Schema | None) -> tuple[Any, int]:
-    """Return the class whose values need no conversion, or None, and the limit for integers, or 0."""
+    """Return the class that needs no conversion (or None), and the integer range limit (or 0)."""
     if origin is not None and origin.name in LOGICAL_NAMES:
         return None, 0  # Avro would accept a plain number as a date, but Connect does not
     if origin is not None and origin.type in BITS:

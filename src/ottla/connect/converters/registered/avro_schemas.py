@@ -50,12 +50,14 @@ _NAMED: Final = {
     "string": ("uuid",),
     "fixed": ("uuid", "duration"),
 }
-"""The logical types that Connect lacks, by kind. Values stay plain, and the schema's name has the type."""
+"""Logical types that Connect lacks, by Avro kind. Their values stay plain, and the schema's name records the
+type."""
 BIG_DECIMAL: Final = Schema(Type.STRING, name=f"{_NAMED_PREFIX}big-decimal", version=1)
-"""Each value has its own scale, which Connect's Decimal can't express. So a value is its digits."""
+"""Represented as a string of digits, because each value has its own scale, which Connect's Decimal can't
+express."""
 _PRECISION: Final = "connect.decimal.precision"
 _TYPES_MAX: Final = 100_000
-"""Limits the expanded size of a schema, in which a named type is repeated wherever it is used."""
+"""The limit on a schema's expanded size, where a named type is counted each time it is used."""
 
 
 def logical_schema(type_: avro.Type) -> Schema | None:
@@ -66,12 +68,12 @@ def logical_schema(type_: avro.Type) -> Schema | None:
         return decimal_schema(scale)
     if name == "big-decimal" and type_.kind == "bytes":
         return BIG_DECIMAL
-    found = _LOGICAL.get(str(name))
-    return found if found is not None and _KINDS[found.type] == type_.kind else None
+    schema = _LOGICAL.get(str(name))
+    return schema if schema is not None and _KINDS[schema.type] == type_.kind else None
 
 
 def members_of(union: avro.Type) -> dict[str, avro.Type]:
-    """Return the non-null branches by name. Connect represents several branches as the fields of a struct."""
+    """Return a union's non-null branches by name. If there are several, they become a struct's fields."""
     branches = [branch for branch in union.inner if branch.kind != "null"]
     has_clash = len({branch.simple_name or branch.kind for branch in branches}) < len(branches)
     return {(branch.name if has_clash else branch.simple_name) or branch.kind: branch for branch in branches}
@@ -87,10 +89,10 @@ def is_map_of_entries(type_: avro.Type) -> bool:
 
 
 class AvroWriter:
-    """Writes the JSON of one schema."""
+    """Converts a single Connect schema to Avro's JSON form."""
 
     def __init__(self, default_of: Callable[[Schema], Any]) -> None:
-        """`default_of` returns Avro's JSON for the default of a schema."""
+        """Create a writer. `default_of` converts a schema's default value to Avro's JSON form."""
         self._default_of = default_of
         self._records: list[tuple[str, Schema]] = []
 
@@ -108,6 +110,7 @@ class AvroWriter:
             return self._record(schema)
         if (schema.type, schema.name) == (BIG_DECIMAL.type, BIG_DECIMAL.name):
             return {"type": "bytes", "logicalType": "big-decimal"}
+
         keys = schema.key_schema
         values = schema.value_schema
         if values is None:
@@ -119,12 +122,14 @@ class AvroWriter:
         else:
             entry = Schema(Type.STRUCT, name=f"{_NAMESPACE}.MapEntry", fields={"key": keys, "value": values})
             json = {"type": "array", "items": self._record(entry, {"connect.internal.type": "MapEntry"})}
+
         if schema.name == DECIMAL_NAME:
             parameters = schema.parameters or {}
             json |= {
                 "scale": int(parameters.get("scale", 0)),
                 "precision": int(parameters.get(_PRECISION, 64)),
             }
+
         logical = {DECIMAL_NAME: "decimal", **{logical.name: name for name, logical in _LOGICAL.items()}}.get(
             schema.name
         )
@@ -138,11 +143,12 @@ class AvroWriter:
         wanted = ".".join(map(valid_name, (schema.name or f"{_NAMESPACE}.ConnectDefault").split(".")))
         name = wanted
         number = 1
-        while known := [record for taken, record in self._records if taken == name]:
-            if known[0].fields == schema.fields:
+        while namesakes := [record for taken, record in self._records if taken == name]:
+            if namesakes[0].fields == schema.fields:
                 return name
             number += 1
             name = f"{wanted}{number}"
+
         self._records.append((name, schema))
         namespace, _, simple_name = name.rpartition(".")
         fields = [self._field(key, name, schema.fields[key]) for key, name in valid_names(schema.fields)]
@@ -161,7 +167,7 @@ class AvroReader:
     """Converts an Avro type to a Connect schema. Raises NotInConnect."""
 
     def __init__(self, default_of: Callable[[avro.Field], Any]) -> None:
-        """`default_of` returns the default of a field as a Connect value."""
+        """Create a reader. `default_of` returns a field's default as a Connect value."""
         self._default_of = default_of
         self._count = 0
         self._entered: list[avro.Type] = []
@@ -195,6 +201,7 @@ class AvroReader:
                 if logical.parameters
                 else logical
             )
+
         parts: dict[str, Any] = {
             "fields": {field_name(field): self._field(field) for field in type_.fields.values()}
         }
@@ -207,16 +214,17 @@ class AvroReader:
             parts = {"key_schema": keys, "value_schema": self.read(type_.inner[0])}
         elif type_.kind == "int" and attributes.get("connect.type") in ("int8", "int16"):
             kind = Type(attributes["connect.type"].upper())
+
         own_name = None if type_.name.startswith(f"{_NAMESPACE}.ConnectDefault") else type_.name or None
         own: dict[str, Any] = {"name": own_name}
         if attributes.get("logicalType") in _NAMED.get(type_.kind, ()):
             own = {"name": f"{_NAMED_PREFIX}{attributes['logicalType']}", "version": 1}
         expected = {"name": str, "version": int, "doc": str, "parameters": dict}
-        found = {key: attributes.get(f"connect.{key}") for key in expected}
-        given: dict[str, Any] = {
-            key: value for key, value in found.items() if isinstance(value, expected[key])
+        candidates = {key: attributes.get(f"connect.{key}") for key in expected}
+        declared: dict[str, Any] = {
+            key: value for key, value in candidates.items() if isinstance(value, expected[key])
         }
-        return Schema(kind, **(own | given), **parts)
+        return Schema(kind, **(own | declared), **parts)
 
     def _field(self, field: avro.Field) -> Schema:
         return replace(self.read(field.type), default=self._default_of(field))

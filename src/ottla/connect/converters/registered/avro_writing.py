@@ -30,14 +30,14 @@ _NOT_NULLABLE: Final = (
 
 
 class DatumWriters:
-    """Compiles one function for each type in an Avro schema. The functions raise DataError."""
+    """Compiles a writer function for each type in an Avro schema. Writers raise DataError."""
 
     def __init__(self, branch_names: Mapping[Type, Mapping[Type, str]] | None = None) -> None:
-        """With `branch_names`, union values become `(name, datum)`, which saves fastavro a search."""
+        """Pass `branch_names` to write unions as `(name, datum)`, which saves fastavro a search."""
         self._branch_names = branch_names or {}
         self._default_of = DatumReaders().default_of
         self._records: dict[Type, Convert] = {}
-        """The writers for records without an origin. Only these can be recursive."""
+        """The writers for record types without an origin, which are the only ones that can be recursive."""
 
     def writer_of(self, type_: Type, origin: Schema | None = None) -> Convert:
         """Return the function that converts a Connect value to an Avro datum."""
@@ -73,13 +73,14 @@ class DatumWriters:
                 value = _as_collection(value, record, origin)
             if not keys.issuperset(value):
                 raise _unknown_field(value, record, origin)
+
             datum = {}
             for key, field, field_origin, write in fields:
-                given = value.get(key)
+                item = value.get(key)
                 try:
-                    if given is None:
-                        given = self._replace_null(field, field_origin, is_missing=key not in value)
-                    datum[field.name] = write(given)
+                    if item is None:
+                        item = self._replace_null(field, field_origin, is_missing=key not in value)
+                    datum[field.name] = write(item)
                 except InvalidValue as error:
                     raise error.within(key) from None
             return datum
@@ -101,7 +102,7 @@ class DatumWriters:
 
         if is_missing:
             return self._default_of(field)
-        # A null means "unknown", so the default would turn it into a statement, such as "no allergies".
+        # Null means "unknown". Substituting the default would turn it into a claim, such as "no allergies".
         branches = field.type.inner if field.type.kind == "union" else [field.type]
         if all(branch.kind != "null" for branch in branches):
             raise InvalidValue(_NOT_NULLABLE)
@@ -113,6 +114,7 @@ class DatumWriters:
         if len(members) != 1:
             writers = {key: self._labelled_writer(union, branch) for key, branch in members.items()}
             return lambda value: None if value is None and is_nullable else _to_branch(value, writers, union)
+
         [branch] = members.values()
         write = self._writer(branch, origin)
         name = self._branch_names.get(union, {}).get(branch)
@@ -172,7 +174,7 @@ def _item_origin(origin: Schema) -> Schema | None:
 
 
 def _as_collection(value: Any, type_: Type, origin: Schema | None) -> Any:
-    """Return the value as the built-in collection that a record, an array or a map needs."""
+    """Coerce a value to the built-in collection that a record, array or map requires."""
     if origin is not None:
         return as_builtin(list if origin.type is ConnectType.ARRAY else dict, origin.type, value)
     value = as_plain(value)
@@ -189,7 +191,7 @@ def _unknown_field(value: Mapping[str, Any], record: Type, origin: Schema | None
 
 
 def _to_branch(value: Any, writers: Mapping[str, Convert], union: Type) -> Any:
-    """Convert a value for the first branch that it fits. `writers` is keyed by Connect's field names."""
+    """Convert a value using the first branch that accepts it. `writers` is keyed by Connect field name."""
     candidates = list(writers.values())
     if isinstance(value, dict) and value.keys() <= writers.keys():  # Connect's struct for a union
         chosen = [name for name, item in value.items() if item is not None]

@@ -54,54 +54,56 @@ class RegisteredConverter(Converter):
     refused_keys = foreign_settings.REFUSED
 
     schema_registry_url: str = setting(syntax="URL", importance="HIGH")
-    """The URLs of the registry, separated by commas."""
+    """A comma-separated list of schema registry URLs."""
     converter_type: Literal["key", "value"] = setting(default="value", importance="LOW")
-    """What the converter is used for. The worker sets this."""
+    """Whether this instance converts keys or values. The worker sets this automatically."""
     auto_register_schemas: bool = True
-    """Whether new schemas are registered. With `false`, each record's schema must already be registered."""
+    """Whether to register new schemas automatically. If `false`, each record's schema must already be
+    registered."""
     use_latest_version: bool = False
-    """Whether all records are written with the latest schema of their subject.
+    """Whether to write all records with their subject's latest schema.
 
-    The task looks up that schema once, on first use. Records then need no schema of their own. In Avro,
-    a missing field gets its default, but a null in a required field is rejected. In Protobuf, declare
-    nullable fields `optional`, because a null in any other field is read as zero or an empty string.
+    The task looks up that schema once, on first use, so records don't need a schema of their own. In Avro, a
+    missing field takes its default, but a null in a required field is rejected. In Protobuf, declare nullable
+    fields `optional`, because a null in any other field is read as zero or an empty string.
     """
     normalize_schemas: bool = False
-    """Whether schemas that differ only in the order of their attributes are equal."""
+    """Whether to treat schemas as equal if they differ only in attribute order."""
     key_subject_name_strategy: str = setting(default="TopicNameStrategy", check=_check_strategy)
-    """How the subjects of keys are named: `TopicNameStrategy`, `RecordNameStrategy` or
-    `TopicRecordNameStrategy`, with or without the Java package.
-    """
+    """How to name the subjects for keys: `TopicNameStrategy`, `RecordNameStrategy` or
+    `TopicRecordNameStrategy`, with or without the Java package."""
     value_subject_name_strategy: str = setting(default="TopicNameStrategy", check=_check_strategy)
-    """How the subjects of values are named. See `key.subject.name.strategy`."""
+    """How to name the subjects for values. See `key.subject.name.strategy`."""
     basic_auth_credentials_source: Literal["URL", "USER_INFO"] = setting(default="URL", importance="LOW")
-    """With `USER_INFO`, `basic.auth.user.info` is required."""
+    """Where the credentials for basic authentication come from. `USER_INFO` requires
+    `basic.auth.user.info`."""
     basic_auth_user_info: Secret | None = setting(
         default=None, other_key="schema.registry.basic.auth.user.info"
     )
-    """`NAME:PASSWORD` for the registry."""
+    """The credentials for the registry, as `NAME:PASSWORD`."""
     bearer_auth_token: Secret | None = None
-    """A token for the registry."""
+    """A static bearer token for the registry."""
     bearer_auth_credentials_source: Literal["STATIC_TOKEN", "OAUTHBEARER"] | None = None
-    """With `OAUTHBEARER`, tokens come from an identity provider, and are renewed before they expire."""
+    """Where bearer tokens come from. With `OAUTHBEARER`, they are fetched from an identity provider and
+    renewed before they expire."""
     bearer_auth_issuer_endpoint_url: str | None = setting(default=None, syntax="URL")
-    """The token endpoint of the identity provider."""
+    """The identity provider's token endpoint."""
     bearer_auth_client_id: str | None = None
     """The OAuth client id."""
     bearer_auth_client_secret: Secret | None = None
     """The OAuth client secret."""
     bearer_auth_scope: str | None = None
-    """The scope to ask for."""
+    """The OAuth scope to request."""
     schema_registry_ssl_truststore_location: Path | None = None
-    """The certificates to trust, as PEM, PKCS12 or JKS. Default: those of the system."""
+    """The certificates to trust, in PEM, PKCS12 or JKS format. Default: the system's trust store."""
     schema_registry_ssl_truststore_password: Secret | None = None
-    """The password of the trust store."""
+    """The password for the trust store."""
     schema_registry_ssl_keystore_location: Path | None = None
-    """The converter's own key with its certificates."""
+    """The key store that holds the converter's client key and certificates."""
     schema_registry_ssl_keystore_password: Secret | None = None
-    """The password of the key store."""
+    """The password for the key store."""
     schema_registry_ssl_key_password: Secret | None = None
-    """The password of the key."""
+    """The password for the private key."""
 
     def __post_init__(self) -> None:
         values = {
@@ -110,6 +112,7 @@ class RegisteredConverter(Converter):
         texts = {
             k: v.value if isinstance(v, Secret) else java_text(v) for k, v in values.items() if v is not None
         }
+
         if self.basic_auth_credentials_source == "USER_INFO" and self.basic_auth_user_info is None:
             raise ConfigException("basic.auth.user.info is missing, which USER_INFO needs.")
         try:
@@ -118,12 +121,14 @@ class RegisteredConverter(Converter):
         except ValueError as error:
             key = "" if "bearer.auth." in str(error) else "schema.registry.url: "
             raise ConfigException(f"{key}{error}") from None
+
         strategy = (
             self.key_subject_name_strategy
             if self.converter_type == "key"
             else self.value_subject_name_strategy
         )
         self._strategy = _STRATEGIES[strategy.rpartition(".")[2]]
+
         self._writers = SchemaCache[dict[str, tuple[bytes, Encoder]]](lambda _: {}, _CACHE_SIZE)
         self._schemaless_writers: dict[str, tuple[bytes, Encoder]] = {}
         self._decoder_of = lru_cache(_CACHE_SIZE)(lambda registered: self._decoder(_readable(registered)))
@@ -132,9 +137,11 @@ class RegisteredConverter(Converter):
     def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
         if value is None:
             return None
+
         if schema is None and not self.use_latest_version and (schema := schema_of_class(value.__class__)):
             value = as_connect_value(value)
         schema = schema or PRIMITIVES.get(type(value))
+
         writers = self._schemaless_writers if schema is None else self._writers.get(schema)
         try:
             if topic not in writers:
@@ -163,14 +170,14 @@ class RegisteredConverter(Converter):
 
     @abstractmethod
     def _decoder(self, registered: ResolvedSchema) -> Decoder:
-        """Return the function that reads the data after a schema's id."""
+        """Return a function that decodes the data following the schema id."""
 
     def _encoder_validates(self) -> bool:
         """Return whether `_encoder` itself applies the Connect schema's defaults and validates values."""
         return False
 
     def _successor(self, subject: str, schema: Schema, alone: ResolvedSchema) -> ResolvedSchema:
-        """Return the schema to register in a subject. `alone` has the text that `_text_of` returned."""
+        """Return the schema to register under a subject. `alone` is the version built by `_text_of`."""
         del subject, schema
         return alone
 
@@ -190,6 +197,7 @@ class RegisteredConverter(Converter):
             subject = self._subject(topic_subject, parsed(alone).name)
             registered = self._successor(subject, schema, alone)
             id_ = self._registry.register_blocking(subject, registered)
+
         encode = self._encoder(registered, schema)
         if schema is not None and not self._encoder_validates():
             encode = checked(encode, schema, self.kind)
@@ -210,7 +218,7 @@ class RegisteredConverter(Converter):
 
 
 def _readable(registered: ResolvedSchema) -> ResolvedSchema:
-    """Fail the task for a registered schema that can't be parsed. Its records may well be valid."""
+    """Fail the task if a registered schema can't be parsed, since its records may well be valid."""
     try:
         parsed(registered)
     except InvalidData as error:
@@ -221,7 +229,7 @@ def _readable(registered: ResolvedSchema) -> ResolvedSchema:
 
 
 def checked(encode: Callable[[Any], _Encoded], schema: Schema, kind: Kind) -> Callable[[Any], _Encoded]:
-    """Add the validation of `JsonConverter` to an encoder.
+    """Wrap an encoder so that it validates values the same way as `JsonConverter`.
 
     Otherwise Protobuf would write 0 for a null, and Avro would truncate a date.
     """
@@ -238,7 +246,7 @@ def checked(encode: Callable[[Any], _Encoded], schema: Schema, kind: Kind) -> Ca
 
 
 def _as_connect_error(error: RegistryError | InvalidData | RecursionError) -> Exception:
-    """Translate an error. A registry failure never produces a dead letter."""
+    """Map an error to a Connect error. Registry failures never produce dead letters."""
     if isinstance(error, RegistryError):
         if error.error_code == Code.INCOMPATIBLE:
             return SchemaRefused(f"{error} To accept it, set the subject's compatibility to NONE.")
@@ -249,4 +257,4 @@ def _as_connect_error(error: RegistryError | InvalidData | RecursionError) -> Ex
 
 
 class NotInConnect(Exception):
-    """Connect has no schema for a type, such as a recursive one. Its values are then schemaless."""
+    """A type has no Connect equivalent (a recursive type, for example), so its values are schemaless."""

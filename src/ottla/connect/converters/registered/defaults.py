@@ -1,4 +1,4 @@
-"""Inserts the defaults of a schema into a value. A null that the schema allows stays null."""
+"""Fills in a schema's defaults in a value. Nulls are preserved wherever the schema allows them."""
 
 from copy import deepcopy
 from typing import Any
@@ -12,15 +12,17 @@ def has_defaults(schema: Schema) -> bool:
 
 
 def with_defaults(value: Any, schema: Schema, source: Any) -> Any:
-    """Return a copy of `value`. `source` is the value itself, or the JSON from which it was read.
+    """Return a copy of `value` with the schema's defaults filled in.
 
-    A field gets its default if `source` lacks it, or if it is required and null.
+    `source` is either the value itself or the JSON that it was read from. A field takes its default if it is
+    missing from `source`, or if it is required and null.
     """
     if value is None:
         return None if schema.optional else deepcopy(schema.default)
+
     inner = schema.value_schema
     if inner is not None and isinstance(value, list):
-        return [with_defaults(item, inner, given) for item, given in zip(value, source, strict=True)]
+        return [with_defaults(item, inner, original) for item, original in zip(value, source, strict=True)]
     if not isinstance(value, dict):
         return value
     if inner is not None:

@@ -1,7 +1,8 @@
-"""The settings of Confluent's converters that Ottla does not apply.
+"""Settings that Confluent's converters support but Ottla does not.
 
-A setting is refused if ignoring it would change data or security, except with the values listed as ignored.
-All others, such as those for tuning, need no rule: unknown keys are ignored with a warning.
+A setting is rejected if ignoring it would affect data or security, unless its value is listed as safe to
+ignore. Other settings, such as tuning options, don't need a rule, because unknown keys are ignored with a
+warning.
 """
 
 from typing import Final

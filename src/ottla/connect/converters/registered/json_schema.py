@@ -1,4 +1,4 @@
-"""The converter of JSON with a JSON Schema, with the keywords `connect.*` of Confluent's converter."""
+"""A converter for JSON Schema, which uses the same `connect.*` keywords as Confluent's."""
 
 import json
 from contextlib import suppress
@@ -35,15 +35,16 @@ _NODES_MAX: Final = 100_000
 
 
 class JsonSchemaConverter(RegisteredConverter):
-    """Reads and writes JSON, with its JSON Schemas in a registry."""
+    """Reads and writes JSON, keeping its JSON Schemas in a schema registry."""
 
     class_name = "io.confluent.connect.json.JsonSchemaConverter"
     kind = "JSON"
 
     decimal_format: Literal["BASE64", "NUMERIC"] = setting(default="BASE64", importance="LOW")
-    """How a Decimal is written: its unscaled bytes in Base64, or a JSON number."""
+    """How to write a Decimal: as its unscaled bytes in Base64, or as a JSON number."""
     object_additional_properties: bool = False
-    """Whether registered schemas allow additional properties. If so, adding a field is incompatible."""
+    """Whether registered schemas allow additional properties. If they do, adding a field is an incompatible
+    change."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -102,8 +103,8 @@ class JsonSchemaConverter(RegisteredConverter):
             "default": None if schema.default is None else self._json_writers().of(schema)(schema.default),
             **self._parts_of(schema),
         }
-        given = {key: value for key, value in keywords.items() if value is not None}
-        return {"oneOf": [{"type": "null"}, given]} if schema.optional else given
+        definition = {key: value for key, value in keywords.items() if value is not None}
+        return {"oneOf": [{"type": "null"}, definition]} if schema.optional else definition
 
     def _parts_of(self, schema: Schema) -> dict[str, Any]:
         keys = schema.key_schema
@@ -111,8 +112,8 @@ class JsonSchemaConverter(RegisteredConverter):
         if schema.type is Type.STRUCT:
             return {
                 "properties": {
-                    name: {"connect.index": at, **self._json_of(field)}
-                    for at, (name, field) in enumerate(schema.fields.items())
+                    name: {"connect.index": index, **self._json_of(field)}
+                    for index, (name, field) in enumerate(schema.fields.items())
                 },
                 "additionalProperties": None if self.object_additional_properties else False,
             }
@@ -130,7 +131,7 @@ class _Reader:
     def read(self, node: Node, entered: tuple[Node, ...]) -> Schema:
         schema = self._without_default(node, entered)
         if (default := node.source.get("default")) is not None:
-            with suppress(DataError):  # ignore a default of another type
+            with suppress(DataError):  # ignore a default that has the wrong type
                 tree = read_json(json.dumps(default).encode(), Decimal)
                 return replace(schema, default=reader_of(schema, Rules(replaces_null=False))(tree))
         return schema
@@ -140,11 +141,13 @@ class _Reader:
         if node in entered or self._count > _NODES_MAX:
             raise NotInConnect
         entered = (*entered, node)
+
         branches = [branch for key in ("allOf", "anyOf", "oneOf") for branch in node.get(key, ())]
         others = [branch for branch in branches if branch.get("type") != {"null"}]
         if "type" not in node and len(others) == 1 and "properties" not in node:
             inner = self.read(others[0], entered)
             return inner.as_optional() if len(branches) > 1 else inner
+
         types = node.get("type") or {
             "string" if isinstance(value, str) else "" for value in node.get("enum", {}).values()
         }
@@ -159,6 +162,7 @@ class _Reader:
         stated = str(source.get("connect.type")).upper()
         is_stated = _JSON_TYPES.get(stated) == name or stated == Type.BYTES  # type: ignore[call-overload]
         type_ = Type(stated) if is_stated else _TYPES[name]
+
         parts = dict[str, Any]()
         if name == "array":
             if "prefixItems" in node:
@@ -172,6 +176,7 @@ class _Reader:
                 raise NotInConnect
             type_ = Type.STRUCT
             parts = {"fields": self._fields(node, entered)}
+
         is_named = name == "object" or "connect.version" in source  # other titles only repeat a field's name
         described: dict[str, Any] = {
             "name": source.get("title") if is_named else None,

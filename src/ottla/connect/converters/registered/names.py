@@ -1,4 +1,4 @@
-"""Names for Avro and Protobuf, which allow only ASCII letters, digits and `_`."""
+"""Makes names valid for Avro and Protobuf, which allow only ASCII letters, digits and `_`."""
 
 import re
 from collections.abc import Callable, Collection
@@ -6,8 +6,11 @@ from zlib import crc32
 
 
 def valid_name(name: str) -> str:
-    """Return `a_u00f1o` for `año`, like Debezium's `avro_unicode`, and `mg_dl` for `mg/dl`."""
-    escaped = re.sub(r"[^\x00-\x7f]", lambda found: f"_u{ord(found[0]):04x}", name)
+    """Replace the characters that aren't allowed in a name.
+
+    For example, `mg/dl` becomes `mg_dl`, and `año` becomes `a_u00f1o`, as with Debezium's `avro_unicode`.
+    """
+    escaped = re.sub(r"[^\x00-\x7f]", lambda match: f"_u{ord(match[0]):04x}", name)
     return re.sub(r"[^A-Za-z0-9_]|^(?=\d)|^$", "_", escaped)
 
 
@@ -15,7 +18,7 @@ def valid_names(keys: Collection[str], fold: Callable[[str], str] = str) -> list
     """Map each key to a unique valid name. Names are compared after applying `fold`."""
     names = {key: valid_name(key) for key in keys}
     taken = set[str]()
-    for key in sorted(keys, key=lambda key: names[key] != key):  # valid keys keep their names
+    for key in sorted(keys, key=lambda key: names[key] != key):  # valid keys go first, to keep their names
         if fold(names[key]) in taken:
             names[key] += f"_{crc32(key.encode(errors='replace')):08x}"
         taken.add(fold(names[key]))

@@ -1,4 +1,4 @@
-"""The converter of Protobuf."""
+"""A converter for Protobuf."""
 
 from datetime import date, datetime, time
 from decimal import Decimal
@@ -44,7 +44,7 @@ _INT64_MAX: Final = 2**63 - 1
 
 
 class ProtobufConverter(RegisteredConverter):
-    """Reads and writes Protobuf, with its schemas in a registry."""
+    """Reads and writes Protobuf, keeping the schemas in a schema registry."""
 
     class_name = "io.confluent.connect.protobuf.ProtobufConverter"
     kind = "PROTOBUF"
@@ -114,8 +114,8 @@ def _schema_of(message: Any) -> Schema | None:
 
 
 @lru_cache(1_000)
-def _places(message: Any) -> list[tuple[Any, str, str | None]]:
-    """Return each field with its Connect name, and the name of the struct that represents its oneof."""
+def _field_layout(message: Any) -> list[tuple[Any, str, str | None]]:
+    """Return each field with its Connect name and, if it is in a oneof, the name of the oneof's struct."""
     return [(field, key_of(field), oneof_name(field)) for field in fields_of(message)]
 
 
@@ -126,7 +126,7 @@ _declared_scale: Final = lru_cache(1_000)(declared_scale)
 def _struct(message: Any) -> dict[str, Any]:
     struct: dict[str, Any] = {}
     flags = _null_flags(message.DESCRIPTOR)
-    for field, name, oneof in _places(message.DESCRIPTOR):
+    for field, name, oneof in _field_layout(message.DESCRIPTOR):
         raw = getattr(message, field.name)
         if field.name in flags and getattr(message, flags[field.name]) and not raw:
             value: Any = None
@@ -136,6 +136,7 @@ def _struct(message: Any) -> dict[str, Any]:
             value = [_value(item, field) for item in raw]
         else:
             value = None if field.has_presence and not message.HasField(field.name) else _value(raw, field)
+
         if oneof is None:
             struct[name] = value
         elif message.WhichOneof(field.containing_oneof.name) is None:
@@ -147,8 +148,9 @@ def _struct(message: Any) -> dict[str, Any]:
 
 def _value(raw: Any, field: Any, map_field: Any = None) -> Any:
     if field.enum_type is not None:
-        known = field.enum_type.values_by_number.get(raw)
-        return f"UNKNOWN_ENUM_VALUE_{field.enum_type.name}_{raw}" if known is None else known.name
+        member = field.enum_type.values_by_number.get(raw)
+        return f"UNKNOWN_ENUM_VALUE_{field.enum_type.name}_{raw}" if member is None else member.name
+
     match field.message_type and field.message_type.full_name:
         case None if raw.__class__ is int and raw > _INT64_MAX:
             raise InvalidValue(f"The field {field.name} does not fit into INT64. Send it as a string.")
@@ -186,13 +188,17 @@ def _arguments(value: Any, message: Any) -> dict[str, Any]:
         case name, Decimal() if name == DECIMAL:
             data = decimal_to_bytes(value, decimal_schema(scale_of(value)))
             return {"value": data, "precision": len(value.as_tuple().digits), "scale": scale_of(value)}
-    given = {"value": value} if is_wrapper(message) else as_dict(value)
-    if given is None:
+
+    values = {"value": value} if is_wrapper(message) else as_dict(value)
+    if values is None:
         raise InvalidValue(f"The message {message.full_name} needs a struct.")
-    for oneof in {oneof for _, _, oneof in _places(message) if oneof in given}:
-        given |= given.pop(oneof) or {}
-    arguments = {field.name: _argument(given.pop(name, None), field) for field, name, _ in _places(message)}
-    if given:
+    for oneof in {oneof for _, _, oneof in _field_layout(message) if oneof in values}:
+        values |= values.pop(oneof) or {}
+
+    arguments = {
+        field.name: _argument(values.pop(name, None), field) for field, name, _ in _field_layout(message)
+    }
+    if values:
         raise InvalidValue(
             f"The value has a field that {message.full_name} lacks. Drop it with ReplaceField."
         )

@@ -21,9 +21,10 @@ LOGICAL: Final = {
     "google.protobuf.Timestamp": (TIMESTAMP_SCHEMA, "google/protobuf/timestamp.proto"),
     DECIMAL: (decimal_schema(0), "confluent/type/decimal.proto"),
 }
-"""The messages that stand for logical types, with their files."""
+"""The message types that represent logical types, and the `.proto` files that define them."""
 JSON_MESSAGES: Final = ("google.protobuf.Struct", "google.protobuf.Value", "google.protobuf.ListValue")
-"""The messages that hold any JSON. Connect has no recursive types, so a value is a string of JSON."""
+"""The message types that hold arbitrary JSON. Connect lacks recursive types, so their values become JSON
+strings."""
 _SCALARS: Final = {
     **dict.fromkeys((Type.INT8, Type.INT16, Type.INT32), "int32"),
     Type.INT64: "int64",
@@ -45,7 +46,7 @@ _FIELDS_MAX: Final = 100_000
 _NULL_OFFSET: Final = 100_000
 """Arrays and maps can't be null in Protobuf, so a flag field marks null.
 
-The flag's field number is that of the array or map plus this offset.
+The flag's field number is the array's or map's number plus this offset.
 """
 _NULL_OF: Final = "connect.null.of"
 _NAME = "connect.schema.name"
@@ -69,7 +70,7 @@ def oneof_name(field: Any) -> str | None:
 
 
 def parameters_of(field: Any) -> dict[str, str]:
-    """Return the parameters in the option `confluent.field_meta`."""
+    """Return the parameters in a field's `confluent.field_meta` option."""
     try:
         option = field.file.pool.FindExtensionByName("confluent.field_meta")
     except KeyError:
@@ -79,7 +80,7 @@ def parameters_of(field: Any) -> dict[str, str]:
 
 
 def declared_scale(field: Any) -> int | None:
-    """Return the scale of a field of decimals. Without one, Connect's value is a string of the digits."""
+    """Return a decimal field's declared scale. Without one, the Connect value is a string of digits."""
     scale = parameters_of(field).get("scale", "")
     return int(scale) if scale.removeprefix("-").isdecimal() else None
 
@@ -95,15 +96,15 @@ def null_flags(message: Any) -> dict[str, str]:
 
 
 def fields_of(message: Any) -> list[Any]:
-    """Return the fields of a message, except the flag fields that mark a null array or map."""
+    """Return a message's fields, excluding the flags that mark an array or map as null."""
     return [field for field in message.fields if _NULL_OF not in parameters_of(field)]
 
 
 def _numbers(struct: Schema, previous: Any) -> tuple[dict[str, int], list[int]]:
-    """Return the number of each field, and the reserved numbers that must not be reused.
+    """Assign a number to each field, and also return the retired numbers that must not be reused.
 
-    Each field keeps the number that it has in `previous`, the latest registered message. So dropping a column
-    from a table does not renumber the other fields.
+    Fields keep their numbers from `previous`, the latest registered message, so that dropping a column from a
+    table does not renumber the other fields.
     """
     old = dict[str, int]()
     used = set[int]()
@@ -111,6 +112,7 @@ def _numbers(struct: Schema, previous: Any) -> tuple[dict[str, int], list[int]]:
         previous.CopyToProto(proto := DescriptorProto())
         old = {key_of(field): field.number for field in fields_of(previous)}
         used = {*old.values(), *(n for r in proto.reserved_range for n in range(r.start, r.end)[:1_000])}
+
     stated = {key: int((field.parameters or {}).get(_TAG, 0)) for key, field in struct.fields.items()}
     taken = used | set(stated.values())
     free = (number for number in count(1) if number not in taken)
@@ -140,7 +142,7 @@ class ProtobufWriter:
         yield f"message {name} {{"
         numbers, reserved = _numbers(struct, previous)
         yield from (f"  reserved {number};" for number in reserved)
-        # The names of the fields in JSON must differ too.
+        # The fields' JSON names must be unique too.
         for key, field in valid_names(struct.fields, lambda name: name.replace("_", "").lower()):
             lines = self._field(key, field, struct.fields[key], number=numbers[key], previous=previous)
             yield from (f"  {line}" for line in lines)
@@ -150,6 +152,7 @@ class ProtobufWriter:
         item = schema.value_schema or schema
         if item.value_schema is not None:
             raise DataError(f"Protobuf has no arrays or maps directly inside each other, as in {name}.")
+
         type_, file = next(
             (
                 (f".{message}", file)
@@ -158,12 +161,14 @@ class ProtobufWriter:
             ),
             (_SCALARS.get(item.type, f"{name[:1].upper()}{name[1:]}Type"), ""),
         )
+
         if item.type is Type.STRUCT:
             yield from self._message(type_, item, previous and previous.nested_types_by_name.get(type_))
         if schema.key_schema is not None:
             type_ = f"map<{_SCALARS.get(schema.key_schema.type)}, {type_}>"
         elif schema.type is Type.ARRAY or (schema.optional and type_ in _TYPES):
             type_ = f"{'repeated' if schema.type is Type.ARRAY else 'optional'} {type_}"
+
         parameters = {
             "connect.type": item.type.lower() if item.type in (Type.INT8, Type.INT16) else None,
             "connect.name": key if key != name else None,
@@ -173,8 +178,13 @@ class ProtobufWriter:
         }
         self._imports.update(filter(None, [file]))
         yield f"{type_} {name} = {number}{self._option(parameters)};"
-        given = schema.parameters or {}
-        if item is not schema and schema.optional and (_TAG not in given or _NULL_OF in given):
+
+        schema_parameters = schema.parameters or {}
+        if (
+            item is not schema
+            and schema.optional
+            and (_TAG not in schema_parameters or _NULL_OF in schema_parameters)
+        ):
             yield f"bool {name}_is_null_{number} = {number + _NULL_OFFSET}{self._option({_NULL_OF: name})};"
 
     def _option(self, parameters: dict[str, str | None]) -> str:
@@ -198,6 +208,7 @@ class ProtobufReader:
     def read(self, message: Any, entered: tuple[str, ...] = ()) -> Schema:
         if message.full_name in entered:
             raise NotInConnect
+
         fields: dict[str, Any] = {}
         flags = null_flags(message)
         for field in fields_of(message):
@@ -214,6 +225,7 @@ class ProtobufReader:
         self._count += 1
         if self._count > _FIELDS_MAX:
             raise NotInConnect
+
         parameters = parameters_of(field)
         if is_map(field):
             key, value = field.message_type.fields
@@ -226,7 +238,7 @@ class ProtobufReader:
         )
 
     def _item(self, field: Any, owner: Any, entered: tuple[str, ...]) -> Schema:
-        """Convert the type of `field`. `owner` has the options: the field itself, or its map."""
+        """Convert a field's type, reading options from `owner`, which is the field itself or its map."""
         parameters = parameters_of(owner)
         message = field.message_type
         if message is None:

@@ -1,1 +1,1 @@
-"""Connect's values as Java treats them. Converters and transformations share this."""
+"""Helpers that give Connect values Java's semantics, shared by converters and transformations."""

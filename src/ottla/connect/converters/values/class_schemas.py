@@ -34,7 +34,7 @@ _SCALARS: Final = {
 
 @lru_cache(1_000)
 def schema_of_class(class_: Any) -> Schema | None:
-    """Return the struct for a class with typed fields, or None for any other class. Raises ConnectError."""
+    """Return the struct schema for a class with typed fields, or else None. Raises ConnectError."""
     return _struct(class_, ())
 
 
@@ -49,14 +49,16 @@ def as_connect_value(value: Any) -> Any:
 
 
 def _struct(class_: type, outer: tuple[type, ...]) -> Schema | None:
-    """`outer` has the classes that contain this class. Connect has no recursive schemas."""
+    """Build a class's struct schema. `outer` lists the enclosing classes, to detect recursion."""
     defaults = _field_defaults(class_)
     if not defaults or class_ in outer:
         return None
+
     try:
         annotations = get_type_hints(class_, include_extras=True)
     except NameError as error:
         raise ConnectError(f"The module of {class_.__name__} must define or import {error.name}.") from None
+
     schemas = {}
     for name, default in defaults.items():
         schema = _schema(annotations.get(name), (*outer, class_))
@@ -65,7 +67,7 @@ def _struct(class_: type, outer: tuple[type, ...]) -> Schema | None:
                 f"The type of {class_.__name__}.{name} has no schema. Choose another type, or add a schema, "
                 "as in Annotated[Decimal, decimal_schema(2)]."
             )
-        # Converters would write the default of an optional field instead of None.
+        # Optional fields get no default, because converters would write it in place of None.
         has_default = not schema.optional and isinstance(default, (*PRIMITIVES, Enum))
         schemas[name] = replace(schema, default=as_connect_value(default)) if has_default else schema
     return Schema(Type.STRUCT, name=class_.__name__, fields=schemas)
@@ -84,10 +86,10 @@ def _schema(annotation: Any, outer: tuple[type, ...]) -> Schema | None:
     origin = get_origin(annotation)
     arguments = get_args(annotation)
     if origin is Annotated:
-        given = [argument for argument in arguments if isinstance(argument, Schema)]
-        if given and NoneType in get_args(arguments[0]):
-            return given[0].as_optional()
-        return given[0] if given else _schema(arguments[0], outer)
+        explicit = [argument for argument in arguments if isinstance(argument, Schema)]
+        if explicit and NoneType in get_args(arguments[0]):
+            return explicit[0].as_optional()
+        return explicit[0] if explicit else _schema(arguments[0], outer)
     if origin is Literal:
         return _of_choices(arguments)
     if origin is not None:

@@ -15,13 +15,14 @@ from ottla.java.hash_order import hash_order, string_hash
 _ORDERS_MAX: Final = 256
 _CACHED_LENGTH_MAX: Final = 8192
 _orders: dict[tuple[Any, ...], dict[Any, None]] = {}
-"""A cache of key orders, by capacity and keys. Most records of a topic have the same keys."""
+"""Cached key orders, by capacity and keys. Most records in a topic share the same keys."""
 
 
 def hash_map(entries: dict[Any, Any], capacity: int = 16) -> dict[Any, Any]:
     """Return the entries in the order of `new HashMap<>(capacity)`. Non-string keys keep their order."""
     if len(entries) < 2:
         return entries
+
     shape = (capacity, *entries)
     order = _orders.get(shape)
     if order is None:
@@ -36,7 +37,7 @@ def hash_map(entries: dict[Any, Any], capacity: int = 16) -> dict[Any, Any]:
 
 
 def changed_copy(original: Mapping[Any, Any], changes: Mapping[Any, Any]) -> dict[Any, Any]:
-    """Return `new HashMap<>(original)` after `putAll(changes)`."""
+    """Return the equivalent of `new HashMap<>(original)` followed by `putAll(changes)`."""
     return hash_map({**original, **changes}, copy_capacity(original))
 
 

@@ -1,4 +1,4 @@
-"""Errors about one value, which name its field and its type but never its content."""
+"""Conversion errors that identify a value's field and type without revealing its content."""
 
 from typing import Final, Self
 
@@ -12,7 +12,7 @@ _PATH_LENGTH_MAX: Final = 8
 
 
 class InvalidValue(DataError):
-    """A value that can't be converted. Each enclosing struct adds the name of its field."""
+    """A value can't be converted. As the error propagates, each enclosing struct adds its field name."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(reason)
@@ -37,5 +37,5 @@ def type_name(value: object) -> str:
 
 
 def invalid_type(expected: str, value: object) -> InvalidValue:
-    """Return the error for a value that does not have the type of its schema."""
+    """Return the error for a value whose type doesn't match its schema."""
     return InvalidValue(f"Invalid type for {expected}: {type_name(value)}")

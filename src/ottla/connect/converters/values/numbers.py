@@ -1,4 +1,4 @@
-"""Java's integers of fixed width, and its `BigDecimal`."""
+"""Emulates Java's fixed-width integers and `BigDecimal`."""
 
 import re
 from decimal import MAX_EMAX, MAX_PREC, MIN_EMIN, Context, Decimal
@@ -22,7 +22,7 @@ def fits(number: int | Decimal, bits: int) -> bool:
 
 
 def wrapped(number: int | Decimal, bits: int) -> int:
-    """Return the lowest bits of the whole part as a signed integer, like a cast in Java."""
+    """Truncate a number to a signed integer of the given width, like a cast in Java."""
     if isinstance(number, Decimal):
         if scale_of(number) <= -bits:  # a multiple of 10**bits, and so of 2**bits
             return 0
@@ -32,7 +32,7 @@ def wrapped(number: int | Decimal, bits: int) -> int:
 
 
 def to_float(number: float | Decimal) -> float:
-    """Return the nearest float, or an infinity."""
+    """Convert a number to the nearest float, or to infinity on overflow."""
     try:
         return float(number)
     except OverflowError:
@@ -40,7 +40,7 @@ def to_float(number: float | Decimal) -> float:
 
 
 def parse_decimal(text: str) -> Decimal | None:
-    """Return the number that `new BigDecimal(text)` gives, or None if the text is not a number."""
+    """Parse a string like `new BigDecimal(text)`, returning None if it is not a number."""
     if len(text) > DIGITS_MAX or not _DECIMAL.fullmatch(text):
         return None
     number = Decimal(text)
@@ -48,7 +48,7 @@ def parse_decimal(text: str) -> Decimal | None:
 
 
 def scale_of(number: Decimal) -> int:
-    """Return the number of digits after the point. Raises DataError."""
+    """Return the number of digits after the decimal point. Raises DataError."""
     exponent = number.as_tuple().exponent
     if not isinstance(exponent, int):
         raise InvalidValue("A Decimal must be finite.")
@@ -56,20 +56,20 @@ def scale_of(number: Decimal) -> int:
 
 
 def decimal_text(number: Decimal) -> str:
-    """Return the same as `BigDecimal.toString`. Raises DataError."""
+    """Format a number the same way as `BigDecimal.toString`. Raises DataError."""
     scale_of(number)
     return _EXACT.to_sci_string(number or number.copy_abs())
 
 
 def integer_text(number: int) -> str:
-    """Return the digits of an integer. Raises DataError."""
+    """Format an integer in decimal. Raises DataError if it has too many digits."""
     if number.bit_length() > DIGITS_MAX * 10 // 3:
         raise InvalidValue(_TOO_LONG)
     return str(int(number))
 
 
 def decimal_to_bytes(number: Decimal, schema: Schema) -> bytes:
-    """Return the unscaled value in two's complement. Raises DataError if the scale would round it."""
+    """Encode the unscaled value in two's complement. Raises DataError if it would need rounding."""
     scale = _schema_scale(schema)
     scale_of(number)
     unscaled = _limited(number.scaleb(scale, _EXACT))

@@ -1,4 +1,4 @@
-"""Infers a type from a string, such as a header (`Values.parseString`)."""
+"""Infers a typed value from a string such as a header, like Java's `Values.parseString`."""
 
 import math
 import re
@@ -12,7 +12,7 @@ from ottla.java.double import exact_float32, short_float32
 
 Typed = tuple[Schema | None, Any]
 BLANKS: Final = "".join(map(chr, range(33)))
-"""What Java's `trim` removes."""
+"""The characters that Java's `trim` removes."""
 _SCHEMAS: Final = {kind: Schema(kind) for kind in Type}
 _STRING: Final = _SCHEMAS[Type.STRING]
 _WIDENING: Final = [*BITS, *FLOATS]
@@ -26,7 +26,7 @@ _TEMPORAL: Final = re.compile(r"(\d{4}-\d\d-\d\d)?(T?)(\d\d:\d\d:\d\d\.\d{3}Z)?"
 
 
 def parse_string(text: str) -> Typed:
-    """Infer the schema and value of a string. A string that can't be parsed completely stays a string."""
+    """Infer a string's schema and value. If it can't be parsed in full, it stays a string."""
     trimmed = text.strip(BLANKS)
     try:
         typed = _Parser(trimmed).parse_all() if trimmed.startswith(("[", "{")) else _scalar(trimmed)
@@ -54,7 +54,9 @@ class _Parser:
             return self._array()
         if self._accept("{"):
             return self._map()
-        if typed := _temporal("".join(self._tokens[:-6:-1]).strip(BLANKS)):  # two colons make five tokens
+
+        # A time's two colons split it into five tokens.
+        if typed := _temporal("".join(self._tokens[:-6:-1]).strip(BLANKS)):
             del self._tokens[-5:]
             return typed
         if typed := _scalar(self._next().strip(BLANKS)):
@@ -67,7 +69,7 @@ class _Parser:
             elements.append(self._value())
             if not self._accept(",") and self._tokens[-1:] != ["]"]:
                 raise ValueError
-        schema, values = _aligned(elements)
+        schema, values = _unify(elements)
         return Schema(Type.ARRAY, value_schema=schema), values
 
     def _map(self) -> Typed:
@@ -79,8 +81,9 @@ class _Parser:
                 raise ValueError
             typed_values.append(self._value())
             self._accept(",")
-        key_schema, keys = _aligned(typed_keys)
-        value_schema, values = _aligned(typed_values) if key_schema else (None, [v for _, v in typed_values])
+
+        key_schema, keys = _unify(typed_keys)
+        value_schema, values = _unify(typed_values) if key_schema else (None, [v for _, v in typed_values])
         schema = Schema(Type.MAP, key_schema=key_schema, value_schema=value_schema)
         return schema, dict(zip(keys, values, strict=True))
 
@@ -93,16 +96,18 @@ class _Parser:
         return self._tokens.pop()
 
 
-def _aligned(elements: list[Typed]) -> tuple[Schema | None, list[Any]]:
-    """Return the schema that all elements have, if there is one, and their values in that schema."""
+def _unify(elements: list[Typed]) -> tuple[Schema | None, list[Any]]:
+    """Return the elements' common schema, if any, and their values converted to that schema."""
     schemas = [schema for schema, _ in elements if schema is not None]
     values = [value for _, value in elements]
+
     if schemas and all(schema.type in _WIDENING and not schema.name for schema in schemas):
         common = max(schemas, key=lambda schema: _WIDENING.index(schema.type))
     elif len({(schema.type, schema.name) for schema in schemas}) == 1:
         common = schemas[-1]
     else:
         return None, values
+
     if len(schemas) < len(elements):  # the common schema does not allow null
         raise ValueError
     if common.type is Type.FLOAT32:
@@ -131,14 +136,15 @@ def _number(number: Decimal) -> Typed:
 
 
 def _temporal(text: str) -> Typed | None:
-    found = _TEMPORAL.fullmatch(text.replace("\\:", ":"))
-    if not found or not text or bool(found[2]) != bool(found[1] and found[3]):
+    match = _TEMPORAL.fullmatch(text.replace("\\:", ":"))
+    if not match or not text or bool(match[2]) != bool(match[1] and match[3]):
         return None
+
     try:
-        if found[2]:
-            return TIMESTAMP_SCHEMA, datetime.fromisoformat(found[0])
-        if found[1]:
-            return DATE_SCHEMA, date.fromisoformat(found[1])
-        return TIME_SCHEMA, time.fromisoformat(found[3][:-1])
+        if match[2]:
+            return TIMESTAMP_SCHEMA, datetime.fromisoformat(match[0])
+        if match[1]:
+            return DATE_SCHEMA, date.fromisoformat(match[1])
+        return TIME_SCHEMA, time.fromisoformat(match[3][:-1])
     except ValueError:
         return None

@@ -1,4 +1,4 @@
-"""Turns the other types that Python code uses into Connect's types."""
+"""Converts common Python types to the built-in types that Connect understands."""
 
 from collections.abc import Mapping
 from dataclasses import fields, is_dataclass
@@ -13,7 +13,7 @@ from ottla.connect.converters.values.invalid_value import InvalidValue, type_nam
 
 
 def as_dict(value: object) -> dict[Any, Any] | None:
-    """Return the fields of a mapping, dataclass, named tuple or `msgspec.Struct`. Otherwise, return None."""
+    """Return the fields of a mapping, dataclass, named tuple or `msgspec.Struct`, or else None."""
     if isinstance(value, Mapping):
         return dict(value)
     if isinstance(value, Struct):
@@ -26,7 +26,7 @@ def as_dict(value: object) -> dict[Any, Any] | None:
 
 
 def simplified(value: object) -> Any:
-    """Return a built-in value that stands for a value of another type. Raises DataError."""
+    """Convert a value to its closest built-in equivalent. Raises DataError if there isn't one."""
     match value:
         case Enum():
             return value.value
@@ -40,12 +40,13 @@ def simplified(value: object) -> Any:
             return str(value)
         case bytes() | bytearray() | memoryview():
             return bytes(value)
+
     if (entries := as_dict(value)) is not None:
         return entries
     if isinstance(value, list | tuple):
         return list(value)
     if isinstance(value, set | frozenset):
-        return sorted(value, key=repr)  # the same bytes in each process
+        return sorted(value, key=repr)  # sort so that every process writes the same bytes
     raise InvalidValue(
         f"The type {type_name(value)} does not have a corresponding schema type. Use a dict, a dataclass, "
         "a list, a string, a number or bytes."

@@ -21,7 +21,7 @@ class SchemaCache(Generic[Result]):
         """
 
     def get(self, schema: Schema) -> Result:
-        """Return the result for a schema. A full cache evicts its oldest entry."""
+        """Return the cached result for a schema, evicting the oldest entry if the cache is full."""
         entry = self._entries.get(id(schema))
         if entry is None:
             entry = self._entries[id(schema)] = self._compute(schema), schema

@@ -1,4 +1,4 @@
-"""Dates, times and timestamps as milliseconds since 1970, which is how Java's `Date` holds all three."""
+"""Converts dates, times and timestamps to epoch milliseconds, as Java's `Date` stores all three."""
 
 from datetime import UTC, date, datetime, time, timedelta
 from typing import Final
@@ -11,7 +11,7 @@ _MILLISECOND: Final = timedelta(milliseconds=1)
 
 
 def to_ms(value: date | time) -> int:
-    """Return the milliseconds since 1970. A value without a time zone is in UTC."""
+    """Convert a date or time to epoch milliseconds. Naive values are assumed to be in UTC."""
     if isinstance(value, time):
         return to_ms(datetime.combine(_EPOCH, value)) % DAY_MS
     if not isinstance(value, datetime):
@@ -20,7 +20,7 @@ def to_ms(value: date | time) -> int:
 
 
 def timestamp_at(wall_ms: int) -> datetime:
-    """Return a `datetime` in UTC. Raises DataError."""
+    """Convert epoch milliseconds to a UTC `datetime`. Raises DataError if it is out of range."""
     try:
         return _EPOCH + _MILLISECOND * wall_ms
     except OverflowError:

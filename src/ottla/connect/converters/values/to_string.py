@@ -1,4 +1,4 @@
-"""The text that Java's `toString` gives for a value, such as `Struct{bed=7,bpm=61}`."""
+"""Formats values the way Java's `toString` does, such as `Struct{bed=7,bpm=61}`."""
 
 from base64 import b64encode
 from datetime import date, time
@@ -14,7 +14,7 @@ from ottla.java.double import double_text, short_float32
 
 
 def to_string(schema: Schema | None, value: Any) -> str:
-    """Return Java's text for a value. Times are in UTC, and bytes in Base64. Raises DataError."""
+    """Format a value as Java would, with times in UTC and bytes in Base64. Raises DataError."""
     try:
         return _text(schema, value)
     except RecursionError:
@@ -28,6 +28,7 @@ def _text(schema: Schema | None, value: Any) -> str:
         return f"[{', '.join([_text(schema and schema.value_schema, item) for item in value])}]"
     if type(value) is not dict:
         return _scalar_text(schema, value)
+
     if schema is not None and schema.type is Type.STRUCT:
         present = [name for name in schema.fields if value.get(name) is not None]
         return (
@@ -44,12 +45,14 @@ def _scalar_text(schema: Schema | None, value: Any) -> str:
         return integer_text(value)
     if type(value) is float:
         return double_text(short_float32(value) if schema and schema.type is Type.FLOAT32 else value)
+
     match value:
         case Decimal():
             return decimal_text(value)
         case bytes():
             return b64encode(value).decode()
         case date() | time():
-            at = timestamp_at(to_ms(value))
-            return f"{at.ctime()[:7]} {at.day:02} {at:%H:%M:%S} UTC {at.year}"  # ctime has English names
+            moment = timestamp_at(to_ms(value))
+            # Ctime's names are always in English.
+            return f"{moment.ctime()[:7]} {moment.day:02} {moment:%H:%M:%S} UTC {moment.year}"
     return _text(schema, simplified(value))

@@ -1,1 +1,1 @@
-"""What several transformations have in common."""
+"""Base classes and helpers shared by several transformations."""

@@ -1,4 +1,4 @@
-"""Checks of settings, with Kafka's messages. They raise ValueError."""
+"""Validators for settings, which raise ValueError with the same messages as Kafka."""
 
 from ottla.connect.converters.values.parse_string import BLANKS
 from ottla.java.regex import compile_java
@@ -32,7 +32,7 @@ def is_regex(text: str) -> None:
 
 
 def split_pair(text: str) -> list[str]:
-    """Return the parts of `name:other`. Like Java's `split`, it drops empty parts at the end."""
+    """Split `name:other` into its parts, dropping trailing empty parts as Java's `split` does."""
     return text.rstrip(":").split(":")
 
 

@@ -1,4 +1,7 @@
-"""Reads times like a lenient `SimpleDateFormat` in UTC: month 13 is January, and trailing text is ignored."""
+"""Parses times like a lenient `SimpleDateFormat` in UTC.
+
+For example, month 13 rolls over to January, and trailing text is ignored.
+"""
 
 import re
 from collections.abc import Sequence
@@ -53,19 +56,20 @@ _SAME_AS: Final = {"L": "M", "u": "E", "k": "H", "K": "h", "Z": "z", "X": "z"}
 
 
 def parse_date(pattern: Sequence[PatternField | str], text: str, this_year: int) -> int:
-    """Return the milliseconds since 1970.
+    """Parse a date string, and return it as epoch milliseconds.
 
     A two-digit year is placed in the century that began 80 years ago. Raises ValueError.
     """
     position = 0
-    found = {}
+    values = {}
     for part, following in zip(pattern, [*pattern[1:], ""], strict=True):
         if isinstance(part, str):
             if not text.startswith(part, position):
                 raise ValueError
             position += len(part)
             continue
-        start = _BLANKS.match(text, position).end()  # type: ignore[union-attr]  # it matches the empty text
+
+        start = _BLANKS.match(text, position).end()  # type: ignore[union-attr]  # the pattern always matches
         if part.is_number:
             is_adjacent = isinstance(following, PatternField) and following.is_number
             number, position = _number(text, start, position + part.width if is_adjacent else None)
@@ -75,28 +79,29 @@ def parse_date(pattern: Sequence[PatternField | str], text: str, this_year: int)
                 number = 0
         else:
             number, position = _word(part, text, start)
-        found[_SAME_AS.get(part.letter, part.letter)] = number
-    hour = found.get("H", found.get("h", 0) + found.get("a", 0))
-    minutes = hour * 60 + found.get("m", 0) - found.get("z", 0)
-    return _day_ms(found) + (minutes * 60 + found.get("s", 0)) * 1000 + found.get("S", 0)
+        values[_SAME_AS.get(part.letter, part.letter)] = number
+
+    hour = values.get("H", values.get("h", 0) + values.get("a", 0))
+    minutes = hour * 60 + values.get("m", 0) - values.get("z", 0)
+    return _day_ms(values) + (minutes * 60 + values.get("s", 0)) * 1000 + values.get("S", 0)
 
 
 def _number(text: str, start: int, end: int | None) -> tuple[int, int]:
-    found = _NUMBER.match(text, start, end or len(text))
-    if found is None or (end or 0) > len(text):
+    match = _NUMBER.match(text, start, end or len(text))
+    if match is None or (end or 0) > len(text):
         raise ValueError
-    return int(found[0]), found.end()
+    return int(match[0]), match.end()
 
 
 def _word(field: PatternField, text: str, start: int) -> tuple[int, int]:
-    """Return the number that a name stands for, or the minutes of a time zone, and the end of the text."""
+    """Parse a name or time zone, returning its number (minutes for a zone) and its end position."""
     letter = _SAME_AS.get(field.letter, field.letter)
     offset = _ISO_OFFSETS[field.width - 1] if field.letter == "X" else _OFFSET
-    if letter == "z" and (found := offset.match(text, start)):
-        sign, hours, minutes, *_ = *filter(None, found.groups()), "0", "0", "0"
+    if letter == "z" and (match := offset.match(text, start)):
+        sign, hours, minutes, *_ = *filter(None, match.groups()), "0", "0", "0"
         if int(hours) > 23:
             raise ValueError
-        return (int(hours) * 60 + int(minutes)) * (-1 if sign == "-" else 1), found.end()
+        return (int(hours) * 60 + int(minutes)) * (-1 if sign == "-" else 1), match.end()
     if field.letter != "X" and text[start : start + 4].upper() not in ("GMT+", "GMT-"):
         for name, number in _WORDS[letter].items():
             if text[start : start + len(name)].lower() == name.lower():
@@ -108,6 +113,7 @@ def _day_ms(found: dict[str, int]) -> int:
     years, month = divmod(found.get("M", 1) - 1, 12)
     year = found.get("y", 1970)
     weekday = found.get("E", 0) % 7
+
     if ("Y" in found and "y" not in found) or ("w" in found and "d" not in found):
         first = _first(found.get("Y", year), 1)
         days = 7 * (found.get("w", 1) - 1) + weekday - first.isoweekday() % 7

@@ -1,4 +1,4 @@
-"""The base of transformations that have a key variant and a value variant."""
+"""The base class for transformations that have a key variant and a value variant."""
 
 from abc import abstractmethod
 from typing import Any, ClassVar, Final
@@ -16,7 +16,7 @@ Typed = tuple[Schema | None, Any]
 
 
 class KeyOrValue(Transformation):
-    """A transformation of either the key or the value."""
+    """A transformation that applies to either the key or the value."""
 
     is_for_key: ClassVar[bool] = False
 
@@ -24,7 +24,8 @@ class KeyOrValue(Transformation):
     def change(self, schema: Schema | None, value: Any, record: Record) -> Typed:
         """Transform the record's key or value, which is passed as `value`.
 
-        Return the new schema and the transformed data. Must not modify `value` in place. Raises DataError.
+        Returns the new schema and the transformed data, and must not modify `value` in place. Raises
+        DataError.
         """
 
     def apply(self, record: Record) -> Record:
@@ -39,7 +40,7 @@ class KeyOrValue(Transformation):
 
 
 def variants(base: type[KeyOrValue]) -> list[type[KeyOrValue]]:
-    """Return the two plugins of a transformation, such as `Cast$Key` and `Cast$Value`."""
+    """Create a transformation's two plugin classes, such as `Cast$Key` and `Cast$Value`."""
     return [
         type(
             f"{base.__name__}{part}",

@@ -1,4 +1,4 @@
-"""Reads the fields of structs and of maps without a schema, and builds the schemas of changed structs."""
+"""Helpers for reading fields from structs and schemaless maps, and for building modified schemas."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -19,7 +19,7 @@ class ReadsFields(Transformation):
     """Whether a null field is replaced with the default value from its schema."""
 
     def fields_of(self, schema: Schema, value: Any, purpose: str) -> dict[str, Any]:
-        """Return a new dict with all fields of a struct. Raises DataError."""
+        """Return a new dict containing all of a struct's fields. Raises DataError."""
         given = require_struct(schema, value, purpose)
         fields = dict.fromkeys(schema.fields) | given
         if self.replace_null_with_default:
@@ -30,20 +30,22 @@ class ReadsFields(Transformation):
 
 
 def require_map(value: Any, purpose: str) -> dict[Any, Any]:
-    """Return the entries of a value without a schema. The caller must not change them. Raises DataError."""
+    """Return a schemaless value's entries, which the caller must not modify. Raises DataError."""
     entries = value if value.__class__ is dict else as_dict(value)
     if entries is None:
-        found = f"Only Map objects supported in absence of schema for [{purpose}], found: {type_name(value)}"
-        raise DataError(f"{found}. {_advice(value)}")
+        problem = (
+            f"Only Map objects supported in absence of schema for [{purpose}], found: {type_name(value)}"
+        )
+        raise DataError(f"{problem}. {_advice(value)}")
     return entries
 
 
 def require_struct(schema: Schema, value: Any, purpose: str) -> dict[str, Any]:
-    """Return the fields of a struct. The caller must not change them. Raises DataError."""
+    """Return a struct's fields, which the caller must not modify. Raises DataError."""
     fields = value if value.__class__ is dict else as_dict(value)
     if fields is None or schema.type is not Type.STRUCT:
-        found = f"Only Struct objects supported for [{purpose}], found: {type_name(value)}"
-        raise DataError(f"{found} with schema {schema.type}. {_advice(value)}")
+        problem = f"Only Struct objects supported for [{purpose}], found: {type_name(value)}"
+        raise DataError(f"{problem} with schema {schema.type}. {_advice(value)}")
     return fields
 
 
