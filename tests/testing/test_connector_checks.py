@@ -103,7 +103,7 @@ class Positioned(Source):
 
 def test_a_driver_refuses_an_offset_that_a_worker_refuses() -> None:
     QUEUE[:] = [[1]]
-    with SourceDriver(Positioned, {}) as source, pytest.raises(ConnectError, match="field at has a list"):
+    with SourceDriver(Positioned, {}) as source, pytest.raises(ConnectError, match="field at has type list"):
         source.read(1)
 
 

@@ -24,7 +24,7 @@ SOURCE = {"name": "a", "connector.class": "GeneratorSource", "topic": "a"}
     ],
 )
 def test_no_setting_can_name_a_worker_topic(properties: dict[str, str]) -> None:
-    with pytest.raises(ConfigException, match="belongs to the workers"):
+    with pytest.raises(ConfigException, match="is reserved for the workers"):
         configure_connector(properties, WORKER)
 
 
@@ -46,6 +46,6 @@ def test_a_record_routed_to_a_worker_topic_is_invalid(topic: str) -> None:
     router = {"type": "RegexRouter", "regex": ".*", "replacement": topic}
     keys = {"transforms": "route"} | {f"transforms.route.{key}": text for key, text in router.items()}
     pipeline = Pipeline(configure_connector(SOURCE | keys, WORKER), WORKER)
-    with pytest.raises(StageError, match="belongs to the workers") as raised:
+    with pytest.raises(StageError, match="is reserved for the workers") as raised:
         pipeline.encode(SourceRecord(topic="a", value="a"))
     assert raised.value.is_invalid_record

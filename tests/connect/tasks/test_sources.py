@@ -283,7 +283,7 @@ async def test_an_offset_containing_a_list_is_rejected_before_its_record_is_writ
             task.stop()
 
     task = delivery.runner(Nested())
-    with pytest.raises(ConnectError, match="The field lines has a list"):
+    with pytest.raises(ConnectError, match="The field lines has type list"):
         await task.run()
     assert await values(kafka, kafka_topic) == []
 

@@ -124,7 +124,7 @@ def test_the_tasks_of_a_frozen_worker_end(create: Create, kafka: Kafka) -> None:
     worker.put("in", "GeneratorSource", **IDLE)
     expect_running(worker, "in")
     worker.process.send_signal(signal.SIGSTOP)
-    worker.expect(lambda: "The worker does not respond" in worker.log)
+    worker.expect(lambda: "The worker is not responding" in worker.log)
     worker.process.send_signal(signal.SIGCONT)
     worker.expect(lambda: worker.log.count("Starting task in-0") > 1)
 
@@ -133,7 +133,7 @@ def test_a_worker_with_other_topics_can_not_join(create: Create, group: str) -> 
     create().start()
     stranger = create(config_storage_topic=f"{group}-other").launch()
     assert stranger.process.wait(60) == 1
-    assert "workers with other topics" in stranger.log
+    assert "workers with different topics" in stranger.log
 
 
 def test_a_worker_warns_of_another_group_with_its_topics(create: Create, group: str) -> None:

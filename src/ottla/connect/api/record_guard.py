@@ -60,7 +60,7 @@ def check_positions(*positions: Position | None) -> None:
             raise ConnectError(POSITIONS)
         for name, value in (position or {}).items():
             if not isinstance(name, str) or not isinstance(value, str | int | float | None):
-                raise ConnectError(f"{POSITIONS} The field {name} has a {type(value).__name__}.")
+                raise ConnectError(f"{POSITIONS} The field {name} has type {type(value).__name__}.")
             if isinstance(value, float) and not isfinite(value):
                 raise ConnectError(f"{POSITIONS} The field {name} is not a finite number.")
             if isinstance(value, str) and (length := length + len(value)) > _POSITIONS_LENGTH_MAX:

@@ -27,7 +27,7 @@ class SnapshotRequest(msgspec.Struct, forbid_unknown_fields=True):
 
     def __post_init__(self) -> None:
         if self.action == "snapshot" and not self.tables:
-            raise ValueError("A snapshot needs the names of its tables")
+            raise ValueError("A snapshot request must name at least one table")
 
     def covers(self, table: str) -> bool:
         return not self.tables or table in self.tables
@@ -68,7 +68,7 @@ class SnapshotSource(Source, SelfReconnecting):
 def stop_text(table: str, reason: str) -> str:
     """Return the status for a task that can't deliver a row or change. `reason` must be full sentences."""
     return (
-        f"Capture has stopped at the table {table}, and goes on in order when the cause is fixed. {reason} "
-        "To go on without this table, take it out of the captured tables. What is skipped is missing in "
-        "its topic, and no snapshot repeats the events of an outbox."
+        f"Capture has stopped at the table {table}, and will resume in order once the cause is fixed. "
+        f"{reason} To continue without this table, remove it from the captured tables. Skipped changes "
+        "will be missing from its topic, and a snapshot can't recover outbox events."
     )

@@ -38,7 +38,7 @@ class SourceCalls:
                 await self._caller.call(records.extend, map(snapshot, result))
             else:
                 raise ConnectError(
-                    f"It has returned a {type(result).__name__}. Return a list of records, or []."
+                    f"It returned a value of type {type(result).__name__}. Return a list of records, or []."
                 )
         except Exception as error:
             self.needs_reopening = self._is_reopened

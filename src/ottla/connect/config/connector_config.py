@@ -130,7 +130,7 @@ def configure_connector(properties: Mapping[str, str], worker: WorkerConfig) -> 
 
 
 def internal_topic_text(topic: str) -> str:
-    return f"The topic {topic} belongs to the workers, so no connector can use it."
+    return f"The topic {topic} is reserved for the workers, so connectors can't use it."
 
 
 def _check_topics(config: ConnectorConfig, properties: Mapping[str, str], worker: WorkerConfig) -> None:

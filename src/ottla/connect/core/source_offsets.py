@@ -30,7 +30,7 @@ def decode_offset(key: bytes, value: bytes | None) -> tuple[str, SourceOffset]:
     match json.loads(key), json.loads(value or b"null"):
         case [str(connector), dict() | None as partition], dict() | None as offset:
             return connector, SourceOffset(partition, offset)
-    raise ValueError("it is not an offset of a connector")
+    raise ValueError("it is not a connector offset")
 
 
 def _json(value: object) -> bytes:

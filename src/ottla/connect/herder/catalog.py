@@ -77,9 +77,7 @@ class Catalog(Plugins):
             async with asyncio.timeout(self._timeout_s):
                 outlines = await self._host.call(job, *arguments)
         except TimeoutError:
-            raise ConnectError(
-                f"The import of a plugin has not ended within {self._timeout_s:g} s."
-            ) from None
+            raise ConnectError(f"Importing a plugin did not finish within {self._timeout_s:g} s.") from None
 
         with as_connect_error():
             for outline in outlines:

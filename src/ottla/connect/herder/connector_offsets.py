@@ -115,8 +115,8 @@ async def _change_sink_offsets(
         raise BadRequest(f"The topic '{unknown[0].topic}' has no partition {unknown[0].partition}.")
     if not is_changed:
         raise Unavailable(
-            f"The group {group} still has members. A task that was killed stays one until its "
-            "session.timeout.ms is over. Stop other consumers of the group, and try again."
+            f"The group {group} still has members. A task that was killed remains a member until its "
+            "session.timeout.ms expires. Stop the group's other consumers, and try again."
         )
 
 

@@ -161,7 +161,8 @@ class GroupMember:
         text = f"The worker can't join the group {self._config.group_id}: {error}"
         if error.code is ErrorCode.INCONSISTENT_GROUP_PROTOCOL:
             text += (
-                " It has consumers, Java's workers, or workers with other topics. Choose another group.id."
+                " The group contains consumers, Java workers, or workers with different topics. "
+                "Choose another group.id."
             )
 
         if self._generation < 0:
@@ -199,8 +200,8 @@ class GroupMember:
         while True:
             while not await self._worker.changes.until(lambda: self._worker.plan is not None, _PATIENCE_S):
                 _log.warning(
-                    "The worker has not joined the group %s yet. If the brokers run, check that there are at "
-                    "least offsets.topic.replication.factor of them.",
+                    "The worker has not joined the group %s yet. If the brokers are running, check that "
+                    "there are at least offsets.topic.replication.factor of them.",
                     self._config.group_id,
                 )
 
@@ -216,7 +217,7 @@ class GroupMember:
         self._session_ends_ms = max(self._session_ends_ms, sent_ms + self._config.session_timeout_ms)
 
     def _on_removed(self) -> None:
-        _log.warning("The group %s has removed this worker. It joins again.", self._config.group_id)
+        _log.warning("The group %s has removed this worker. Rejoining.", self._config.group_id)
         self._member_id = ""
         self._rebalancing.give_up()
 

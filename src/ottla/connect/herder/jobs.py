@@ -94,7 +94,7 @@ async def why_refused(worker: WorkerConfig, properties: Mapping[str, str], reque
     """Return the reason that a connector can't fulfil a request, or an empty string if it can."""
     connector = configure_connector(properties, worker).connector
     if not isinstance(connector, SnapshotSource):
-        return "Only change data capture has snapshots and their warnings."
+        return "Only change data capture connectors support snapshots and their warnings."
     try:
         await connector.check_request(request)
     except ConnectError as error:

@@ -91,7 +91,7 @@ class ConnectorReconciler:
             async with asyncio.timeout(_RELOAD_TIMEOUT_S):
                 return await self._worker.host.call(jobs.has_new_values, properties, self._digest)
         except (ConnectError, TimeoutError) as error:
-            _log.warning("Connector %s keeps the old values of its variables: %s", self._name, explain(error))
+            _log.warning("Connector %s can't reload its variables: %s", self._name, explain(error))
             return False
 
     def _inputs(self) -> object | None:
@@ -143,7 +143,7 @@ class ConnectorReconciler:
             async with asyncio.timeout(timeout_s):
                 return await self._worker.host.call(jobs.split, properties)
         except TimeoutError:
-            raise ConnectError(f"The connector has not made its tasks within {timeout_s:g} s.") from None
+            raise ConnectError(f"The connector did not generate its tasks within {timeout_s:g} s.") from None
 
     async def _fence(self, properties: Properties) -> None:
         """Abort earlier tasks' transactions, then allow the current tasks to start (KIP-618)."""

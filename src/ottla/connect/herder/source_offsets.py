@@ -125,7 +125,7 @@ class TaskOffsets:
         try:
             await worker.logs.configs.read_to_end()
             if worker.configs.spec(spec.id) != spec or spec.id not in worker.assigned:
-                raise ConnectError("The task was replaced while it started.")
+                raise ConnectError("The task was replaced while it was starting.")
             if worker.config.is_exactly_once and not worker.configs.is_fenced(spec.id.connector):
                 raise ConnectError("The leader has not fenced the earlier tasks yet.")
             return await self._offsets.load(spec.id.connector, spec.properties)

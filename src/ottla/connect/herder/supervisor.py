@@ -168,7 +168,7 @@ class SupervisedTask:
             if not run.done():
                 await self._stop(run, stop)
                 return None
-            return _failure_of(run) or "The task has ended by itself."
+            return _failure_of(run) or "The task exited unexpectedly."
         finally:
             run.cancel()
             await asyncio.wait([run])
@@ -181,9 +181,9 @@ class SupervisedTask:
         stop.set()
         timeout_ms = self._worker.config.task_shutdown_graceful_timeout_ms
         if not (await asyncio.wait([run], timeout=timeout_ms / 1000))[0]:
-            _log.error("Graceful stop of task %s failed. It is killed after %d ms.", self._id, timeout_ms)
+            _log.error("Graceful stop of task %s failed. Killing it after %d ms.", self._id, timeout_ms)
         elif (failure := _failure_of(run)) is not None:
-            _log.warning("Task %s has failed while it stopped: %s", self._id, failure)
+            _log.warning("Task %s failed while stopping: %s", self._id, failure)
 
     def _on_report(self, report: Report) -> None:
         self.traffic = report.traffic

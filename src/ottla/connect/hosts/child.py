@@ -126,7 +126,7 @@ class _Worker:
 
         self._unseen += report.progress.is_started
         if self._unseen > self._unseen_max:
-            _log.error("The worker does not respond, so its task ends.")
+            _log.error("The worker is not responding, so the task is exiting.")
             _end_process_group()
 
     async def load(self) -> list[SourceOffset]:

@@ -81,7 +81,7 @@ async def _progress_at(context: Context, request: Request, url: str) -> tuple[_P
     except PeerUnreachable as error:
         return {}, str(error)
     except (ValueError, LookupError, TypeError, AttributeError):
-        return {}, f"The program at {url} is not a worker of Ottla."
+        return {}, f"The program at {url} is not an Ottla worker."
 
 
 def _progress_here(context: Context) -> _Progress:

@@ -199,7 +199,7 @@ class _Validation:
             prefix = f"{name}.{alias}."
             group = f"{name.title()}: {alias}"
             if self._given[name] != self._properties[name] and f"{prefix}type" not in self._given:
-                self._refuse(name, f"The variable has a name without a key {name}.NAME.type.")
+                self._refuse(name, f"The variable lists an alias that has no {name}.NAME.type setting.")
                 continue
 
             definition = Definition(

@@ -92,7 +92,7 @@ class BaseRunner(ABC):
         if self._error is None:
             self._error = error
         elif error is not self._error:
-            _log.warning("Task %s has another error at its end: %s", self._steps.task, explain(error))
+            _log.warning("Task %s hit another error while stopping: %s", self._steps.task, explain(error))
         self._ended.set()
 
     async def _open(self) -> None:

@@ -214,7 +214,8 @@ class Pipeline:
             if result is None:
                 return None
             if result.__class__ is not record.__class__:
-                text = f"It has returned a {type(result).__name__}. Return record.replace(...), or None."
+                kind = type(result).__name__
+                text = f"It returned a value of type {kind}. Return record.replace(...), or None."
                 raise StageError(Stage.TRANSFORMATION, class_name, ConnectError(text), f"transforms.{alias}")
             record = result
 
@@ -267,7 +268,7 @@ def _link(
     condition = Condition.from_properties(with_prefix(properties, f"{prefix}."))
 
     if condition.predicate and condition.predicate not in predicates:
-        raise invalid(f"{prefix}.predicate", condition.predicate, "Add this name to the setting predicates")
+        raise invalid(f"{prefix}.predicate", condition.predicate, "Add this name to the predicates setting")
     if not condition.predicate and f"{prefix}.negate" in properties:
         raise ConfigException(
             f"Config '{prefix}.negate' was provided but there is no config '{prefix}.predicate' defining a "
@@ -324,4 +325,4 @@ def _not_headers(headers: object) -> ConnectError | None:
 
 
 def _not_bytes(result: object) -> ConnectError:
-    return ConnectError(f"It has returned a {type(result).__name__}. Return bytes, or None.")
+    return ConnectError(f"It returned a value of type {type(result).__name__}. Return bytes, or None.")

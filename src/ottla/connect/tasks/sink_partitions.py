@@ -242,6 +242,6 @@ def _check_stored_offsets(stored: object) -> dict[TopicPartition, StoredOffset]:
             if all(offset >= 0 for offset, _ in offsets.values()):
                 return offsets
     raise ConnectError(
-        "The sink's stored_offsets must map each TopicPartition to an offset from 0 on, or to (offset, "
+        "The sink's stored_offsets must map each TopicPartition to a non-negative offset, or to (offset, "
         "cluster id)."
     )

@@ -32,7 +32,7 @@ def read_typed(data: bytes) -> Any:
     try:
         return json.loads(data, object_hook=_untagged)
     except (ValueError, TypeError, ArithmeticError, RecursionError):
-        raise ValueError("The JSON is damaged.") from None
+        raise ValueError("The JSON is corrupt.") from None
 
 
 def _tagged(value: Any) -> object:

@@ -162,7 +162,7 @@ def _map_reader(schema: Schema, rules: Rules) -> Reader:
         if any(len(_expect(list, "an entry of a map", pair)) != 2 for pair in _expect(list, Type.MAP, node)):
             raise InvalidValue("Found invalid map entry, expected length 2")
         if node and keys.type in (Type.ARRAY, Type.MAP, Type.STRUCT):
-            raise InvalidValue(f"A key of a map can't be of type {keys.type} in Python.")
+            raise InvalidValue(f"A map key can't be of type {keys.type} in Python.")
         return typed_hash_map({read_key(key): read(child) for key, child in node}, keys)
 
     return read_pairs

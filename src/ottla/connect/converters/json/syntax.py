@@ -27,7 +27,7 @@ def write_json(tree: Any) -> bytes:
     try:
         data = _encode(tree)
     except UnicodeEncodeError:
-        raise DataError("A string is not valid Unicode: it has half of a surrogate pair.") from None
+        raise DataError("A string is not valid Unicode: it contains an unpaired surrogate.") from None
     if data.find(b"\\u00") < 0 and (data.isascii() or not _has_astral(data)):
         return data
     return _ESCAPE_OR_ASTRAL.sub(_escape, data)
@@ -78,9 +78,7 @@ def _read_leniently(data: bytes, fractions: Callable[[str], Any]) -> Any:
 
     advice = "Use StringConverter for plain text, and ByteArrayConverter for other formats."
     if data.startswith(b"\x00"):
-        advice = (
-            "It begins like the Avro or Protobuf of a schema registry, which needs a converter of its own."
-        )
+        advice = "It looks like Avro or Protobuf from a schema registry, which needs its own converter."
     raise DataError(
         f"Converting byte[] to Kafka Connect data failed due to serialization error: {reason}. {advice}"
     )

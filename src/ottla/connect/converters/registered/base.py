@@ -114,7 +114,7 @@ class RegisteredConverter(Converter):
         }
 
         if self.basic_auth_credentials_source == "USER_INFO" and self.basic_auth_user_info is None:
-            raise ConfigException("basic.auth.user.info is missing, which USER_INFO needs.")
+            raise ConfigException("basic.auth.user.info is missing, but USER_INFO requires it.")
         try:
             self._registry = SchemaRegistry.from_properties(texts)
             self._look_ups = SchemaRegistry.from_properties(texts | {"auto.register.schemas": "false"})
@@ -212,7 +212,7 @@ class RegisteredConverter(Converter):
     def _of_this_kind(self, registered: ResolvedSchema, error: type[ConnectError]) -> ResolvedSchema:
         if registered.kind != self.kind:
             raise error(
-                f"The schema is {registered.kind}, not {self.kind}. Use the converter of that format."
+                f"The schema is {registered.kind}, not {self.kind}. Use the converter for that format."
             )
         return registered
 

@@ -88,9 +88,7 @@ class ProtobufConverter(RegisteredConverter):
                     class_(**_arguments(value, class_.DESCRIPTOR)).SerializeToString(deterministic=True)
                 )
             except (TypeError, ValueError, EncodeError, json_format.Error):  # their messages quote the value
-                raise InvalidValue(
-                    f"A field does not have its type in {class_.DESCRIPTOR.full_name}."
-                ) from None
+                raise InvalidValue(f"A field has the wrong type for {class_.DESCRIPTOR.full_name}.") from None
 
         return encode
 

@@ -151,7 +151,7 @@ class ProtobufWriter:
     def _field(self, key: str, name: str, schema: Schema, *, number: int, previous: Any) -> Iterator[str]:
         item = schema.value_schema or schema
         if item.value_schema is not None:
-            raise DataError(f"Protobuf has no arrays or maps directly inside each other, as in {name}.")
+            raise DataError(f"Protobuf can't nest arrays or maps directly inside each other, as in {name}.")
 
         type_, file = next(
             (
