@@ -155,7 +155,10 @@ class SupervisedTask:
         _log.info("Starting task %s", self._id)
         changes = self._worker.changes
         stop = asyncio.Event()
-        self.progress, self.is_running, self._reported_ms, self._step_s = TaskProgress(), True, now_ms(), 0
+        self.progress = TaskProgress()
+        self.is_running = True
+        self._reported_ms = now_ms()
+        self._step_s = 0
 
         supervision = Supervision(self._offsets(spec), self._on_report, stop)
         started = spec._replace(follows_failure=self._has_failed)
@@ -188,7 +191,9 @@ class SupervisedTask:
     def _on_report(self, report: Report) -> None:
         self.traffic = report.traffic
         had_started = self.progress.is_started
-        self.progress, self._step_s, self._reported_ms = report.progress, report.step_s, now_ms()
+        self.progress = report.progress
+        self._step_s = report.step_s
+        self._reported_ms = now_ms()
 
         stored_topics = self._worker.statuses.topics.get(self._id.connector, set())
         if self._worker.config.topic_tracking_enable and not report.progress.topics <= stored_topics:

@@ -103,7 +103,9 @@ class ProcessHost:
 
         if message is not None and message[0] != "failure":
             return message
-        raise ConnectError(self._cause_of(await _exit_code(child.process)) if message is None else message[1])
+        if message is None:
+            raise ConnectError(self._cause_of(await _exit_code(child.process)))
+        raise ConnectError(message[1])
 
     def _cause_of(self, exit_code: int | None) -> str:
         if exit_code == TOO_MUCH_MEMORY:

@@ -60,8 +60,10 @@ class Context:
         return self._locks.setdefault(name, asyncio.Lock())
 
     def type_of(self, name: str) -> str:
-        found = self.state.connector_class(name)
-        return "unknown" if found is None else "source" if issubclass(found, Source) else "sink"
+        connector_class = self.state.connector_class(name)
+        if connector_class is None:
+            return "unknown"
+        return "source" if issubclass(connector_class, Source) else "sink"
 
     def secrets_of(self, name: str) -> Secrets:
         stored = self.state.configs.connectors.get(name)

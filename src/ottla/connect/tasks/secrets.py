@@ -109,14 +109,15 @@ class Secrets:
     def redact_task(self, task: Properties) -> dict[str, str]:
         """Hide the secrets in a task's properties, including secrets that the connector copied there."""
         redacted = self.redacted()
-        return {
-            self.shown_key(key): redacted[self.shown_key(key)]
-            if text == self._properties.get(key)
-            else HIDDEN
-            if self._declaration(key) and self.is_secret(key, text)
-            else self.scrub(text)
-            for key, text in task.items()
-        }
+
+        def redact(key: str, text: str) -> str:
+            if text == self._properties.get(key):
+                return redacted[self.shown_key(key)]
+            if self._declaration(key) and self.is_secret(key, text):
+                return HIDDEN
+            return self.scrub(text)
+
+        return {self.shown_key(key): redact(key, text) for key, text in task.items()}
 
     def scrub(self, text: str) -> str:
         """Return a message with any secrets masked."""

@@ -40,7 +40,9 @@ class SenderTopics:
         """Wait for a topic, or raise DataError if it stays missing. The producer reports other errors."""
         pauses: int | None = None
         while await self._is_missing(topic):
-            if not (pauses := self._pauses_for(topic) if pauses is None else pauses):
+            if pauses is None:
+                pauses = self._pauses_for(topic)
+            if not pauses:
                 if len(self._missing) >= _MISSING_MAX:
                     self._missing.pop()
                 self._missing.add(topic)

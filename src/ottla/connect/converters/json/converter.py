@@ -96,9 +96,8 @@ class JsonConverter(Converter):
         """Return the serialized envelope up to the payload, and a function that writes the payload."""
         if not self.schemas_enable:
             return b"", self._writers.of(schema)
-        return b'{"schema":%b,"payload":' % write_json(write_schema(schema, self._writers)), self._writers.of(
-            schema
-        )
+        head = b'{"schema":%b,"payload":' % write_json(write_schema(schema, self._writers))
+        return head, self._writers.of(schema)
 
     def _open(self, data: bytes) -> tuple[tuple[Schema | None, Reader], Any]:
         """Parse an envelope into its schema, the reader for that schema, and its payload."""

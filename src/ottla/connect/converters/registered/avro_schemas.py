@@ -130,9 +130,8 @@ class AvroWriter:
                 "precision": int(parameters.get(_PRECISION, 64)),
             }
 
-        logical = {DECIMAL_NAME: "decimal", **{logical.name: name for name, logical in _LOGICAL.items()}}.get(
-            schema.name
-        )
+        logical_types = {DECIMAL_NAME: "decimal", **{known.name: name for name, known in _LOGICAL.items()}}
+        logical = logical_types.get(schema.name)
         named = {_NAMED_PREFIX + name: name for name in _NAMED.get(json["type"], ())}
         logical = logical or named.get(schema.name or "")
         small = schema.type.lower() if schema.type in (Type.INT8, Type.INT16) else None
