@@ -17,7 +17,7 @@ Result = TypeVar("Result")
 class BlockingTask:
     """The synchronous version of `SourceTask`. Use it from any thread except the event loop's.
 
-    Its methods raise TaskStopped once the task starts shutting down.
+    Its methods raise TaskStopped when the task stops.
 
     Java: `SourceTaskContext`.
 

@@ -180,10 +180,10 @@ class SinkExtras(Connector):
 
     @property
     def accepts_replays(self) -> bool:
-        """Whether the sink can write replayed dead letters. True unless it overrides `stored_offsets`.
+        """Whether the sink can write replayed dead letters.
 
-        A sink that stores offsets must write a record with `is_replay` despite its old offset, and must not
-        store that offset.
+        By default it can, unless it overrides `stored_offsets`. A sink that stores offsets must write a
+        record with `is_replay` despite its old offset, and must not store that offset.
         """
         return getattr(type(self), "stored_offsets", None) is Sink.stored_offsets
 

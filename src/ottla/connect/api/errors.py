@@ -69,7 +69,7 @@ class RejectedByReceiver(DataError):
 
 
 class WriteRefused(ConnectError):
-    """The target denied a write, and either the settings or the record could be at fault (HTTP 403).
+    """The target denied a write because of either the settings or the record, as with HTTP 403.
 
     The record is never skipped automatically. It waits if there is a dead-letter topic; otherwise the task
     fails.

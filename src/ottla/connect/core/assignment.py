@@ -108,7 +108,7 @@ class Assignor:
 def _balance(lists: list[list[TaskId]], free: Iterable[TaskId], held: Counter[TaskId]) -> None:
     """Assign the free tasks to the least loaded workers, and balance the lists.
 
-    A task that has to move is only revoked in this round, and is reassigned in the next.
+    If a task has to move while a worker still holds it, it is revoked in this round and assigned in the next.
     """
     for task in free:
         min(lists, key=len).append(task)

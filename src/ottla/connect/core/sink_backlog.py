@@ -378,7 +378,7 @@ class SinkBacklog:
                 yield record
 
     def _retries(self) -> Iterator[tuple[float, RawRecord]]:
-        """Yield the next attempt time and record for each failure that isn't behind an earlier record."""
+        """Yield (next attempt time, record) for each failed record that no earlier record holds back."""
         for queue in filter(attrgetter("failures"), self._queues.values()):
             unseen = set(queue.failures)
             earlier_keys = set()

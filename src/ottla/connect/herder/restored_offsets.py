@@ -60,7 +60,7 @@ async def _partitions(cluster: Cluster, config: SinkConfig) -> list[TopicPartiti
 
 
 async def _restored_ends(cluster: Cluster, partition: TopicPartition) -> list[int]:
-    """Return the partition's end offset after each restore, or `[0]` if it was created since then."""
+    """Return the partition's end offset after each restore, or `[0]` if it is newer than all of them."""
     leader = cluster.view.leader(partition)
     current = cluster.view.leader_epoch(partition)
     if leader == NO_LEADER:

@@ -109,7 +109,7 @@ class DeadLetters:
     def of_too_large(
         self, partition: Position | None, offset: Position | None, error: StageError, start: bytes | None
     ) -> Encoded:
-        """Return a dead letter for an oversized record, with only its source offset and first bytes."""
+        """Return an oversized record's dead letter, with its source offset and at most its first bytes."""
         headers = self._headers(None, _location(partition, offset), error, obstacle=ReplayObstacle.NO_CONTENT)
         return self.topic, start or None, None, headers, None, None
 

@@ -115,7 +115,7 @@ class SinkFailures:
     def is_tolerated(self, record: RawRecord, error: StageError) -> bool:
         """Return whether the task continues after giving up on a record.
 
-        A failed replay is always tolerated, because its dead letter only replaces an earlier one.
+        An invalid replayed record is always tolerated, because its dead letter only replaces an earlier one.
         """
         is_failed_replay = record.is_replay and error.is_invalid_record
         is_skipped = isinstance(error.cause, SkippedByOperator)

@@ -359,7 +359,7 @@ class SourceWriter:
         await self._handle_refused()
 
     async def _recover(self, outgoing: Outgoing, record: SourceRecord, error: StageError) -> Encoded | None:
-        """Retry a record, falling back to its dead letter, or to None to drop it. Raises ConnectError."""
+        """Retry encoding. Return the record, its dead letter, or None to drop it. Raises ConnectError."""
         location = location_in_source(record.source_partition, record.source_offset)
         try:
             return await self._steps.retry_stage(error, location, partial(self._pipeline.encode, record))

@@ -53,6 +53,6 @@ def _scalar_text(schema: Schema | None, value: Any) -> str:
             return b64encode(value).decode()
         case date() | time():
             moment = timestamp_at(to_ms(value))
-            # Ctime's names are always in English.
+            # `ctime` always uses English names.
             return f"{moment.ctime()[:7]} {moment.day:02} {moment:%H:%M:%S} UTC {moment.year}"
     return _text(schema, simplified(value))
