@@ -1,1 +1,1 @@
-"""Arguments and properties of the clients: their checks, and their conversion to settings."""
+"""Validates client arguments and Kafka properties, and converts them to settings."""

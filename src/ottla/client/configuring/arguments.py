@@ -1,4 +1,4 @@
-"""Checks the arguments of the public API against its annotations, so that a mistake has a clear error."""
+"""Checks public API arguments against their annotations, so that mistakes raise clear errors."""
 
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -30,7 +30,7 @@ Other numbers are only passed on. The encoder checks that they fit, and the clus
 
 
 def checked(method: Method) -> Method:
-    """Decorate a method, so that the types and ranges of all its arguments are checked."""
+    """Decorate a method so that it checks the type and range of each argument."""
     public = cache(partial(signature, method))
 
     def check(*args: Any, **kwargs: Any) -> None:
@@ -57,14 +57,15 @@ def check_argument(name: str, value: object, annotation: Any) -> None:
     """
     if get_origin(annotation) is Literal:
         check_choice(name, value, get_args(annotation))
-    elif (found := _mismatch(value, annotation)) is not None:
+    elif (actual := _describe_mismatch(value, annotation)) is not None:
         expected = annotation.__name__ if isinstance(annotation, type) else repr(annotation)
-        expected = re.sub(r"\b(\w+\.)+|~", "", expected)  # without modules and the sign of type variables
-        raise TypeError(f"{name} must be {expected}, not {found}.")
+        # Strip module prefixes and the ~ that marks a type variable.
+        expected = re.sub(r"\b(\w+\.)+|~", "", expected)
+        raise TypeError(f"{name} must be {expected}, not {actual}.")
 
 
 def check_ranges(**arguments: float | Collection[int] | Mapping[Any, int] | None) -> None:
-    """Raise ValueError if a numeric argument is outside the range that `_RANGES` has for its name."""
+    """Raise ValueError if a numeric argument is outside the range that `_RANGES` lists for it."""
     for name, value in arguments.items():
         low, high = _RANGES[name]
         if isinstance(value, int | float):
@@ -80,39 +81,44 @@ def check_ranges(**arguments: float | Collection[int] | Mapping[Any, int] | None
 
 
 def check_offsets(offsets: Mapping[Any, int | CommittedOffset]) -> None:
-    """Raise ValueError unless a group can commit these offsets."""
+    """Raise ValueError if any of these offsets is out of range for a commit."""
     check_ranges(offset=[offset if isinstance(offset, int) else offset.offset for offset in offsets.values()])
 
 
-def _mismatch(value: object, annotation: Any) -> str | None:
-    """Describe the type of `value` if it differs from the annotation, as in "a list with int"."""
+def _describe_mismatch(value: object, annotation: Any) -> str | None:
+    """Describe the type of `value`, as in "a list with int", or return None if it matches."""
     if isinstance(annotation, TypeVar):
         annotation = annotation.__bound__ or Any
+
     class_ = get_origin(annotation) or annotation
-    parts = get_args(annotation)
-    found = "None" if value is None else type(value).__name__
+    type_arguments = get_args(annotation)
+    actual = "None" if value is None else type(value).__name__
+
     if class_ in (Union, UnionType):
-        mismatches = [_mismatch(value, part) for part in parts]
+        mismatches = [_describe_mismatch(value, part) for part in type_arguments]
         return None if None in mismatches else max(filter(None, mismatches), key=len)
     if class_ is Literal:
-        return None if isinstance(value, type(parts[0])) else found
+        return None if isinstance(value, type(type_arguments[0])) else actual
     if class_ is Any or not isinstance(class_, type):
         return None
     if class_ is float:
-        return None if isinstance(value, int | float) else found
-    if parts and issubclass(class_, Iterable) and not issubclass(class_, tuple):
-        return _mismatch_of_container(value, class_, parts, found)
-    return None if isinstance(value, class_) else found
+        return None if isinstance(value, int | float) else actual
+    if type_arguments and issubclass(class_, Iterable) and not issubclass(class_, tuple):
+        return _describe_container_mismatch(value, class_, type_arguments, actual)
+    return None if isinstance(value, class_) else actual
 
 
-def _mismatch_of_container(value: object, class_: type, parts: tuple[Any, ...], found: str) -> str | None:
+def _describe_container_mismatch(
+    value: object, class_: type, type_arguments: tuple[Any, ...], actual: str
+) -> str | None:
     if issubclass(class_, Mapping):
         if not isinstance(value, Mapping):
-            return found
-        items = [pair for item in value.items() for pair in zip(item, parts, strict=True)]
+            return actual
+        items = [pair for item in value.items() for pair in zip(item, type_arguments, strict=True)]
     elif isinstance(value, Collection) and not isinstance(value, str | bytes):  # "ab" is not ["a", "b"]
-        items = [(item, parts[0]) for item in value]
+        items = [(item, type_arguments[0]) for item in value]
     else:
-        return None if class_ is Iterable and hasattr(value, "__next__") else found
-    inner = next(filter(None, (_mismatch(*item) for item in items)), None)
-    return inner and f"{found} with {inner}"
+        return None if class_ is Iterable and hasattr(value, "__next__") else actual
+
+    inner = next(filter(None, (_describe_mismatch(*item) for item in items)), None)
+    return inner and f"{actual} with {inner}"

@@ -1,4 +1,4 @@
-"""Gives constructors the fields of a settings class as keyword arguments."""
+"""Lets a constructor accept the fields of a settings class as keyword arguments."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import MISSING, fields
@@ -13,16 +13,16 @@ First = TypeVar("First")
 Settings = TypeVar("Settings")
 P = ParamSpec("P")
 _EXAMPLE_ARGUMENTS = {"topics": '["orders"], group_id="laboratory"', "application_id": '"word-count"'}
-"""How the example call in an error message begins, by the name of the positional parameter."""
+"""The leading arguments of the example call in error messages, by positional parameter name."""
 
 
 def configured_by(
     settings_class: Callable[P, Settings],
 ) -> Callable[[Callable[[Self, Settings], None]], Callable[Concatenate[Self, P], None]]:
-    """Decorate `__init__(self, settings)`, so that it is called with the settings as keyword arguments.
+    """Decorate `__init__(self, settings)` so that callers pass the settings as keyword arguments.
 
-    Type checkers and `inspect` know all names and types. An unknown name raises TypeError and suggests the
-    right one.
+    Type checkers and `inspect` see the name and type of every setting. An unknown name raises a TypeError
+    that suggests the closest match.
     """
     return lambda initialize: _with_keywords(initialize, settings_class)
 
@@ -42,20 +42,22 @@ def _with_keywords(initialize: Callable[..., None], settings_class: Any) -> Call
     example = _example_call(initialize, positional[1:])
 
     @wraps(initialize)
-    def initialize_from_keywords(*args: Any, **given: Any) -> None:
+    def initialize_from_keywords(*args: Any, **keyword_arguments: Any) -> None:
         if len(args) < len(positional):
             raise TypeError(
                 f"Pass the {positional[-1].name} as the first positional argument. For example: {example}"
             )
-        # Other clients take their configuration as a mapping. Its keys must not become topic names.
+        # Other client libraries take their configuration as a mapping. Reject one here, so that its keys
+        # aren't mistaken for topic names.
         if len(args) > len(positional) or any(isinstance(value, Mapping) for value in args[1:]):
             raise TypeError(
                 "Pass settings as keyword arguments, or pass a dictionary of Kafka properties as "
                 f"`properties`. For example: {example}"
             )
+
         for parameter, value in zip(positional[1:], args[1:], strict=True):
             check_argument(parameter.name, value, parameter.annotation)
-        initialize(*args, _create(settings_class, given))
+        initialize(*args, _create(settings_class, keyword_arguments))
 
     keywords = [
         Parameter(
@@ -71,7 +73,10 @@ def _with_keywords(initialize: Callable[..., None], settings_class: Any) -> Call
 
 
 def _example_call(initialize: Callable[..., None], positional: list[Parameter]) -> str:
-    """Return a correct constructor call. It is fixed, because the real arguments may contain a password."""
+    """Return a valid constructor call to show in error messages.
+
+    The example is hard-coded, because the caller's real arguments may contain a password.
+    """
     class_name = initialize.__qualname__.removesuffix(".__init__")
     arguments = [_EXAMPLE_ARGUMENTS[parameter.name] for parameter in positional]
     arguments.append('bootstrap_servers="localhost:9092"')
@@ -85,15 +90,16 @@ def _create(settings_class: Any, given: dict[str, Any]) -> Any:
 
         check_argument("properties", properties, types["properties"])
         given = with_properties(given, properties, types)
+
     for name, value in given.items():
         if name not in types:
-            raise TypeError(_unknown(name, list(types)))
+            raise TypeError(_unknown_setting_message(name, list(types)))
         check_argument(name, value, types[name])
     return settings_class(**given)
 
 
-def _unknown(name: str, known: list[str]) -> str:
-    """Return the error message for an unknown setting, with the most similar known name."""
+def _unknown_setting_message(name: str, known: list[str]) -> str:
+    """Return the error message for an unknown setting, suggesting the closest known name."""
     from difflib import get_close_matches
 
     close = get_close_matches(name.replace(".", "_").replace("-", "_").lower(), known, 1)

@@ -28,10 +28,10 @@ _NAMES: Final = {
 }
 _NAMES_WITHOUT_FIELD: Final = (PROVIDERS, "sasl.jaas.config", "ssl.keystore.type", "ssl.truststore.type")
 _RENAMED: Final = {"errors.dead.letter.queue.topic.name": "dead_letter_topic"}
-"""The keys of Kafka whose settings have another name."""
+"""Kafka properties whose corresponding setting has a different name."""
 _PREFIXES: Final = (f"{PROVIDERS}.", "sasl.oauthbearer.")
 _OTHER_SERVICES: Final = ("schema.registry.", "basic.auth.", "bearer.auth.", "connect.url")
-"""The prefixes of the settings in a client file that are for the schema registry and Connect."""
+"""Prefixes of the schema registry and Connect settings that a client's properties file may also contain."""
 SECRET_NAMES: Final = frozenset(
     (
         *("sasl.jaas.config", "sasl.password", "sasl.oauth.token"),
@@ -41,7 +41,7 @@ SECRET_NAMES: Final = frozenset(
         *("ssl.truststore.password", "ssl.truststore.certificates"),
     )
 )
-"""The properties of Kafka's type PASSWORD, and Ottla's own credentials."""
+"""Properties that Kafka declares with the type PASSWORD, plus Ottla's own credentials."""
 CLIENT_RULES: Final = (
     applied([*sorted(_NAMES), *_NAMES_WITHOUT_FIELD, *(f"{prefix}*" for prefix in _PREFIXES)])
     | ignored(["sasl.mechanisms"])  # librdkafka's name, not a typo
@@ -56,12 +56,12 @@ def environment_properties(prefix: str = "KAFKA_") -> dict[str, str]:
         producer = Producer(properties=environment_properties())
         ```
     """
-    found = {
+    properties = {
         name.removeprefix(prefix).lower().replace("_", "."): value
         for name, value in os.environ.items()
         if name.startswith(prefix)
     }
-    return client_properties(found)
+    return client_properties(properties)
 
 
 def client_properties(properties: Mapping[str, str]) -> dict[str, str]:
@@ -70,7 +70,7 @@ def client_properties(properties: Mapping[str, str]) -> dict[str, str]:
 
 
 def without_other_services(properties: Mapping[str, str]) -> dict[str, str]:
-    """Remove the settings for the schema registry and Connect, which may share a file with a client's."""
+    """Remove the schema registry and Connect settings, which may share a file with client settings."""
     return {key: value for key, value in properties.items() if not key.startswith(_OTHER_SERVICES)}
 
 
@@ -81,15 +81,16 @@ def with_properties(
 
     Raises:
         OSError: The file can't be read.
-        ValueError: A property has an invalid value, or a misspelt key.
+        ValueError: A property has an invalid value or a misspelt key.
     """
     if isinstance(properties, Mapping):
-        texts = {key: _text(value) for key, value in properties.items() if value is not None}
+        texts = {key: _to_string(value) for key, value in properties.items() if value is not None}
         if callable(token := properties.get("sasl.oauth.token")):
             given = {"sasl_oauth_token": token} | given
     else:
         texts = parse_properties(Path(properties).read_bytes())
     texts = resolve_variables(texts)
+
     known = (
         _NAMES
         | {name.replace("_", ".") for name in types}
@@ -97,12 +98,14 @@ def with_properties(
     )
     others = {key: text for key, text in texts.items() if key.replace("_", ".") not in known}
     check_keys("The client", without_other_services(others), CLIENT_RULES)
+
     settings = dict[str, Any]()
     for key, text in texts.items():
         name = _RENAMED.get(key, key.replace(".", "_"))
         if name in types and name != "properties":
             settings[name] = _parse(key, text, types[name])
     settings |= given
+
     has_login = "sasl_username" in settings or "sasl_oauth_token" in settings
     if "SASL" in str(settings.get("security_protocol")) and not has_login:
         mechanism = {"sasl.mechanism": given["sasl_mechanism"]} if "sasl_mechanism" in given else {}
@@ -110,12 +113,12 @@ def with_properties(
     return settings
 
 
-def _text(value: object) -> str:
+def _to_string(value: object) -> str:
     return ",".join(map(str, value)) if isinstance(value, list | tuple) else str(value)
 
 
 def is_client_setting(key: str) -> bool:
-    """Return whether clients know a key by its whole name, not only by its prefix."""
+    """Return whether `key` exactly matches a client setting, as opposed to only a known prefix."""
     return key in _NAMES or key in _NAMES_WITHOUT_FIELD
 
 
@@ -124,17 +127,19 @@ def _is_known(key: str) -> bool:
 
 
 def _parse(key: str, text: str, annotation: Any) -> object:
-    """Parse the value of a property. An invalid choice stays a string, which the settings then refuse."""
+    """Parse a property value. An invalid choice stays a string, for the settings class to reject."""
     word = text.strip()
     kinds = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
     choices = [choice for kind in kinds if get_origin(kind) is Literal for choice in get_args(kind)]
     for choice in [*choices, *([True, False] if bool in kinds else [])]:
         if word.lower() == str(choice).lower():
             return choice
+
     if key == "partition.assignment.strategy":
         return [JAVA_NAMES.get(name.strip(), name.strip()) for name in word.split(",")]
     if Sequence[int] in kinds:
         return [parse_type(key, number, "LONG") for number in word.split(",")] if word else []
+
     try:
         if timedelta in kinds and word.startswith("by_duration:"):  # KIP-1106
             return timedelta(milliseconds=duration_ms(word.removeprefix("by_duration:")))

@@ -1,4 +1,4 @@
-"""Keeps track of a call with its retries, and describes a timeout like Kafka's clients."""
+"""Tracks the attempts of a call, and reports a timeout the way Kafka's clients do."""
 
 from ottla.protocol.errors import KafkaError
 
@@ -11,7 +11,7 @@ class CallTimedOut(KafkaError, TimeoutError):
 
 
 class Attempt:
-    """One call with its retries. Times are in seconds of the event loop's clock."""
+    """The retry state of one call. Times are in seconds on the event loop's clock."""
 
     def __init__(self, deadline_s: float) -> None:
         self.deadline_s = deadline_s

@@ -1,4 +1,4 @@
-"""A client's connections to one cluster, and calls with retries."""
+"""Manages a client's connections to one cluster, and makes calls with retries."""
 
 import asyncio
 import logging
@@ -42,14 +42,14 @@ from ottla.protocol.wire.messages.metadata_response import MetadataResponse
 Result = TypeVar("Result")
 Address = tuple[str, int]
 TRAFFIC = {kind: Traffic() for kind in ("producer", "consumer", "admin_client")}
-"""The totals of all clients in this process."""
+"""Traffic totals for all clients in this process, by kind of client."""
 _CLOSING_S = 5
 _HEAD_START_S = 1.0
 _log = logging.getLogger("ottla.client")
 
 
 class Cluster:
-    """Connects to the nodes of a cluster and calls them. Bootstrap nodes have the ids -1, -2 and so on."""
+    """Connects to a cluster's nodes and sends them requests. Bootstrap nodes have the ids -1, -2, etc."""
 
     def __init__(
         self,
@@ -64,19 +64,21 @@ class Cluster:
 
         The active controller then handles all calls.
 
-        If `notify` is given, lost connections are reported to it instead of being logged. `kind` is the key
-        of `TRAFFIC` under which the connections are counted.
+        If `notify` is given, lost connections are reported to it instead of being logged. `kind` selects the
+        `TRAFFIC` entry that the connections count towards.
         """
         self.settings = settings
         self._traffic = TRAFFIC[kind]
         self.view = ClusterView()
         self.metrics = Collector(current_ports().wall_s)
-        self.bootstrap = [NodeAddress(-1 - at, host, port) for at, (host, port) in enumerate(bootstrap)]
+        self.bootstrap = [NodeAddress(-1 - index, host, port) for index, (host, port) in enumerate(bootstrap)]
         self.notify = notify or self._log_notice
         self.on_refused_credentials: Callable[[AuthenticationFailed], None] | None = None
-        """If set, it is called when authentication fails, and the node is then treated as unreachable."""
+        """An optional callback for authentication failures. If it is set, the node is treated as
+        unreachable."""
         self.never_created: Container[str] = frozenset()
-        """Topics that a metadata request must not auto-create, because they need a special configuration."""
+        """Topics that a metadata request must not auto-create, because they need special configuration."""
+
         self._is_cut_off = False
         """Whether the loss of all connections has been logged."""
         self.uses_controllers = uses_controllers
@@ -87,11 +89,12 @@ class Cluster:
         self._opening: dict[tuple[str, int], asyncio.Lock] = {}
         self._failures: dict[int, int] = {}
         self._reconnect_at_s: dict[int, float] = {}
-        """By node, the time of the event loop at which the back-off after its last failure ends."""
+        """The event loop time at which each node's reconnect back-off expires."""
+
         self.is_closed = False
         self._responsiveness = Responsiveness(lambda: self.request(AnyNode(), metadata_request([])))
         self._coordinators: dict[Coordinator, NodeAddress] = {}
-        self._failure_detector = FailureDetector(self.view, self._new_channel, self._leave_unlisted)
+        self._failure_detector = FailureDetector(self.view, self._new_channel, self._disconnect_unlisted)
 
     @property
     def address(self) -> str:
@@ -100,11 +103,11 @@ class Cluster:
 
     @property
     def is_connected(self) -> bool:
-        """Whether there is an open connection to a node."""
+        """Whether at least one connection to a node is open."""
         return any(not channel.closed for channel in list(self._channels.values()))
 
     def health(self, *, is_started: bool) -> Health:
-        """Return the health of a client, as far as it depends on the connections."""
+        """Return the client's health, judging only by the state of its connections."""
         if self.is_closed:
             return Health("stopped")
         if not is_started:
@@ -131,18 +134,20 @@ class Cluster:
     async def call_all(self, calls: Iterable[Call[Result]], timeout_ms: int | None = None) -> list[Result]:
         """Make all calls in parallel and return their results in order.
 
-        If calls fail, the first error is raised after all calls have ended.
+        If any call fails, the first error is raised once all the calls have finished.
         """
-        ended = await asyncio.gather(*(self.call(call, timeout_ms) for call in calls), return_exceptions=True)
+        outcomes = await asyncio.gather(
+            *(self.call(call, timeout_ms) for call in calls), return_exceptions=True
+        )
         results = []
-        for outcome in ended:
+        for outcome in outcomes:
             if isinstance(outcome, BaseException):
                 raise outcome
             results.append(outcome)
         return results
 
     async def back_off(self, failures: int) -> None:
-        """Sleep for the retry back-off after this number of consecutive failures."""
+        """Sleep for the retry back-off that follows `failures` consecutive failures."""
         backoff = Backoff(self.settings.retry_backoff_ms, self.settings.retry_backoff_max_ms)
         await asyncio.sleep(backoff.delay_s(failures, current_ports().entropy))
 
@@ -157,8 +162,9 @@ class Cluster:
         names = None if topics is None else list(topics)
         create = create and not any(topic in self.never_created for topic in names or ())
         request = metadata_request(names, create=create)
-        response = await self.call(Call(name, AnyNode(), request, self._checked))
+        response = await self.call(Call(name, AnyNode(), request, self._check_same_cluster))
         self.view.update(response, everything=everything)
+
         errors = {
             topic.name: error_code(topic.error_code).name
             for topic in response.topics
@@ -182,7 +188,7 @@ class Cluster:
         )
 
     async def send(self, channel: Channel, request: Message, version: int | None, timeout_s: float) -> Any:
-        """Make one attempt of a call on `channel`. A subclass can intercept it. Raises Disconnected."""
+        """Send one attempt of a call on `channel`. Subclasses may override this. Raises Disconnected."""
         return await channel.request(request, version=version, timeout_s=timeout_s)
 
     async def channel(self, to: CallTarget, connection_name: str = "") -> Channel:
@@ -191,9 +197,12 @@ class Cluster:
         self._responsiveness.loop = asyncio.get_running_loop()
         if isinstance(to, AnyNode) and not self.uses_controllers:
             return await self._any_channel(connection_name)
-        # A client that only calls a coordinator needs the metadata too, to fail over and to notice a restore.
+
+        # Even a client that only talks to a coordinator needs metadata, to fail over and to detect a restore
+        # from backup.
         if not self.view.nodes:
             await self._refresh_nodes()
+
         match to:
             case Controller() | AnyNode():
                 return await self._open(self._node(self.view.controller_id), connection_name)
@@ -203,42 +212,43 @@ class Cluster:
                 return await self._open(await self._coordinator(to), connection_name or "coordinator")
 
     async def open_first(self, nodes: Iterable[NodeAddress], connection_name: str = "") -> Channel:
-        """Return a channel to the first of `nodes` that accepts. Raises Disconnected."""
+        """Return a channel to the first of `nodes` that accepts a connection. Raises Disconnected."""
         head_start_s = min(_HEAD_START_S, self.settings.socket_connection_setup_timeout_ms / 4000)
         return await first_to_open(
             (partial(self._open, node, connection_name) for node in nodes), head_start_s
         )
 
     def forget_coordinator(self, coordinator: Coordinator) -> None:
-        """Called when the coordinator has moved or is unreachable. The next call finds it again."""
+        """Forget a coordinator that has moved or is unreachable, so that the next call looks it up."""
         self._coordinators.pop(coordinator, None)
 
     def disconnect_from(self, node: NodeAddress) -> None:
         """Close all connections to an unresponsive node.
 
-        Calls that can use any node then prefer another node.
+        Calls that can go to any node will then prefer a different one.
         """
         for channel in self._channels.values():
             if (channel.host, channel.port) == (node.host, node.port):
                 channel.abort()
 
     def check_open(self) -> None:
-        """Raise RuntimeError after `close`."""
+        """Raise RuntimeError if the client has been closed."""
         if self.is_closed:
             raise RuntimeError("The client is closed. Create another one.")
 
     async def close(self) -> None:
-        """Disconnect permanently. Running and later calls raise RuntimeError."""
+        """Disconnect permanently. Calls in progress and any later calls raise RuntimeError."""
         self.is_closed = True
         self._responsiveness.close()
         await self.disconnect()
 
     async def disconnect(self) -> None:
-        """Send all pending data, and close the connections. The next call connects again."""
+        """Flush pending data and close the connections. The next call reconnects."""
         channels = list(self._channels.values())
         self._failure_detector.close()
         for channel in channels:
             channel.close()
+
         try:
             with suppress(TimeoutError):
                 async with asyncio.timeout(_CLOSING_S):
@@ -260,11 +270,12 @@ class Cluster:
             except (Disconnected, RetriableError) as error:
                 if isinstance(error, Disconnected) or error.code in MOVED:
                     with suppress(Disconnected, RetriableError):
-                        await self._find_again(call.to)  # the node may have another address now
+                        await self._rediscover(call.to)  # the node's address may have changed
+
             attempt.failed += 1
             await self.back_off(attempt.failed)
 
-    async def _find_again(self, to: CallTarget) -> None:
+    async def _rediscover(self, to: CallTarget) -> None:
         if isinstance(to, Coordinator):
             self.forget_coordinator(to)
         else:
@@ -273,20 +284,20 @@ class Cluster:
     async def _refresh_nodes(self) -> None:
         channel = await self._any_channel("")
         if self.uses_controllers:
-            described = describe_cluster(CONTROLLERS)
-            found = described.read(await channel.request(described.request))
-            self.view.controller_id = found.controller_id
-            self.view.nodes = {node.id: node for node in found.nodes}
+            call = describe_cluster(CONTROLLERS)
+            description = call.read(await channel.request(call.request))
+            self.view.controller_id = description.controller_id
+            self.view.nodes = {node.id: node for node in description.nodes}
         else:
-            self.view.update(self._checked(await channel.request(metadata_request([]))))
+            self.view.update(self._check_same_cluster(await channel.request(metadata_request([]))))
 
-    def _checked(self, response: MetadataResponse) -> MetadataResponse:
-        """Return the response if it is from the same cluster as before.
+    def _check_same_cluster(self, response: MetadataResponse) -> MetadataResponse:
+        """Return the response, after checking that it comes from the same cluster as before.
 
-        Otherwise, or if the node requires it, disconnect and raise RetriableError. The next attempt then uses
-        the bootstrap servers (KIP-899, KIP-1102). Raises ClusterRestored.
+        If it doesn't, or if the node asks the client to rebootstrap, disconnect and raise RetriableError. The
+        next attempt then uses the bootstrap servers (KIP-899, KIP-1102). Raises ClusterRestored.
         """
-        self._refuse_restored(response)
+        self._reject_restored(response)
         is_other = self.view.cluster_id not in (None, response.cluster_id)
         if is_other or response.error_code == ErrorCode.REBOOTSTRAP_REQUIRED:
             self.view.cluster_id = None
@@ -296,8 +307,8 @@ class Cluster:
             raise RetriableError(ErrorCode.REBOOTSTRAP_REQUIRED)
         return response
 
-    def _refuse_restored(self, response: MetadataResponse) -> None:
-        """Disconnect and raise ClusterRestored if a restored cluster has replaced the known one."""
+    def _reject_restored(self, response: MetadataResponse) -> None:
+        """Disconnect and raise ClusterRestored if the cluster has been replaced by a restored copy."""
         if self.view.cluster_id not in (None, response.cluster_id) and is_restored(response.cluster_id):
             for channel in self._channels.values():
                 channel.abort()
@@ -312,7 +323,7 @@ class Cluster:
         if self.view.cluster_id is not None and any(known.closed for known in self._channels.values()):
             timeout_s = self.settings.socket_connection_setup_timeout_ms / 1000
             try:
-                self._refuse_restored(await channel.request(metadata_request([]), timeout_s=timeout_s))
+                self._reject_restored(await channel.request(metadata_request([]), timeout_s=timeout_s))
             except BaseException:
                 channel.abort()
                 raise
@@ -323,16 +334,16 @@ class Cluster:
             raise Disconnected(f"Node {id_} is not known")
         return node
 
-    async def _coordinator(self, wanted: Coordinator) -> NodeAddress:
-        known = self._coordinators.get(wanted)
-        if known is None:
-            call = find_coordinator(wanted)
+    async def _coordinator(self, coordinator: Coordinator) -> NodeAddress:
+        node = self._coordinators.get(coordinator)
+        if node is None:
+            call = find_coordinator(coordinator)
             channel = await self._any_channel("")
-            known = self._coordinators[wanted] = _read(call, await channel.request(call.request))
-        return known
+            node = self._coordinators[coordinator] = _read(call, await channel.request(call.request))
+        return node
 
     async def _any_channel(self, connection_name: str) -> Channel:
-        """Return an open channel, or connect to the first node that accepts."""
+        """Return any open channel, or connect to the first node that accepts a connection."""
         for (name, _), channel in self._channels.items():
             if connection_name in ("", name) and not (channel.closed or channel.needs_reauthentication):
                 return channel
@@ -342,27 +353,30 @@ class Cluster:
         key = (connection_name, node.id)
         was_listed = node.id in self.view.nodes
         async with self._opening.setdefault(key, asyncio.Lock()):
-            known = self._channels.get(key)
-            if known is not None and (known.host, known.port) == (node.host, node.port):
-                if known.needs_reauthentication:  # a share consumer would lose its records by reconnecting
-                    await known.reauthenticate(self.settings.socket_connection_setup_timeout_ms / 1000)
-                if not known.closed:
-                    return known
-            if was_listed:  # if it has left meanwhile, each waiting call would wait for its own timeout
+            existing = self._channels.get(key)
+            if existing is not None and (existing.host, existing.port) == (node.host, node.port):
+                if existing.needs_reauthentication:  # reconnecting would cost a share consumer its records
+                    await existing.reauthenticate(self.settings.socket_connection_setup_timeout_ms / 1000)
+                if not existing.closed:
+                    return existing
+
+            if was_listed:  # fail fast if it has left, or each waiting call would time out in turn
                 self._node(node.id)
             channel = self._new_channel(node)
             if not self.uses_controllers:
                 channel.on_overdue = partial(self._failure_detector.add, node)
             channel.on_response = partial(self._on_response, node.id)
+
             self.check_open()
             await self._connect(channel, node)
-            if self.is_closed:  # while it was connecting
+            if self.is_closed:  # the client was closed while connecting
                 channel.abort()
             self.check_open()
+
             self.metrics.count("connection.creation")
-            if known is not None:
-                known.retire()
-                self._replaced = [channel for channel in (*self._replaced, known) if not channel.has_ended]
+            if existing is not None:
+                existing.retire()
+                self._replaced = [channel for channel in (*self._replaced, existing) if not channel.has_ended]
             self._channels[key] = channel
             return channel
 
@@ -371,8 +385,8 @@ class Cluster:
         channel.traffic = self._traffic
         return channel
 
-    def _leave_unlisted(self, gone: Container[int]) -> None:
-        """Abort the connections to these brokers, and to bootstrap addresses that may lead to them."""
+    def _disconnect_unlisted(self, gone: Container[int]) -> None:
+        """Abort the connections to removed brokers, and to bootstrap addresses that may lead to them."""
         self._coordinators = {key: node for key, node in self._coordinators.items() if node.id not in gone}
         listed = {(node.host, node.port) for node in self.view.nodes.values()}
         for (_, node_id), channel in self._channels.items():
@@ -388,6 +402,7 @@ class Cluster:
         failures = self._failures.get(node.id, 0)
         if failures:
             await asyncio.sleep(self._reconnect_at_s[node.id] - asyncio.get_running_loop().time())
+
         try:
             await channel.open(settings.socket_connection_setup_timeout_ms / 1000)
             await self._check_after_outage(channel)
@@ -398,11 +413,12 @@ class Cluster:
             self.notify(Unreachable(node))
             raise
         except AuthenticationFailed as error:
-            if self.on_refused_credentials is None or not self._channels:  # or it never authenticated
+            if self.on_refused_credentials is None or not self._channels:  # or if it has never authenticated
                 raise
             self._note_failure(node, failures + 1)
             self.on_refused_credentials(error)
             raise Disconnected(str(error)) from error
+
         if self._failures.pop(node.id, None):
             _log.info("Connected to node %d at %s:%d.", node.id, node.host, node.port)
         if self._is_cut_off:
@@ -416,14 +432,16 @@ class Cluster:
         self._reconnect_at_s[node.id] = asyncio.get_running_loop().time() + delay_s
 
     def _log_notice(self, notice: Notice) -> None:
-        """Log extra warnings, the first failure of a node, and the loss of the last connection."""
+        """Log extra warnings, each node's first failure, and the loss of the last connection."""
         if isinstance(notice, ExtraWarning):
             _log.warning("%s", notice.text)
         if not isinstance(notice, Unreachable):
             return
+
         node = notice.node
         if self._failures[node.id] == 1:
             _log.info("Node %d at %s:%d can't be reached.", node.id, node.host, node.port)
+
         has_tried_all = self._failures.keys() >= self.view.nodes.keys()
         if self._channels and has_tried_all and not self.is_connected and not self._is_cut_off:
             self._is_cut_off = True
@@ -431,7 +449,7 @@ class Cluster:
 
 
 def _read(call: Call[Result], response: Any) -> Result:
-    """Return the result of a call. Raises ApiError if the response does not contain it."""
+    """Extract a call's result from the response. Raises ApiError if the response is invalid."""
     try:
         return call.read(response)
     except (LookupError, ValueError) as error:
@@ -452,5 +470,5 @@ class HasCluster(Protocol):
 
 
 def cluster_of(client: HasCluster) -> Cluster:
-    """Return the connections and the metadata of a client, for Ottla's own services and tools."""
-    return client._cluster  # noqa: SLF001  # a property would be public
+    """Return a client's connections and metadata, for use by Ottla's own services and tools."""
+    return client._cluster  # noqa: SLF001  # a property would become public API

@@ -1,4 +1,4 @@
-"""Makes one call to every broker, such as ListGroups."""
+"""Sends the same call, such as ListGroups, to every broker."""
 
 import asyncio
 from collections.abc import Callable
@@ -14,9 +14,10 @@ _CHECK_INTERVAL_S: Final = 1.0
 async def call_every_node(
     cluster: Cluster, create_call: Callable[[int], Call[Result]], timeout_ms: int | None = None
 ) -> list[Result]:
-    """Return the result of each node in the cluster's view. Raises ApiError, CallTimedOut.
+    """Call every known node, and return their results. Raises ApiError, CallTimedOut.
 
-    If a node leaves the cluster meanwhile, all calls start again, because the other nodes take over its work.
+    If a node leaves the cluster in the meantime, all calls are restarted, because the remaining nodes take
+    over its work.
     """
     while True:
         nodes = set(cluster.view.nodes)

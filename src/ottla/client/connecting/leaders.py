@@ -16,11 +16,11 @@ _FINAL: Final = {
     ErrorCode.INVALID_TOPIC_EXCEPTION: "invalid topic `{}`",
     ErrorCode.TOPIC_AUTHORIZATION_FAILED: "topic authorization failure",
 }
-"""Errors that are not retried, with the messages of Kafka's admin client (`PartitionLeaderStrategy`)."""
+"""Non-retriable errors, with the messages that Kafka's admin client uses (`PartitionLeaderStrategy`)."""
 
 
 class PartitionResponse(Protocol):
-    """The response of a leader about one partition."""
+    """A leader's response for one partition."""
 
     @property
     def error(self) -> ErrorCode: ...
@@ -29,7 +29,7 @@ class PartitionResponse(Protocol):
 Wanted = TypeVar("Wanted")
 Found = TypeVar("Found", bound=PartitionResponse)
 CallFactory = Callable[[int, Mapping[TopicPartition, Wanted]], Call[dict[TopicPartition, Found]]]
-"""Returns the call to a leader, from its node id and its partitions."""
+"""Builds the call for a leader, given its node id and the partitions that it leads."""
 
 
 class PartitionResults(NamedTuple, Generic[Found]):
@@ -39,7 +39,7 @@ class PartitionResults(NamedTuple, Generic[Found]):
     errors: dict[TopicPartition, Exception]
 
     def complete(self) -> dict[TopicPartition, Found]:
-        """Return the results of all partitions, or raise the first error in `errors` or inside a result."""
+        """Return the results for all partitions, or raise the first error in `errors` or in a result."""
         for reason in self.errors.values():
             raise reason
         for result in self.results.values():
@@ -54,7 +54,7 @@ async def call_leaders(
     name: str,
     within_ms: int,
 ) -> PartitionResults[Found]:
-    """Call all leaders in parallel, with retries. The message of a timeout contains `name`."""
+    """Call all leaders in parallel, with retries. `name` identifies the call in timeout messages."""
     outcome: PartitionResults[Found] = PartitionResults({}, {})
     attempt = Attempt(asyncio.get_running_loop().time() + within_ms / 1000)
     pending = dict(wanted)
@@ -73,14 +73,14 @@ async def _call_with_retries(
     outcome: PartitionResults[Found],
     attempt: Attempt,
 ) -> None:
-    """Move partitions from `pending` to `outcome` until none is left."""
+    """Call the leaders until every partition has moved from `pending` to `outcome`."""
 
     async def call_leader(call: Call[dict[TopicPartition, Found]]) -> None:
         try:
-            found = call.read(await cluster.request(call.to, call.request))
+            results = call.read(await cluster.request(call.to, call.request))
         except Disconnected:
             return  # retried after the next metadata request
-        for partition, result in found.items():
+        for partition, result in results.items():
             if result.error is ErrorCode.NONE or not result.error.retriable:
                 outcome.results[partition] = result
                 del pending[partition]
@@ -88,6 +88,7 @@ async def _call_with_retries(
     while pending:
         view = await cluster.refresh({partition.topic for partition in pending})
         attempt.tries += 1
+
         by_leader: dict[int, dict[TopicPartition, Wanted]] = {}
         for partition, asked in list(pending.items()):
             error = _final_error(partition, view)
@@ -96,13 +97,14 @@ async def _call_with_retries(
                 del pending[partition]
             elif view.leader(partition) != NO_LEADER:
                 by_leader.setdefault(view.leader(partition), {})[partition] = asked
+
         await asyncio.gather(*(call_leader(create_call(leader, led)) for leader, led in by_leader.items()))
         if pending:
             await cluster.back_off(attempt.tries)
 
 
 def _final_error(partition: TopicPartition, view: ClusterView) -> ApiError | None:
-    """Return the error that the metadata has for the topic, or None if there is none or it is retriable."""
+    """Return the topic's metadata error, or None if there is no error or it is retriable."""
     topic = view.topics.get(partition.topic)
     if topic is None or not topic.error or (code := error_code(topic.error)).retriable:
         return None

@@ -6,19 +6,19 @@ from ottla.client.core.cluster_view import NodeAddress
 
 
 class Unreachable(NamedTuple):
-    """A node does not accept connections."""
+    """A node isn't accepting connections."""
 
     node: NodeAddress
 
 
 class TopicErrors(NamedTuple):
-    """The metadata of these topics has errors, which may be temporary."""
+    """The metadata response reported errors for these topics. The errors may be transient."""
 
     errors: dict[str, str]
 
 
 class ExtraWarning(NamedTuple):
-    """A warning that Java's client does not give. So Kafka's tools leave it out."""
+    """A warning that the Java client doesn't emit, and that the Kafka-compatible tools therefore omit."""
 
     text: str
 

@@ -1,4 +1,4 @@
-"""Notices that brokers do not respond although their connections seem open, for the health of a client."""
+"""Detects brokers that have stopped responding on open connections, for client health checks."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -10,13 +10,13 @@ _SILENCE_S: Final = 15
 
 
 class Responsiveness:
-    """Tracks for how long the requests of a client have had no response from any broker."""
+    """Tracks how long a client has been waiting without a response from any broker."""
 
     def __init__(self, ping: Callable[[], Coroutine[Any, Any, object]]) -> None:
         """`ping` sends one cheap request."""
         self._ping = ping
         self.loop: asyncio.AbstractEventLoop | None = None
-        """The event loop of the client, from its first connection attempt until `close`."""
+        """The client's event loop, set from the first connection attempt until `close`."""
         self._pinging: asyncio.Task[object] | None = None
         self._unanswered_since_s: float | None = None
 
@@ -28,9 +28,9 @@ class Responsiveness:
         self._unanswered_since_s = None
 
     def check(self) -> bool:
-        """Return whether brokers respond. Any thread may call this.
+        """Return whether the brokers are responding. Safe to call from any thread.
 
-        It also starts a ping, without which an idle client would notice neither an outage nor its end.
+        This also starts a ping, because an idle client would otherwise never notice an outage or a recovery.
         """
         loop = self.loop
         since_s = self._unanswered_since_s

@@ -1,4 +1,4 @@
-"""Builds the `Security` of a client, which is its TLS context and SASL mechanism, from its settings."""
+"""Builds a client's `Security` (its TLS context and SASL mechanism) from its settings."""
 
 import ssl
 from collections.abc import Callable
@@ -16,16 +16,17 @@ if TYPE_CHECKING:
 
 
 class NoToken(OSError):
-    """The function for access tokens has failed. As after any failed connection, the client tries again."""
+    """The access token callback failed. The client retries, as it does after any failed connection."""
 
 
 def security_of(settings: ClientSettings, entropy: Entropy) -> Security:
-    """Return the encryption and authentication for a client's settings. Raises ValueError."""
+    """Build the TLS and SASL configuration from a client's settings. Raises ValueError."""
     tls = None
     if settings.security_protocol.endswith("SSL"):
-        tls = _tls(settings)
+        tls = _tls_context_factory(settings)
     if not settings.security_protocol.startswith("SASL"):
         return Security(tls)
+
     name = settings.sasl_mechanism or ""
     token = settings.sasl_oauth_token
     username = settings.sasl_username or ""
@@ -34,8 +35,8 @@ def security_of(settings: ClientSettings, entropy: Entropy) -> Security:
     def mechanism(host: str) -> SaslClient:
         if name == "GSSAPI":
             return _gssapi_client(settings, host)
-        found = password_sasl_client(name, username, password, entropy, settings.sasl_tokenauth)
-        return found or OauthBearer(_new_token(token) if callable(token) else token or "")
+        password_client = password_sasl_client(name, username, password, entropy, settings.sasl_tokenauth)
+        return password_client or OauthBearer(_new_token(token) if callable(token) else token or "")
 
     return Security(tls, mechanism)
 
@@ -43,7 +44,7 @@ def security_of(settings: ClientSettings, entropy: Entropy) -> Security:
 def _new_token(source: Callable[[], str]) -> str:
     try:
         return source()
-    except Exception as error:  # each library for HTTP or a cloud has its own errors
+    except Exception as error:  # every HTTP or cloud library raises its own exception types
         raise NoToken(f"sasl_oauth_token raised {type(error).__name__}: {error}") from error
 
 
@@ -57,11 +58,12 @@ def _gssapi_client(settings: ClientSettings, host: str) -> SaslClient:
 
 
 def user_of(settings: ClientSettings) -> str | None:
-    """Return the user name that brokers see. None for anonymous clients and delegation tokens."""
+    """Return the user name that brokers see, or None for anonymous clients and delegation tokens."""
     if settings.security_protocol.startswith("SASL"):
         return None if settings.sasl_tokenauth else settings.sasl_username
     if settings.security_protocol == "PLAINTEXT":
         return None
+
     from ottla.net.tls.identity import identity_of
     from ottla.net.tls.stores import read_key_pair
 
@@ -69,12 +71,12 @@ def user_of(settings: ClientSettings) -> str | None:
     return None if key_pair is None else identity_of(key_pair).subject
 
 
-def _tls(settings: ClientSettings) -> Callable[[], ssl.SSLContext]:
+def _tls_context_factory(settings: ClientSettings) -> Callable[[], ssl.SSLContext]:
     from ottla.net.tls.contexts import client_context
     from ottla.net.tls.current_context import CurrentContext
 
-    given = tls_settings_of(settings)
-    return CurrentContext(client_context, lambda: given)
+    tls_settings = tls_settings_of(settings)
+    return CurrentContext(client_context, lambda: tls_settings)
 
 
 def tls_settings_of(settings: ClientSettings) -> "TlsSettings":

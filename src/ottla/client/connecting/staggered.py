@@ -1,4 +1,4 @@
-"""Tries several nodes, so that one that never responds delays the others only briefly (as in RFC 8305)."""
+"""Staggers connection attempts, so that an unresponsive node delays the others only briefly (RFC 8305)."""
 
 import asyncio
 from collections import deque
@@ -14,17 +14,19 @@ Opener = Callable[[], Coroutine[Any, Any, Channel]]
 async def first_to_open(openers: Iterable[Opener], head_start_s: float) -> Channel:
     """Return the first channel that opens, and cancel the other attempts.
 
-    The next attempt starts when one has failed, or after `head_start_s`. Raises the last Disconnected if all
-    fail, and any other error at once.
+    The next attempt starts as soon as one fails, or after `head_start_s`. If all attempts fail, the last
+    Disconnected is raised. Any other error is raised immediately.
     """
     failure = Disconnected("No node could be reached")
     untried = deque(openers)
     running: list[asyncio.Task[Channel]] = []
+
     try:
         while untried or running:
             if untried:
                 running.append(asyncio.create_task(untried.popleft()()))
                 running[-1].add_done_callback(ignore_outcome)
+
             await asyncio.wait(running, timeout=head_start_s, return_when=asyncio.FIRST_COMPLETED)
             for attempt in [attempt for attempt in running if attempt.done()]:
                 running.remove(attempt)

@@ -15,7 +15,7 @@ from ottla.protocol.ids import TopicPartition
 
 
 class AssignedPartitions:
-    """The partitions of a consumer, with their positions. The base class of `Consumer`."""
+    """The base class of `Consumer`, which manages the assigned partitions and their positions."""
 
     _cluster: Cluster
     _settings: ConsumerSettings
@@ -38,7 +38,7 @@ class AssignedPartitions:
         Java: `KafkaConsumer.assign`.
 
         Raises:
-            ValueError: The consumer subscribes to topics.
+            ValueError: The consumer is subscribed to topics.
 
         Example:
             ```python
@@ -50,6 +50,7 @@ class AssignedPartitions:
             raise ValueError(
                 "This consumer subscribes to topics, so its partitions are assigned automatically."
             )
+
         wanted = set(partitions)
         self._fetch_sender.remove(set(self._fetcher.partitions) - wanted)
         self._fetch_sender.add_at_committed(wanted - set(self._fetcher.partitions))
@@ -116,12 +117,12 @@ class AssignedPartitions:
 
         Java: `KafkaConsumer.position`.
         """
-        known = self._stream.queue.returned().get(partition)
-        return self._fetcher.next_offset(partition) if known is None else known.offset
+        returned = self._stream.queue.returned().get(partition)
+        return self._fetcher.next_offset(partition) if returned is None else returned.offset
 
     @checked
     def pause(self, partitions: Iterable[TopicPartition]) -> None:
-        """Stop returning records from these partitions until `resume`. They remain assigned.
+        """Stop returning records from these partitions until you call `resume`. They stay assigned.
 
         Java: `KafkaConsumer.pause`.
 
@@ -197,34 +198,36 @@ class AssignedPartitions:
             ApiError: A broker rejected the request.
             CallTimedOut: A leader did not respond within `default_api_timeout_ms`.
         """
-        found = await self._find_offsets(timestamps_ms)
-        return {partition: None if offset < 0 else offset for partition, offset in found.items()}
+        offsets = await self._find_offsets(timestamps_ms)
+        return {partition: None if offset < 0 else offset for partition, offset in offsets.items()}
 
     async def _find_offsets(self, timestamps_ms: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
-        found = await find_offsets(self._cluster, timestamps_ms, read_committed=self._settings.read_committed)
-        return {partition: result.offset for partition, result in found.complete().items()}
+        outcome = await find_offsets(
+            self._cluster, timestamps_ms, read_committed=self._settings.read_committed
+        )
+        return {partition: result.offset for partition, result in outcome.complete().items()}
 
 
 def report_progress(consumer: AssignedPartitions) -> None:
-    """Restart the timer of `max_poll_interval_ms` without a poll, and let rebalance listeners run.
+    """Restart the `max_poll_interval_ms` timer without polling, and let rebalance listeners run.
 
-    This marks the last polled records as handled, and an automatic commit would include them. So use it only
-    for consumers without `enable_auto_commit`.
+    This marks the last polled records as handled, so an automatic commit would include them. Use it only for
+    consumers with `enable_auto_commit` turned off.
     """
-    consumer._stream.release()  # noqa: SLF001  # a method would be public
+    consumer._stream.release()  # noqa: SLF001  # a method would become public API
 
 
 def positions_of(consumer: AssignedPartitions) -> dict[TopicPartition, int]:
-    """Return the `position` of all partitions that have had a seek or a fetch."""
-    returned = consumer._stream.queue.returned()  # noqa: SLF001  # a method would be public
+    """Return the `position` of every partition that has been fetched from or moved by a seek."""
+    returned = consumer._stream.queue.returned()  # noqa: SLF001  # a method would become public API
     return {partition: position.offset for partition, position in returned.items()}
 
 
 def seek_in_topic(
     consumer: AssignedPartitions, partition: TopicPartition, offset: int, topic_id: bytes
 ) -> None:
-    """Seek to an offset of the topic with this id. The offset does not apply if the topic was recreated."""
+    """Seek to an offset in the topic with this id. The offset is ignored if the topic was recreated."""
     if cluster_of(consumer).view.topic_id(partition.topic) != topic_id:
-        cluster_of(consumer).view.topics.pop(partition.topic, None)  # the cached id may be the older one
+        cluster_of(consumer).view.topics.pop(partition.topic, None)  # the cached id may be stale
     consumer.seek(partition, offset)
-    consumer._fetcher.bind_to_topic(partition, topic_id)  # noqa: SLF001  # a method would be public
+    consumer._fetcher.bind_to_topic(partition, topic_id)  # noqa: SLF001  # a method would become public API

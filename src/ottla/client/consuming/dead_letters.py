@@ -20,50 +20,53 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.records import Header
 
 _PRODUCER_SETTINGS: dict[str, Any] = {"max_request_size": 2**31 - 1, "compression_type": "gzip"}
-"""Settings of the dead-letter producer.
+"""Settings for the dead-letter producer.
 
-Its limits are high, because a record may have fit into its original topic only thanks to compression.
+The limits are high because a record may have fitted into its original topic only thanks to compression.
 """
 _log = logging.getLogger("ottla.client")
 
 
 class DeadLetters:
-    """Writes records that can't be processed to a topic, with unchanged key and value.
+    """Writes records that can't be processed to a topic, leaving their key and value unchanged.
 
-    Additional headers contain the original topic, partition and offset, and the error. They have the names
-    that Kafka Connect uses.
+    Extra headers record the error and the original topic, partition and offset, under the same names that
+    Kafka Connect uses.
     """
 
     def __init__(self, topic: str, producer: Producer, reader: str | None) -> None:
-        """`reader` is the name to which replays are addressed. A consumer without a group has none."""
+        """`reader` is the name that replays are addressed to, or None for a consumer without a group."""
         self.reader = reader
         self.topic = topic
         self.producer = producer
 
     async def send(self, record: RawRecord, error: Exception, attempts: int) -> LetterId:
-        """Write a dead letter. If the topic refuses the content of the record, write it without that.
+        """Write a dead letter, omitting the record's content if the topic rejects it.
 
-        In a transaction, the refusal is raised instead, because the transaction must be aborted first.
-        A record of the dead-letter topic itself is not copied, because it would be read again endlessly.
+        Inside a transaction, the rejection is raised instead, because the transaction must be aborted first.
+        A record that was read from the dead-letter topic itself isn't copied, since that would create an
+        endless loop.
         """
         if record.topic == self.topic:
             _log.warning("%s stays a dead letter: %s", described(record), loggable(error))
             return LetterId(record.partition, record.offset)
+
         _log.warning("%s goes to topic %s: %s", described(record), self.topic, with_frames(error))
         await create_dead_letter_topic(cluster_of(self.producer), self.topic)
         headers = self._headers(record, record.headers, error, attempts)
+
         try:
             written = await self.producer.send(self.topic, record.value, key=record.key, headers=headers)
-        except ApiError as refusal:
-            if self.producer.has_transactions or not is_refused_content(refusal):
+        except ApiError as rejection:
+            if self.producer.has_transactions or not is_refused_content(rejection):
                 raise
             return await self.send_without_content(record, error, attempts)
         return LetterId(written.partition, written.offset)
 
     async def send_without_content(self, record: RawRecord, error: Exception, attempts: int) -> LetterId:
-        """Write a dead letter with only the error's headers.
+        """Write a dead letter that carries only the error headers.
 
-        Its key is the record's topic, partition and offset.
+        Its key identifies the original record by topic, partition and offset.
         """
         _log.warning(
             "%s does not fit into topic %s, which gets only a reference to it. Check the topic's "
@@ -71,15 +74,16 @@ class DeadLetters:
             described(record),
             self.topic,
         )
-        place = f"{record.topic}-{record.partition}, offset {record.offset}"
+
+        reference = f"{record.topic}-{record.partition}, offset {record.offset}"
         written = await self.producer.send(
-            self.topic, None, key=place, headers=self._headers(record, None, error, attempts)
+            self.topic, None, key=reference, headers=self._headers(record, None, error, attempts)
         )
         return LetterId(written.partition, written.offset)
 
     async def request_replay(self, letter: LetterId, origin: TopicPartition) -> None:
-        """Ask this reader to handle one of its dead letters again, as an operator would."""
-        assert self.reader is not None, "only a consumer with a name gets replays"
+        """Request a replay of one of this reader's dead letters, as an operator would."""
+        assert self.reader is not None, "only a named consumer can receive replays"
         states = StateTopic(cluster_of(self.producer), self.topic)
         await states.read_to_end()
         if not states.exists:
@@ -89,7 +93,7 @@ class DeadLetters:
         )
 
     def _headers(
-        self, record: RawRecord, own: Sequence[Header] | None, error: Exception, attempts: int
+        self, record: RawRecord, record_headers: Sequence[Header] | None, error: Exception, attempts: int
     ) -> list[Header]:
         reason = {
             "exception.class.name": type(error).__name__,
@@ -97,7 +101,7 @@ class DeadLetters:
             "exception.stacktrace": frames_of(error),
         }
         return letter_headers(
-            own,
+            record_headers,
             CONNECT,
             origin_of(record) | reason,
             reader=self.reader,
@@ -111,33 +115,34 @@ class DeadLetters:
 async def dead_letters_to(
     topic: str | None, settings: ClientSettings, reader: str | None
 ) -> AsyncIterator[DeadLetters | None]:
-    """Yield a `DeadLetters` with its own producer, or None if there is no topic."""
+    """Yield a `DeadLetters` with its own producer, or None if no topic is configured."""
     if topic is None:
         yield None
         return
+
     shared = {field.name: getattr(settings, field.name) for field in fields(ClientSettings)}
     producer = Producer(**shared | _PRODUCER_SETTINGS)
-    await producer.start(wait=False)  # `process` may begin during an outage
+    await producer.start(wait=False)  # `process` may start during an outage
     async with producer:
         yield DeadLetters(topic, producer, reader)
 
 
 def is_refused_content(error: Exception) -> bool:
-    """Return whether the producer or the broker has refused a record, for its size or its missing key."""
+    """Return whether the producer or broker rejected a record for its size or for a missing key."""
     return isinstance(error, RecordTooLarge | RecordRejected)
 
 
 def loggable(error: Exception) -> str:
-    """Describe the error of a record or its handler, without the content of the record."""
+    """Describe a record or handler error for the log, without revealing the record's content."""
     is_ours = isinstance(error, KafkaError)
     return f"{type(error).__name__}: {text_of(error)}" if is_ours else describe_error(error)
 
 
 def with_frames(error: Exception) -> str:
-    """Like `loggable`, followed by the frames of the error."""
+    """Like `loggable`, but append the error's stack frames."""
     return f"{loggable(error)}\n{frames_of(error)}".rstrip()
 
 
 def described(record: ConsumerRecord[Any, Any]) -> str:
-    """Name a record by topic, partition and offset, to start a log message."""
+    """Identify a record by topic, partition and offset, for the start of a log message."""
     return f"The record of {record.topic}-{record.partition} at offset {record.offset}"

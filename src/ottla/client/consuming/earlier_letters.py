@@ -1,7 +1,8 @@
-"""Finds the records that are dead letters already, for a consumer that stores its own offsets.
+"""Finds records that were already dead-lettered, for a consumer that stores its own offsets.
 
-A handler stores no offset for a record that fails. If that is the newest record of its partition, the next
-start reads it again. It would then be handled twice: by that start, and by the replay of its dead letter.
+A handler doesn't store the offset of a record that fails. If that record is the newest in its partition, the
+consumer reads it again after a restart. Without this check it would be handled twice: once after the restart,
+and once when its dead letter is replayed.
 """
 
 import asyncio
@@ -18,29 +19,31 @@ from ottla.protocol.ids import TopicPartition
 
 
 class EarlierLetters:
-    """The dead letters of one reader, from its stored offsets on."""
+    """One reader's dead letters for the records at or after its stored offsets."""
 
     def __init__(self) -> None:
         self._starts: dict[TopicPartition, int] = {}
         self._origins: set[tuple[TopicPartition, int | None, int | None]] | None = None
-        """The partition, offset and timestamp of each record. The timestamp tells recreated topics apart."""
+        """The partition, offset and timestamp of each original record. The timestamp distinguishes a
+        recreated topic from its predecessor."""
         self._reading = asyncio.Lock()
 
     def start_at(self, offsets: Mapping[TopicPartition, int]) -> None:
-        """Called with the stored offsets of new partitions, whose last owner may have written letters."""
+        """Note the stored offsets of new partitions, whose last owner may have written dead letters."""
         self._starts = self._starts | dict(offsets)
         self._origins = None
 
     async def cover(self, record: RawRecord, cluster: Cluster, topic: str, reader: str) -> bool:
-        """Return whether `topic` has a dead letter of this reader for `record`. Raises KafkaError."""
+        """Return whether this reader already dead-lettered `record` to `topic`. Raises KafkaError."""
         async with self._reading:
             while self._origins is None:
                 starts = self._starts
                 origins = set()
-                with suppress(AuthorizationFailed):  # such a reader gets no replays either
+                # Without access to the topic, it can't receive replays either.
+                with suppress(AuthorizationFailed):
                     origins = {
                         (letter.origin, letter.number("offset"), letter.number("timestamp"))
-                        async for letter in _letters(cluster, topic)
+                        async for letter in _read_letters(cluster, topic)
                         if letter.reader == reader
                         and (letter.number("offset") or 0) >= starts.get(letter.origin, 0)
                     }
@@ -49,9 +52,9 @@ class EarlierLetters:
             return (partition_of(record), record.offset, record.timestamp) in self._origins
 
 
-async def _letters(cluster: Cluster, topic: str) -> AsyncIterator[DeadLetter]:
-    found = await find_topic(cluster, topic)
-    for partition in found.partitions if found else ():
+async def _read_letters(cluster: Cluster, topic: str) -> AsyncIterator[DeadLetter]:
+    description = await find_topic(cluster, topic)
+    for partition in description.partitions if description else ():
         offset = 0
         end = None
         while end is None or offset < end:

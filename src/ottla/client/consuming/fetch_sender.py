@@ -27,7 +27,7 @@ _log = logging.getLogger("ottla.client")
 
 
 class FetchSender:
-    """Sends the requests of a `Fetcher` and passes the data to a `RecordStream`."""
+    """Sends a `Fetcher`'s requests, and passes the fetched data to a `RecordStream`."""
 
     def __init__(
         self, cluster: Cluster, settings: ConsumerSettings, fetcher: Fetcher, background: Background
@@ -45,40 +45,43 @@ class FetchSender:
         self._awaiting_committed: set[TopicPartition] = set()
         """Partitions whose committed offsets must be fetched before `auto_offset_reset` applies."""
         self.load_positions: Callable[[Sequence[TopicPartition]], Awaitable[Positions]] | None = None
-        """Set if the application stores its offsets. They replace the offsets of the group."""
+        """Loads the offsets of an application that stores its own. They take precedence over the group's."""
         self.metadata_is_stale = asyncio.Event()
-        """Set if a partition has no known leader, or has moved. The consumer then refreshes the metadata."""
+        """Set when a partition's leader is unknown or has changed, so that the consumer refreshes its
+        metadata."""
 
     @property
     def partitions(self) -> list[TopicPartition]:
         return self._fetcher.partitions
 
     def add(self, partitions: Iterable[TopicPartition]) -> None:
-        """Read more partitions. Without a seek, they start where `auto_offset_reset` says."""
+        """Start reading more partitions. Unless you seek, `auto_offset_reset` decides where they start."""
         self._fetcher.assign([*self._fetcher.partitions, *partitions])
         self._changed.set()
 
     async def start_positions(
         self, partitions: Sequence[TopicPartition]
     ) -> tuple[Positions, dict[str, bytes]]:
-        """Return the stored or committed offsets of new partitions, and the ids of their topics."""
+        """Return the stored or committed offsets for new partitions, along with their topic ids."""
         if partitions and self.load_positions is not None:
             try:
                 positions = await self.load_positions(partitions)
             except Exit as carrier:
                 self.stream.fail(carrier.error)
                 raise
+
             if self._fetcher.has_group_start:
-                assert self._settings.group_id is not None, "only a group commits its start"
+                assert self._settings.group_id is not None, "only a group commits its starting offsets"
                 others = [partition for partition in partitions if partition not in positions]
                 positions |= (await start_positions(self._cluster, self._settings.group_id, others))[0]
             return positions, self.topic_ids(partitions)
+
         if self._settings.group_id is None:
             return {}, {}
         return await start_positions(self._cluster, self._settings.group_id, partitions)
 
     def seek_to_committed(self, committed: Positions, topic_ids: Mapping[str, bytes]) -> None:
-        """Start at the group's offsets, in the partitions that have no position yet."""
+        """Seek to the group's committed offset in each partition that doesn't have a position yet."""
         for partition in self._without_position(set(committed)):
             self._fetcher.seek(partition, committed[partition].offset, committed[partition].leader_epoch)
             self._fetcher.bind_to_topic(partition, topic_ids[partition.topic])
@@ -96,18 +99,18 @@ class FetchSender:
             self.stream.queue.set_position(partition, None)
 
     def topic_ids(self, partitions: Iterable[TopicPartition]) -> dict[str, bytes]:
-        """Return the ids of the topics that the positions of `partitions` belong to, by name."""
+        """Return the topic ids that these partitions' positions refer to, keyed by topic name."""
         return {partition.topic: self._fetcher.topic_id(partition) for partition in partitions}
 
     def without_deleted(self, positions: Positions) -> Positions:
-        """Leave out positions in topics that seem deleted.
+        """Filter out positions in topics that appear to have been deleted.
 
-        Old brokers commit by topic name, so they would apply such a position to a recreated topic.
+        Older brokers commit by topic name, so they would apply such a position to a recreated topic.
         """
         return {key: value for key, value in positions.items() if not self._fetcher.may_be_deleted(key)}
 
     async def until_positions(self, timeout_s: float) -> None:
-        """Wait until `auto_offset_reset` has given each partition an offset, or `timeout_s` has passed."""
+        """Wait up to `timeout_s` for `auto_offset_reset` to resolve an offset for every partition."""
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 while self._has_reset_policy and None in map(self._fetcher.next_offset, self.partitions):
@@ -115,11 +118,11 @@ class FetchSender:
                     await self._looked_up.wait()
 
     def wake(self) -> None:
-        """Called when the state of the fetcher has changed."""
+        """Wake the fetch loop after the fetcher's state has changed."""
         self._changed.set()
 
     async def run(self) -> None:
-        """Fetch until cancelled. Raises errors that only the application can handle."""
+        """Fetch until cancelled. Errors that only the application can handle are raised."""
         while True:
             self._changed.clear()
             while self._awaiting_committed:
@@ -127,21 +130,23 @@ class FetchSender:
             for partition in self._fetcher.reset_recreated():
                 _log.warning("The topic of %s was created again. auto_offset_reset applies.", partition)
                 self.stream.queue.set_position(partition, None)
+
             now_ms = self._now_ms()
             if self._fetcher.needs_metadata:
                 self._fetcher.needs_metadata = False
                 self.metadata_is_stale.set()
-            if self._has_reset_policy or not self.stream.is_paused:  # or a rebalance listener may still seek
+            if self._has_reset_policy or not self.stream.is_paused:  # otherwise a listener may still seek
                 await self._look_up(self._fetcher.positions_to_look_up(now_ms, int(self._wall_s() * 1000)))
             self._looked_up.set()
             if self._fetcher.failure is not None:
                 self.stream.wake()
+
             for fetch in self._fetcher.fetches(self._now_ms()):
                 self._background.start(self._send(fetch))
             await self._until_changed()
 
     async def close(self) -> None:
-        """End the fetch sessions on all nodes, without waiting for the responses."""
+        """Close the fetch sessions on all nodes, without waiting for the responses."""
         for fetch in self._fetcher.last_fetches():
             with suppress(Disconnected, RetriableError):
                 channel = await self._cluster.channel(Node(fetch.node))
@@ -166,6 +171,7 @@ class FetchSender:
             fetched = self._fetcher.handle_response(fetch, response, self._now_ms())
             if fetched:
                 self.stream.add(fetched)
+
             while self._fetcher.truncated:
                 partition, end = self._fetcher.truncated.popitem()
                 _log.warning(
@@ -194,6 +200,7 @@ class FetchSender:
         by_leader: dict[int, dict[TopicPartition, int]] = {}
         for partition, timestamp in unknown.items():
             by_leader.setdefault(self._cluster.view.leader(partition), {})[partition] = timestamp
+
         for leader, timestamps in by_leader.items():
             for partition in timestamps:
                 self._fetcher.set_looked_up(partition, None, self._now_ms())
@@ -205,15 +212,16 @@ class FetchSender:
     async def _look_up_at(self, leader: int, timestamps: dict[TopicPartition, int]) -> None:
         call = list_offsets(leader, timestamps, read_committed=self._settings.read_committed)
         try:
-            found = call.read(await self._cluster.request(call.to, call.request))
+            results = call.read(await self._cluster.request(call.to, call.request))
         except (Disconnected, RetriableError):
             self.metadata_is_stale.set()
             return
-        for partition, result in found.items():
+
+        for partition, result in results.items():
             if not self._fetcher.is_looking_for(partition, timestamps[partition]):
                 continue
             if result.error is ErrorCode.NONE and result.offset < 0:
-                self._fetcher.seek_to_time(partition, LATEST)  # all records are older
+                self._fetcher.seek_to_time(partition, LATEST)  # every record is older than the timestamp
             elif result.error is ErrorCode.NONE:
                 self._check_reset(partition, result.offset)
                 if self._fetcher.set_looked_up(partition, result.offset, self._now_ms()):
@@ -224,15 +232,17 @@ class FetchSender:
                 raise ApiError(result.error)
 
     def _check_reset(self, partition: TopicPartition, offset: int) -> None:
-        """Report a reset. Raises OffsetOutOfRange if it goes back before a stored offset."""
+        """Report an offset reset. Raises OffsetOutOfRange if it would rewind past a stored offset."""
         replaced = self._fetcher.replaced_offset(partition)
         if replaced is None:
             return
-        if self.load_positions is not None and offset < replaced:  # new records would pass for duplicates
+
+        if self.load_positions is not None and offset < replaced:  # new records would look like duplicates
             raise OffsetOutOfRange(
                 f"The stored offset for {partition} covers records that no longer exist. Was the topic "
                 "recreated? Delete its stored offsets and restart the consumer."
             )
+
         self._cluster.metrics.count("fetch.manager.offset.reset")
         text = f"Offset {replaced} is out of range for partition {partition}, resetting it to {offset}."
         self._cluster.notify(ExtraWarning(f"{text} Records may be missing or repeated."))

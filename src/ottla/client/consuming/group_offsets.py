@@ -1,4 +1,4 @@
-"""The offsets at which a group starts to read its partitions."""
+"""Finds or commits the offsets at which a group starts reading its partitions."""
 
 from collections.abc import Sequence
 
@@ -16,18 +16,20 @@ _HARMLESS = (
     ErrorCode.REBALANCE_IN_PROGRESS,
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
 )
-"""Results of the first commit: the group has members already, or a topic was deleted meanwhile."""
+"""Acceptable results for the initial commit: success, a group that already has members, or a topic that was
+just deleted."""
 
 
 async def start_positions(
     cluster: Cluster, group_id: str, partitions: Sequence[TopicPartition]
 ) -> tuple[Positions, dict[str, bytes]]:
-    """Return the stable committed offsets, and the ids of their topics. Retries until it has them.
+    """Return the stable committed offsets and their topic ids, retrying until the call succeeds.
 
-    The request names topics by id, so that the offsets can't apply to a recreated topic.
+    The request identifies topics by id, so that old offsets are never applied to a recreated topic.
     """
     topics = {partition.topic for partition in partitions}
     failures = 0
+
     while partitions:
         try:
             if failures or not topics <= cluster.view.topics.keys():
@@ -38,23 +40,27 @@ async def start_positions(
         except CallTimedOut:
             continue
         except ApiError as error:
-            if error.code is not ErrorCode.UNKNOWN_TOPIC_ID:  # this client or the coordinator is behind
+            # This code only means that one side has stale metadata.
+            if error.code is not ErrorCode.UNKNOWN_TOPIC_ID:
                 raise
+
         failures += 1
         await cluster.back_off(failures)
     return {}, {}
 
 
 async def commit_start(cluster: Cluster, group_id: str, timestamps: dict[TopicPartition, int]) -> None:
-    """Commit the offsets of `timestamps` for a group that has no offsets. Raises ApiError, CallTimedOut.
+    """Commit the offsets at `timestamps` if the group has none yet. Raises ApiError, CallTimedOut.
 
-    Call it before joining. The coordinator refuses this commit once the group has a member, so consumers that
-    start together can't move the start past a record that was written after the first of them has joined.
+    Call this before joining. The coordinator rejects the commit once the group has a member, so consumers
+    that start together can't move the starting point past a record that was written after the first one
+    joined.
     """
     if await cluster.call(fetch_offsets(group_id, None)):
         return
-    found = (await find_offsets(cluster, timestamps, read_committed=True)).complete()
-    offsets = {partition: CommittedOffset(result.offset) for partition, result in found.items()}
+
+    results = (await find_offsets(cluster, timestamps, read_committed=True)).complete()
+    offsets = {partition: CommittedOffset(result.offset) for partition, result in results.items()}
     for code in (await cluster.call(commit_offsets(group_id, offsets))).values():
         if code not in _HARMLESS:
             raise ApiError(code)

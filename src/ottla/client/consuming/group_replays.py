@@ -1,4 +1,4 @@
-"""Passes replayed dead letters to the processor of a consumer in a group."""
+"""Passes replayed dead letters to a group consumer's processor."""
 
 import asyncio
 from collections.abc import Iterable, Sequence
@@ -16,7 +16,7 @@ from ottla.protocol.ids import TopicPartition
 
 
 class Processor(Protocol):
-    """The methods of `ReplayTarget` that a consumer's processor implements."""
+    """The `ReplayTarget` methods that a consumer's processor implements."""
 
     def waiting_records(self) -> Sequence[WaitingRecord]: ...
 
@@ -28,19 +28,22 @@ class Processor(Protocol):
 
 
 class GroupReplays(ReplayTarget):
-    """The replays for the partitions that are assigned to one consumer."""
+    """Receives the replays for the partitions that are assigned to one consumer."""
 
     def __init__(
         self, consumer: AssignedPartitions, letters: DeadLetters | None, *, are_refused: bool = False
     ) -> None:
-        """`are_refused` says that the handler would store the old offset of a replayed record."""
+        """Set `are_refused` if the handler stores offsets, since a replay would store an old one."""
         self._consumer = consumer
         self._letters = letters
         self._are_refused = are_refused
         self.requests = OperatorRequests()
 
     async def follow(self, processor: Processor) -> None:
-        """Pass the operator's requests on, until cancelled. They need a group and a dead-letter topic."""
+        """Forward operator requests to `processor` until cancelled.
+
+        Without a group and a dead-letter topic there can be no requests, so this just waits.
+        """
         self._processor = processor
         if self._letters is None or self._letters.reader is None:
             await asyncio.Event().wait()
@@ -55,11 +58,11 @@ class GroupReplays(ReplayTarget):
             await self.requests.first_reads[self._letters.topic].wait()
 
     async def confirm(self, record: RawRecord) -> bool:
-        """Called before each attempt of a replay. Returns False if its state can't be read now."""
+        """Check a replay's state before each attempt. Returns False if it can't be read right now."""
         return await self.requests.replays[place_of(record)].read_state()
 
     def owns(self, record: RawRecord) -> bool:
-        """Return whether a replay is still open, and its partition is still assigned to this consumer."""
+        """Return whether a replay is still open and its partition is still assigned to this consumer."""
         replay = self.requests.replays[place_of(record)]
         return replay.is_open and (record.topic, record.partition) in self._consumer.assignment
 

@@ -1,7 +1,8 @@
-"""Saves the records that a share group delivers for the last time.
+"""Rescues records that a share group is delivering for the last time.
 
-The brokers count each delivery, also one that a restart has ended, and drop a record after the last one. So
-such a record becomes a dead letter before anything can make it wait, and returns as a replay.
+The brokers count every delivery, even one that was cut short by a restart, and drop a record after its last
+one. To avoid losing it, such a record is dead-lettered before anything can delay it, and then comes back as a
+replay.
 """
 
 import asyncio
@@ -22,7 +23,7 @@ _CLOSING_S: Final = 5
 
 
 class LastDeliveries:
-    """Takes the last deliveries as they arrive, during an `async with` block."""
+    """Intercepts last deliveries as they arrive, for the duration of an `async with` block."""
 
     def __init__(self, deliveries: ShareDeliveries, letters: DeadLetters, replays: ShareReplays) -> None:
         self._deliveries = deliveries
@@ -32,7 +33,7 @@ class LastDeliveries:
         self._background = Background(deliveries.fail)
 
     async def __aenter__(self) -> Self:
-        self._deliveries.intercept = self._take
+        self._deliveries.intercept = self._intercept_if_last
         self._background.start(self._save_all())
         return self
 
@@ -46,7 +47,7 @@ class LastDeliveries:
             self._deliveries.intercepted_count = 0
             await self._background.stop()
 
-    def _take(self, record: RawRecord) -> bool:
+    def _intercept_if_last(self, record: RawRecord) -> bool:
         if is_last := self._replays.is_last_delivery(record):
             self._records.put_nowait(record)
             self._deliveries.intercepted_count += 1
@@ -73,5 +74,5 @@ class LastDeliveries:
                     raise
                 await asyncio.sleep(OUTAGE_BACKOFF.max_ms / 1000)
             else:
-                # A rejection could give the record a second dead letter, in the queue of the brokers.
+                # Don't reject the record, or the brokers might write a second dead letter to their own queue.
                 return self._deliveries.finish(record)

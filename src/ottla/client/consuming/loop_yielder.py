@@ -1,4 +1,4 @@
-"""Lets heartbeats and commits go on while the application blocks the event loop for each record."""
+"""Keeps heartbeats and commits running when the application blocks the event loop on every record."""
 
 import asyncio
 from typing import Final
@@ -7,19 +7,19 @@ from ottla.client.runtime.ports import current_ports
 
 _INTERVAL_S: Final = 0.05
 _ITERATIONS: Final = 16
-"""Enough iterations of the event loop for a background task to read a response and send its next request."""
+"""Enough event loop iterations for a background task to read a response and send its next request."""
 
 
 class LoopYielder:
-    """Gives other tasks time between two records. An `await` that returns at once gives them none."""
+    """Lets other tasks run between records, which an `await` that completes immediately doesn't do."""
 
     def __init__(self) -> None:
-        self.now_s = current_ports().wall_s  # the clock of uvloop stands still while the loop is blocked
+        self.now_s = current_ports().wall_s  # uvloop's clock doesn't advance while the loop is blocked
         self.due_s = self.now_s() + _INTERVAL_S
 
     @property
     def is_due(self) -> bool:
-        return not 0 < self.due_s - self.now_s() < 2 * _INTERVAL_S  # the wall clock can also go back
+        return not 0 < self.due_s - self.now_s() < 2 * _INTERVAL_S  # the wall clock can jump backwards
 
     async def yield_if_due(self) -> None:
         if self.is_due:

@@ -1,4 +1,4 @@
-"""A consumer's membership of its group: sends the member's requests to the coordinator."""
+"""Maintains a consumer's group membership by exchanging requests with the coordinator."""
 
 import asyncio
 import logging
@@ -38,10 +38,10 @@ from ottla.protocol.wire.messages.sync_group_request import SyncGroupRequest
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _JOIN_EXTRA_MS = 5_000
-"""Added to the rebalance timeout for JoinGroup requests, like in Kafka's clients."""
+"""Extra time that a JoinGroup request is allowed beyond the rebalance timeout, as in Kafka's clients."""
 _LEAVE_TIMEOUT_MS = 5_000
 _POSITIONS_TIMEOUT_S = 1
-"""How long a listener waits for the positions of new partitions, whose leaders may be down."""
+"""How long to delay a listener while looking up positions for new partitions, whose leaders may be down."""
 _NOT_JOINED = 0
 """A generation in which no member has partitions."""
 _ListenerMethod = Callable[[Sequence[TopicPartition]], Awaitable[None]]
@@ -49,7 +49,7 @@ _log = logging.getLogger("ottla.client")
 
 
 class Membership:
-    """A member of a classic group or of a consumer group. `run` is its background task.
+    """A member of a classic group or a consumer group, driven by the background task `run`.
 
     With `joins=False`, the application assigns the partitions, and the group only stores their offsets.
     """
@@ -73,43 +73,48 @@ class Membership:
         self._joins = joins
         self._has_listener = type(listener) is not RebalanceListener
         self._instance_id = settings.group_instance_id if joins else None
+
         self._member: ClassicMember | ConsumerMember = ClassicMember(settings, ())
         if joins and settings.first_protocol == "consumer":
             view = cluster.view
             member_id = uuid_text(current_ports().entropy.uuid())
             self._member = ConsumerMember(settings, member_id, view.topic_id, view.name_of)
         self._coordinator = Coordinator(self._member.group_id)
+
         self._topics: tuple[str, ...] | None = None
-        """The subscribed topics from the last metadata refresh, or None once they were passed on."""
+        """The subscribed topics from the last metadata refresh, or None once the member has received them."""
         self._changed = asyncio.Event()
         self.commits_automatically = settings.enable_auto_commit
         self.commits_in_transactions = False
-        """Whether a producer may commit for this member. A renewal by the consumer could undo its commit."""
+        """Whether a producer may commit on this member's behalf. If so, an offset renewal could undo its
+        commit."""
         self.committing = asyncio.Lock()
-        """Keeps a manual commit from coming between the fetch and the commit of a renewal."""
+        """Prevents a manual commit from running between an offset renewal's fetch and its commit."""
+
         self._commit_due_ms = 0
         self._joining_since_ms: int | None = None
         self._awaits_rebalance = False
-        """Whether a request that waits for other members blocks the connection to the coordinator."""
+        """Whether the coordinator connection is blocked by a request that is waiting for other members."""
         self._has_coordinator = True
-        """Whether the last request has reached the coordinator."""
+        """Whether the last request reached the coordinator."""
         self._awaits_offsets = False
         self.has_left = False
-        """Whether the member is out of the group: after a fatal error, or while the application is slow."""
+        """Whether the member has left the group, either after a fatal error or because the application is too
+        slow."""
         self.offsets_in_doubt: Positions = {}
-        """The offsets of the last transaction, while its outcome is unknown."""
+        """The last transaction's offsets, for as long as its outcome is unknown."""
 
     @property
     def identity(self) -> ConsumerGroupMetadata:
         """This member's identity, which a transaction needs to commit the member's offsets."""
         member = self._member
-        # Coordinators accept generation -1 without a check, even if the partitions have a new owner.
+        # Never send generation -1: coordinators accept it unchecked, even if the partitions have moved.
         generation = max(member.generation, _NOT_JOINED) if self._joins else member.generation
         return ConsumerGroupMetadata(member.group_id, generation, member.member_id, self._instance_id)
 
     @property
     def obstacle(self) -> str:
-        """Why this member does not have its partitions now, or ""."""
+        """The reason that this member can't read its partitions right now, or "" if it can."""
         group_id = self._member.group_id
         if not self._has_coordinator:
             return "The group coordinator is unavailable."
@@ -126,7 +131,7 @@ class Membership:
 
     @property
     def _free_connection(self) -> str:
-        """The name of a connection on which the coordinator responds at once."""
+        """The name of a coordinator connection that isn't blocked by a pending request."""
         return "during rebalance" if self._awaits_rebalance else ""
 
     def topics_refreshed(self, topics: tuple[str, ...]) -> None:
@@ -135,7 +140,7 @@ class Membership:
         self._changed.set()
 
     async def run(self) -> None:
-        """Join the group and stay a member until cancelled. Raises ApiError for fatal errors."""
+        """Join the group and remain a member until cancelled. Raises ApiError for fatal errors."""
         try:
             await (self._run() if self._joins else self._commit_regularly())
         except ApiError as error:
@@ -155,6 +160,7 @@ class Membership:
         while self._topics is None:
             await self._changed.wait()
         _log.info("Joining the group %s.", self._member.group_id)
+
         progress = self._stream.in_progress
         progress_ms = self._now_ms()
         while True:
@@ -163,17 +169,19 @@ class Membership:
                 progress = self._stream.in_progress
                 progress_ms = self._now_ms()
             elif progress is not None and self._now_ms() >= progress_ms + self._settings.max_poll_interval_ms:
-                await self._leave_for_now()
+                await self._leave_temporarily()
+
             if self.has_left:
                 await self._lose_all_when_ready()
             await self._handle_events(self._check_metadata())
             if self.has_left:
                 continue
+
             request = self._member.next_request(self._now_ms())
             if request is not None:
                 self._awaits_rebalance = isinstance(request, JoinGroupRequest | SyncGroupRequest)
                 events = await self._send(request)
-                self._awaits_rebalance = False  # not after a cancellation, which leaves the request pending
+                self._awaits_rebalance = False  # skipped on cancellation, when the request is still pending
                 await self._handle_events(events)
             elif not await self._commit_if_due():
                 await self._wait()
@@ -187,7 +195,7 @@ class Membership:
 
     async def _commit(self, positions: Positions, topic_ids: dict[str, bytes]) -> None:
         generation = self.identity.generation
-        began_ms = self._now_ms()
+        started_ms = self._now_ms()
         call = commit_offsets(
             self._member.group_id,
             positions,
@@ -196,15 +204,18 @@ class Membership:
             instance_id=self._instance_id,
             topic_ids=topic_ids,
         )
+
         committed = await self._cluster.call(call, connection_name=self._free_connection)
-        self._cluster.metrics.measure("coordinator.commit.latency", self._now_ms() - began_ms)
+        self._cluster.metrics.measure("coordinator.commit.latency", self._now_ms() - started_ms)
         for code in committed.values():
             if code is ErrorCode.STALE_MEMBER_EPOCH and self._member.generation != generation:
                 await self._commit(positions, topic_ids)
                 return
-            if code is ErrorCode.OFFSET_METADATA_TOO_LARGE and any(at.metadata for at in positions.values()):
+            if code is ErrorCode.OFFSET_METADATA_TOO_LARGE and any(
+                position.metadata for position in positions.values()
+            ):
                 await self._commit(
-                    {key: at._replace(metadata="") for key, at in positions.items()}, topic_ids
+                    {key: position._replace(metadata="") for key, position in positions.items()}, topic_ids
                 )
                 return
             if code is ErrorCode.GROUP_AUTHORIZATION_FAILED:
@@ -217,7 +228,7 @@ class Membership:
         return self._fetch_sender.without_deleted(self._stream.queue.handled())
 
     async def resolve_doubt(self) -> None:
-        """Check whether `offsets_in_doubt` were committed, and if so, continue reading from these offsets.
+        """Check whether `offsets_in_doubt` were committed, and if so, resume reading from them.
 
         Raises ApiError, CallTimedOut.
         """
@@ -225,7 +236,11 @@ class Membership:
             call = fetch_offsets(self._member.group_id, list(doubted), require_stable=True)
             committed = await self._cluster.call(call)
             self._stream.read_again(
-                {key: at for key, at in committed.items() if at.offset == doubted[key].offset}
+                {
+                    key: position
+                    for key, position in committed.items()
+                    if position.offset == doubted[key].offset
+                }
             )
             self.offsets_in_doubt = {}
 
@@ -234,9 +249,9 @@ class Membership:
         return ApiError(ErrorCode.GROUP_AUTHORIZATION_FAILED, text)
 
     async def leave(self) -> None:
-        """Call the listener, commit handled records if `enable_auto_commit` is set, and leave the group.
+        """Call the listener, commit handled records if `enable_auto_commit` is on, and leave the group.
 
-        Raises the error of the listener.
+        Any error from the listener is raised.
         """
         try:
             if self._joins and (partitions := tuple(self._fetch_sender.partitions)):
@@ -244,7 +259,7 @@ class Membership:
                 method = listener.on_partitions_lost if self.has_left else listener.on_partitions_revoked
                 await self._start_listener(method, partitions)
         finally:
-            # After an error, the coordinator removes the member when its session times out.
+            # Errors are harmless here: the coordinator removes the member when its session times out.
             with suppress(ApiError, Disconnected, RetriableError, TimeoutError, UnsupportedVersion):
                 async with asyncio.timeout(_LEAVE_TIMEOUT_MS / 1000):
                     if self.commits_automatically:
@@ -260,8 +275,9 @@ class Membership:
             return []
         topics = self._topics
         self._topics = None
+
         view = self._cluster.view
-        counts = {topic: len(known.partitions) for topic, known in view.topics.items()}
+        counts = {topic: len(description.partitions) for topic, description in view.topics.items()}
         return [*self._member.subscribe(topics), *self._member.partitions_changed(counts)]
 
     async def _send(self, request: Message) -> list[MemberEvent]:
@@ -269,6 +285,7 @@ class Membership:
         if isinstance(request, JoinGroupRequest):
             timeout_ms = self._settings.max_poll_interval_ms + _JOIN_EXTRA_MS
             self._joining_since_ms = self._joining_since_ms or self._now_ms()
+
         try:
             response = await self._cluster.request(self._coordinator, request, timeout_ms=timeout_ms)
             events = self._member.handle_response(request, response, self._now_ms())
@@ -282,6 +299,7 @@ class Membership:
             _log.info("Joining the group %s with the classic protocol: %s", classic.group_id, error)
             self._member = classic
             return []
+
         self._has_coordinator = not any(isinstance(event, CoordinatorLost) for event in events)
         if isinstance(self._member, ConsumerMember):
             if self._member.needs_metadata:
@@ -295,16 +313,17 @@ class Membership:
         try:
             group = call.read(await self._cluster.request(call.to, call.request))
         except (Disconnected, RetriableError):
-            return  # the next heartbeat tries again
-        except (ApiError, UnsupportedVersion):  # for example, another member reads a forbidden topic
+            return  # the next heartbeat will retry
+        except (ApiError, UnsupportedVersion):  # e.g. another member reads a topic that we can't access
             member.mark_spare()
             return
-        has_target = any(each.target for each in group.members if each.id == member.member_id)
+
+        has_target = any(other.target for other in group.members if other.id == member.member_id)
         if group.target_epoch == group.epoch and not has_target:
             member.mark_spare()
 
     async def _handle_events(self, events: list[MemberEvent]) -> None:
-        began_ms = self._joining_since_ms or self._now_ms()
+        started_ms = self._joining_since_ms or self._now_ms()
         group_id = self._member.group_id
         for event in events:
             match event:
@@ -313,13 +332,18 @@ class Membership:
                 case Assigned(partitions) if not self.has_left:
                     generation = self._member.generation
                     _log.info(
-                        "Group %s, generation %d: assigned %s", group_id, generation, _listed(partitions)
+                        "Group %s, generation %d: assigned %s",
+                        group_id,
+                        generation,
+                        _format_partitions(partitions),
                     )
                     await self._start_reading(partitions)
                     self._joining_since_ms = None
-                    self._cluster.metrics.measure("coordinator.rebalance.latency", self._now_ms() - began_ms)
+                    self._cluster.metrics.measure(
+                        "coordinator.rebalance.latency", self._now_ms() - started_ms
+                    )
                 case Revoked(partitions):
-                    _log.info("Group %s is rebalancing: revoked %s", group_id, _listed(partitions))
+                    _log.info("Group %s is rebalancing: revoked %s", group_id, _format_partitions(partitions))
                     await self._pause_application(partitions)
                     if self.commits_automatically:
                         await self._try_commit()
@@ -327,20 +351,25 @@ class Membership:
                         await self._call_listener(self._listener.on_partitions_revoked, partitions)
                         self._stop_reading(partitions)
                 case Lost(partitions):
-                    _log.warning("Group %s has removed this consumer: lost %s", group_id, _listed(partitions))
+                    _log.warning(
+                        "Group %s has removed this consumer: lost %s",
+                        group_id,
+                        _format_partitions(partitions),
+                    )
                     self._stop_reading(partitions)
                     await self._call_listener(self._listener.on_partitions_lost, partitions)
                 case CoordinatorLost():
                     self._cluster.forget_coordinator(self._coordinator)
+
         if events and not self.has_left:
             self._stream.set_paused(is_paused=False)
 
     # --- waiting for the application -------------------------------------------------------------
 
     async def _pause_application(self, partitions: Sequence[TopicPartition] | None = None) -> None:
-        """Stop delivering records, and wait until the application has handled its current records.
+        """Stop delivering records, and wait for the application to finish the ones that it already has.
 
-        With `partitions`, `process` goes on in the other partitions during this wait.
+        If `partitions` is given, `process` keeps working on the other partitions in the meantime.
         """
         if self._stream.queue.is_idle:
             self._stream.set_paused(is_paused=True)
@@ -348,18 +377,20 @@ class Membership:
             await self._stay_member_during(asyncio.create_task(self._stream.pause_when_idle(partitions)))
 
     async def _call_listener(self, method: _ListenerMethod, partitions: Sequence[TopicPartition]) -> None:
-        """Call the listener between two records. As in Java, its error is raised by the next poll."""
+        """Call the listener between records. As in Java, any error is raised by the next poll."""
         if not self._has_listener:
             return
+
         await self._pause_application()
         task = self._start_listener(method, partitions)
         with self._state.calling("The rebalance listener"):
             await self._stay_member_during(task)
+
         try:
             await call_in_loop(lambda: task)
         except Exit as carrier:
             self._stream.raise_once(carrier.error)
-        except Exception as error:  # noqa: BLE001  # the application gets it
+        except Exception as error:  # noqa: BLE001  # passed on to the application
             self._stream.raise_once(error)
 
     def _start_listener(
@@ -369,12 +400,14 @@ class Membership:
         return self._stream.listener_task
 
     async def _stay_member_during(self, task: "asyncio.Task[object]") -> None:
-        """Send heartbeats until `task` ends. Leave the group if that takes `max_poll_interval_ms`."""
-        ends_ms = self._now_ms() + self._settings.max_poll_interval_ms
+        """Send heartbeats until `task` finishes. Leave the group after `max_poll_interval_ms`."""
+        deadline_ms = self._now_ms() + self._settings.max_poll_interval_ms
         try:
             while not (await asyncio.wait([task], timeout=self._settings.heartbeat_ms / 1000))[0]:
                 if not self.has_left and self._member.generation > _NOT_JOINED:
-                    await (self._send_heartbeat() if self._now_ms() < ends_ms else self._leave_for_now())
+                    await (
+                        self._send_heartbeat() if self._now_ms() < deadline_ms else self._leave_temporarily()
+                    )
                     await self._commit_if_due()
         finally:
             task.cancel()  # has no effect on a finished task
@@ -385,10 +418,10 @@ class Membership:
             if isinstance(self._member, ConsumerMember):
                 self._member.handle_delayed(response)
             if error_code(response.error_code) not in COORDINATOR_RETRIABLE:
-                return  # other errors recur with the next regular request
+                return  # any other error will recur on the next regular request
         self._cluster.forget_coordinator(self._coordinator)
 
-    async def _leave_for_now(self) -> None:
+    async def _leave_temporarily(self) -> None:
         """Leave the group temporarily, because the application has exceeded `max_poll_interval_ms`."""
         _log.warning(
             "The application has processed the same records for more than max_poll_interval_ms=%d. Other "
@@ -396,6 +429,7 @@ class Membership:
             self._settings.max_poll_interval_ms,
             self._member.group_id,
         )
+
         self.has_left = True
         self._stream.set_paused(is_paused=True)
         request = self._member.leave("the application takes too long")
@@ -404,7 +438,7 @@ class Membership:
                 await self._cluster.request(self._coordinator, request)
 
     async def _lose_all_when_ready(self) -> None:
-        """Wait until the slow application asks for records again, and give up all partitions."""
+        """Wait until the slow application polls again, then give up all partitions."""
         await self._stream.until_reading()
         partitions = tuple(self._fetch_sender.partitions)
         self._stop_reading(partitions)
@@ -426,18 +460,21 @@ class Membership:
     async def _start_reading(self, partitions: tuple[TopicPartition, ...]) -> None:
         """Start reading new partitions at their committed offsets.
 
-        This waits while an open transaction has pending offsets for these partitions.
+        This blocks for as long as an open transaction has pending offsets for these partitions.
         """
         self._awaits_offsets = True
         if self._fetch_sender.load_positions is not None:  # a running handler may still store an offset
             await self._pause_application(partitions)
-        asking = asyncio.create_task(self._fetch_sender.start_positions(partitions))
-        await self._stay_member_during(asking)
-        committed, topic_ids = asking.result()
+
+        loading = asyncio.create_task(self._fetch_sender.start_positions(partitions))
+        await self._stay_member_during(loading)
+        committed, topic_ids = loading.result()
+
         self._fetch_sender.add(partitions)
         self._awaits_offsets = False
         self._fetch_sender.seek_to_committed(committed, topic_ids)
         self._cluster.metrics.gauges["coordinator.assigned.partitions"] = len(self._member.owned)
+
         if self._has_listener:
             self._stream.set_paused(is_paused=True)
             await self._fetch_sender.until_positions(_POSITIONS_TIMEOUT_S)
@@ -455,7 +492,7 @@ class Membership:
         return is_due
 
     async def _try_commit(self) -> None:
-        """Commit, and only log errors: the next automatic commit includes these offsets."""
+        """Commit, but only log a failure, since the next automatic commit will include these offsets."""
         if self.has_left:
             return
         try:
@@ -468,6 +505,7 @@ class Membership:
         if self.commits_automatically:
             deadlines.append(self._commit_due_ms)
         due = min((deadline for deadline in deadlines if deadline is not None), default=None)
+
         try:
             async with asyncio.timeout(None if due is None else max(due - self._now_ms(), 1) / 1000):
                 await self._changed.wait()
@@ -478,5 +516,5 @@ class Membership:
         return int(asyncio.get_running_loop().time() * 1000)
 
 
-def _listed(partitions: Sequence[TopicPartition]) -> str:
+def _format_partitions(partitions: Sequence[TopicPartition]) -> str:
     return f"[{', '.join(map(str, partitions))}]"

@@ -1,8 +1,9 @@
-"""Commits unchanged offsets again, so that they do not expire.
+"""Periodically recommits unchanged offsets so that they don't expire.
 
-When a group has no member, as during a deploy, brokers delete each offset whose last commit is older than
-`offsets.retention.minutes`. A partition that was quiet for so long would be read again from its start.
-Automatic commits include all partitions. Transactions and manual commits include only those with records.
+When a group has no members, for example during a deployment, the brokers delete every offset that was last
+committed more than `offsets.retention.minutes` ago. A partition that had been idle for that long would then
+be read again from the beginning. Automatic commits avoid this by including every partition, but transactions
+and manual commits include only the partitions that had records.
 """
 
 import asyncio
@@ -20,16 +21,17 @@ from ottla.protocol.errors import KafkaError
 from ottla.protocol.ids import TopicPartition
 
 RENEWAL_INTERVAL_S: Final = 30
-"""Half of the shortest `offsets.retention.minutes`."""
+"""Half the minimum value of `offsets.retention.minutes`."""
 _TIMEOUT_S: Final = 5
-"""The longest time for which a renewal delays a commit of the application."""
+"""The maximum time that a renewal may delay one of the application's commits."""
 _log = logging.getLogger("ottla.client")
 
 
 class ManualCommitRenewal:
-    """Renews the offsets of a consumer that calls `commit` itself, such as that of a sink.
+    """Renews the offsets of a consumer that commits manually, such as a sink's consumer.
 
-    Only the application knows which records it has handled. So this repeats what the group has stored.
+    Only the application knows which records it has handled, so this recommits the offsets that the group
+    already has.
     """
 
     def __init__(self, cluster: Cluster, membership: Membership, fetch_sender: FetchSender) -> None:
@@ -39,9 +41,9 @@ class ManualCommitRenewal:
         self._previous: Positions = {}
 
     async def run(self) -> None:
-        """Renew the offsets of quiet partitions until cancelled."""
+        """Renew the offsets of idle partitions until cancelled."""
         while True:
-            await asyncio.sleep(RENEWAL_INTERVAL_S / 2)  # it takes two rounds to find a partition quiet
+            await asyncio.sleep(RENEWAL_INTERVAL_S / 2)  # detecting an idle partition takes two rounds
             try:
                 if partitions := self._quiet_partitions():
                     async with asyncio.timeout(_TIMEOUT_S), self._membership.committing:
@@ -51,7 +53,7 @@ class ManualCommitRenewal:
             self._previous = self._fetch_sender.stream.queue.returned()
 
     def _quiet_partitions(self) -> list[TopicPartition]:
-        """Return the partitions to renew now: those whose position is that of the previous round."""
+        """Return the partitions to renew: those whose position hasn't moved since the previous round."""
         membership = self._membership
         if membership.commits_in_transactions or membership.obstacle:
             return []
@@ -59,10 +61,12 @@ class ManualCommitRenewal:
         return [partition for partition in positions if positions[partition] == self._previous.get(partition)]
 
     async def _renew(self, partitions: Sequence[TopicPartition]) -> None:
-        # With the generation from before the fetch, the coordinator refuses partitions that have moved since.
+        # Read the generation before fetching, so that the coordinator rejects the commit if the partitions
+        # move in between.
         group_id, generation, member_id, instance_id = self._membership.identity
         topic_ids = self._fetch_sender.topic_ids(partitions)
         stored = await self._cluster.call(fetch_offsets(group_id, partitions, require_stable=True))
+
         offsets = {
             partition: stored[partition] for partition in self._quiet_partitions() if partition in stored
         }

@@ -1,4 +1,4 @@
-"""Finds the open transaction that keeps a consumer with `read_committed` from the end of a partition."""
+"""Finds the open transaction that is blocking a `read_committed` consumer."""
 
 import asyncio
 from contextlib import suppress
@@ -16,7 +16,10 @@ _SAMPLES_PER_STALL_TIMEOUT: Final = 10
 
 
 class OpenTransactions:
-    """Samples where the consumer is held up. Only a transaction that is in two samples costs requests."""
+    """Periodically samples the offsets at which open transactions are blocking the consumer.
+
+    The brokers are only asked about a transaction that shows up in two consecutive samples.
+    """
 
     def __init__(self, cluster: Cluster, fetcher: Fetcher, stall_timeout_ms: int) -> None:
         self._cluster = cluster
@@ -26,17 +29,21 @@ class OpenTransactions:
 
     @property
     def health(self) -> Health:
-        """The reason names the oldest transaction. After the stall timeout, the consumer is not ready."""
+        """The consumer's health, with a reason that names the oldest blocking transaction.
+
+        The consumer stops being ready once the stall timeout has passed.
+        """
         finding = self._finding
         return finding[1] if finding and finding[0] in self._fetcher.held_up() else Health("running")
 
     async def watch(self) -> None:
-        """Keep `health` up to date, until cancelled."""
+        """Keep `health` up to date until cancelled."""
         since_s: dict[tuple[TopicPartition, int], float] = {}
         while True:
             await asyncio.sleep(self._timeout_s / _SAMPLES_PER_STALL_TIMEOUT)
             now_s = asyncio.get_running_loop().time()
             since_s = {place: since_s.get(place, now_s) for place in self._fetcher.held_up()}
+
             place = min(since_s, key=since_s.__getitem__, default=None)
             if place is not None and since_s[place] < now_s:
                 reason = f"{place[0]} is waiting at offset {place[1]} for {await self._describe(*place)}."
@@ -44,16 +51,19 @@ class OpenTransactions:
                 self._finding = place, Health("waiting" if is_overdue else "running", reason)
 
     async def _describe(self, partition: TopicPartition, offset: int) -> str:
-        """Name the transaction that begins at `offset`, as far as this client's permissions allow."""
+        """Describe the transaction that starts at `offset`, in as much detail as permissions allow."""
         cluster = self._cluster
         text = "an open transaction"
         with suppress(KafkaError, TimeoutError):
             async with asyncio.timeout(cluster.settings.request_timeout_ms / 1000):
-                found = await cluster.call(describe_producers(cluster.view.leader(partition), [partition]))
-                producers = found.get(partition, ())
+                by_partition = await cluster.call(
+                    describe_producers(cluster.view.leader(partition), [partition])
+                )
+                producers = by_partition.get(partition, ())
                 if isinstance(producers, KafkaError):
                     return text
-                for id_ in [each.producer.id for each in producers if each.transaction_start == offset]:
+
+                for id_ in [state.producer.id for state in producers if state.transaction_start == offset]:
                     text = f"the open transaction of producer {id_}"
                     calls = [list_transactions(node, producer_ids=[id_]) for node in cluster.view.nodes]
                     listings = await cluster.call_all(calls)

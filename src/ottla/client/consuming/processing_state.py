@@ -1,4 +1,4 @@
-"""The state of a consumer's processing: its calls of the handler, its progress, and its health."""
+"""Tracks a consumer's handler calls, progress and health while it processes records."""
 
 import asyncio
 import logging
@@ -31,7 +31,7 @@ from ottla.protocol.ids import TopicPartition
 
 HandlerCall = TimedCall[None]
 HANDLED_RECORDS: ContextVar[Sequence[RawRecord]] = ContextVar("HANDLED_RECORDS", default=())
-"""In a handler: its record, or its batch. `commit` needs them."""
+"""The record or batch that the current handler is processing, for use by `commit`."""
 _OWNERSHIP_ERRORS = (
     ErrorCode.REBALANCE_IN_PROGRESS,
     ErrorCode.ILLEGAL_GENERATION,
@@ -40,13 +40,13 @@ _OWNERSHIP_ERRORS = (
     ErrorCode.FENCED_MEMBER_EPOCH,
     ErrorCode.INVALID_RECORD_STATE,
 )
-"""The errors of a commit whose partitions or records may belong to another consumer by now."""
+"""Commit errors that mean the partitions or records may now belong to another consumer."""
 _SAMPLES_PER_STALL_TIMEOUT: Final = 10
 _log = logging.getLogger("ottla.client")
 
 
 class ProcessingState:
-    """The state that a consumer shares with its processor, and the source of its health and metrics."""
+    """State shared by a consumer and its processor, from which health and metrics are derived."""
 
     def __init__(self, cluster: Cluster, topics: TypedTopics, stall_timeout_ms: int) -> None:
         self._cluster = cluster
@@ -56,20 +56,21 @@ class ProcessingState:
         self.is_active = False
         self.is_closing = False
         self.caller_thread: Executor | None = None
-        """Set by a blocking consumer: the thread that has called `process`."""
+        """The thread that called `process`. Only a blocking consumer sets this."""
         self.progress = ProgressWatch(stall_timeout_ms)
         self.start_problem = ""
-        """Why the consumer can't begin to read its new partitions, if the brokers are not the cause."""
+        """The reason that the consumer can't start reading its new partitions, unless the brokers are the
+        cause."""
         self._now_s: Callable[[], float] = float
-        """The clock of the event loop, from the start on."""
+        """The event loop's clock, once the consumer has started."""
         self._wall_s = current_ports().wall_s
         self.threads = Executor()
-        """Runs a plain handler, during `active`."""
+        """Runs synchronous handlers inside an `active` block."""
         self._timeouts = Timeouts(0)
         self._calls: dict[HandlerCall, Sequence[RawRecord]] = {}
-        """The calls that wait for their result, and those that were given up and may not have ended."""
+        """Calls whose result is still awaited, plus abandoned calls that may still be running."""
         self._other_calls: list[tuple[int, str]] = []
-        """The start and the name of each running call of the application that is not for a record."""
+        """The start time and name of each running application callback, other than record handlers."""
         self._failure: Exception | None = None
         self._outages: set[Hashable] = set()
         """The records, partitions or transactions whose last error was an outage."""
@@ -77,17 +78,20 @@ class ProcessingState:
 
     @contextmanager
     def active(self, concurrency: int, handler_timeout_ms: int) -> Iterator[None]:
-        """Enclose a call of `process`. Raises a handler's SystemExit."""
+        """Set up and tear down the state for one `process` call. Re-raises a handler's SystemExit."""
         if self.is_active:
             raise RuntimeError("This consumer is already processing records. Use `concurrency`.")
+
         self.is_active = True
         self._failure = None
         self._timeouts = Timeouts(handler_timeout_ms)
         self._now_s = asyncio.get_running_loop().time
         self.progress = ProgressWatch(self._stall_timeout_ms)
+
         self._cluster.metrics.watch_gauge("processing.outage", lambda: min(len(self._outages), 1))
         for name in ("retry", "dead.letter", "call", "time.ns"):
             self._cluster.metrics.count(f"processing.{name}", 0)
+
         pool = ThreadPoolExecutor(concurrency, "ottla.handler")
         self.threads = (self.caller_thread if concurrency == 1 else None) or pool
         try:
@@ -103,7 +107,7 @@ class ProcessingState:
             self._timeouts.close()
             pool.shutdown(wait=False)
 
-    # --- calls of the handler --------------------------------------------------------------------
+    # --- handler calls ---------------------------------------------------------------------------
 
     def start_call(
         self,
@@ -114,26 +118,30 @@ class ProcessingState:
         failures: int,
         as_list: bool = False,
     ) -> HandlerCall:
-        """Call `handler` in the background, after so many failed attempts. Pass the call to `result_of`."""
+        """Start `handler` in the background, and return a call to pass to `result_of`.
+
+        `failures` is the number of attempts that have already failed.
+        """
 
         async def handle() -> None:
             decoded = await call_in_loop(self._decode, records, failures)
             HANDLED_RECORDS.set(records)
             ENQUEUED_WRITES.set(writes)
-            began_s = self._now_s()
+
+            started_s = self._now_s()
             try:
                 await call_handler(handler, decoded if as_list else decoded[0])
             finally:
                 writes.is_open = False
                 self._cluster.metrics.count("processing.call")
-                self._cluster.metrics.count("processing.time.ns", int((self._now_s() - began_s) * 1e9))
+                self._cluster.metrics.count("processing.time.ns", int((self._now_s() - started_s) * 1e9))
 
-        call = TimedCall(handle, self._timeouts, partial(self._overdue, writes))
+        call = TimedCall(handle, self._timeouts, partial(self._timeout_error, writes))
         self._calls[call] = records
         return call
 
     async def result_of(self, call: HandlerCall) -> None:
-        """Wait until the handler returns, or is overdue. Raises its error, or HandlerTimedOut."""
+        """Wait for the handler to return or time out. Raises the handler's error, or HandlerTimedOut."""
         try:
             await call.result()
         finally:
@@ -147,24 +155,25 @@ class ProcessingState:
                 call.give_up(error)
 
     def forget_ended_calls(self) -> bool:
-        """Forget the calls that were given up and have ended. Returns whether no call is left."""
+        """Forget abandoned calls that have since finished, and return whether no calls remain."""
         self._calls = {call: records for call, records in self._calls.items() if not call.has_ended}
         return not self._calls
 
     async def _decode(self, records: Sequence[RawRecord], failures: int) -> list[ConsumerRecord[Any, Any]]:
-        """Decode records for one attempt. Each attempt decodes again: handlers may change values."""
+        """Decode the records afresh for each attempt, because a handler may mutate their values."""
         try:
             decoded = [await decode(self._topics, record) for record in records]
         except RegistryError as error:
-            error.is_temporary = True  # even a refusal is not the record's fault
+            error.is_temporary = True  # even a rejection isn't the record's fault
             raise
+
         return (
             [record._replace(attempt=record.attempt + failures) for record in decoded]
             if failures
             else decoded
         )
 
-    def _overdue(self, writes: EnqueuedWrites) -> Exception:
+    def _timeout_error(self, writes: EnqueuedWrites) -> Exception:
         text = f"The handler did not return within handler_timeout_ms={self._timeouts.timeout_ms}."
         if writes.longest_wait_s * 1000 > self._timeouts.timeout_ms / 2:
             return CallTimedOut(
@@ -174,9 +183,10 @@ class ProcessingState:
 
     @contextmanager
     def committing(self) -> Iterator[None]:
-        """Enclose a call of `commit`. In a handler, only log a failure that an outage or a rebalance causes.
+        """Wrap a `commit` call. Inside a handler, outage and rebalance errors are logged, not raised.
 
-        The handler has done its work. An error would repeat that work, or make the record a dead letter.
+        By then the handler has done its work, so raising would either repeat that work or dead-letter the
+        record.
         """
         try:
             yield
@@ -190,12 +200,12 @@ class ProcessingState:
     # --- progress --------------------------------------------------------------------------------
 
     def begin(self, record: RawRecord) -> None:
-        """Called before each attempt to finish a record."""
+        """Called before each attempt to process a record."""
         self.progress.begin(partition_of(record), record.offset, self._now_ms())
 
     @contextmanager
     def calling(self, name: str) -> Iterator[None]:
-        """Enclose a call of the application that all records wait for, so that the health shows a hang."""
+        """Track an application callback that blocks all records, so that health checks report a hang."""
         call = self._now_ms(), name
         self._other_calls.append(call)
         try:
@@ -207,23 +217,24 @@ class ProcessingState:
         self.progress.finish(partition_of(record), record.offset, self._now_ms())
 
     def fail(self, waiter: Hashable, record: RawRecord, error: Exception, decision: Decision) -> None:
-        """Called when an attempt has failed. `waiter` is the record or its partition."""
+        """Called when an attempt fails. `waiter` is the record or its partition."""
         self.progress.fail(partition_of(record), record.offset, error)
         self.report(waiter, described(record), error, decision)
 
     def fail_batch(self, count: int, firsts: Iterable[RawRecord], error: Exception) -> None:
-        """Called when a call for `count` records has failed, with the first record of each partition."""
+        """Called when a batch of `count` records fails. `firsts` holds each partition's first record."""
         for record in firsts:
             self.progress.fail(partition_of(record), record.offset, error)
         _log.warning("A batch of %d records is tried again record by record: %s", count, loggable(error))
 
     def report(self, waiter: Hashable, subject: str, error: Exception, decision: Decision) -> None:
-        """Log and count a failure. `subject` names `waiter` in the log. An outage is logged once."""
+        """Log and count a failure, logging each outage only once. `subject` names `waiter` in the log."""
         if decision.action is Action.WAIT:
             if not self._outages:
                 _log.warning("%s waits for the end of an outage: %s", subject, loggable(error))
             self._outages.add(waiter)
             return
+
         self.end_outage(waiter)
         if decision.action is Action.RETRY:
             self._cluster.metrics.count("processing.retry")
@@ -233,17 +244,17 @@ class ProcessingState:
         self._cluster.metrics.count("processing.dead.letter", count)
 
     def end_outage(self, waiter: Hashable) -> None:
-        """Called when `waiter` has succeeded, or was given up."""
+        """Called when `waiter` has succeeded or been abandoned."""
         if waiter in self._outages:
             self._outages.remove(waiter)
             if not self._outages:
                 _log.warning("No record waits for the end of an outage any more.")
 
     async def watch_application(self, unhandled: Callable[[], Mapping[TopicPartition, int]]) -> None:
-        """Watch the progress of an application that polls, until cancelled.
+        """Monitor the progress of an application that polls for records, until cancelled.
 
-        `unhandled` returns the first offset of each partition that has records to handle. These offsets are
-        sampled, because a note for each record would slow down the application's loop.
+        `unhandled` returns the first offset in each partition that has records to handle. These offsets are
+        sampled, because tracking every record would slow down the application's loop.
         """
         self._now_s = asyncio.get_running_loop().time
         previous: Mapping[TopicPartition, int] = {}
@@ -261,34 +272,36 @@ class ProcessingState:
 
     @property
     def has_brokers(self) -> bool:
-        """Whether brokers respond. If not, a slow handler may only be waiting for its producer."""
+        """Whether any broker is responding. If not, a slow handler may just be waiting for its producer."""
         return self._cluster.health(is_started=True).is_ready
 
     def waiting_records(self) -> tuple[WaitingRecord, ...]:
         return self.progress.waiting_records(self._now_ms(), int(self._wall_s() * 1000))
 
     def health(self, failure: BaseException | None, *, is_started: bool) -> Health:
-        """Return the health of the consumer. `failure` is the error that its next poll would raise."""
+        """Return the consumer's health. `failure` is the error that its next poll would raise."""
         is_open = is_started and not (self.is_closing or self._cluster.is_closed)
         error = self._failure or (failure if is_open else None)
         if isinstance(error, Exception):
             return Health("failed", loggable(error))
         if not is_open:
             return Health("stopped") if self.is_closing else self._cluster.health(is_started=is_started)
+
         waiting = self.waiting_records()
-        for call, (record, *_) in self._calls.copy().items():  # other threads read the health
+        for call, (record, *_) in self._calls.copy().items():  # copied because other threads call this
             if call.is_hung:
                 return Health(
                     "hung", f"{described(record)} is stuck in a handler that can't be cancelled.", waiting
                 )
+
         connections = self._cluster.health(is_started=True)
         if problem := connections.reason or self.start_problem or self._overdue_call():
             return Health("waiting", problem, waiting)
         return Health.of_reader(waiting)
 
     def _overdue_call(self) -> str:
-        for began_ms, name in self._other_calls.copy():
-            if self._now_ms() >= began_ms + self._stall_timeout_ms:
+        for started_ms, name in self._other_calls.copy():
+            if self._now_ms() >= started_ms + self._stall_timeout_ms:
                 return f"{name} did not return within stall_timeout_ms={self._stall_timeout_ms}."
         return ""
 

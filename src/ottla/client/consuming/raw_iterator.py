@@ -6,10 +6,10 @@ from typing import Any, final
 
 @final
 class RawIterator:
-    """Pops the records of a `RecordQueue`. It runs in the event loop, and so needs no lock."""
+    """Pops records from a `RecordQueue`. It runs on the event loop, so it doesn't need a lock."""
 
     def __init__(self, queue: Any, wait: Callable[[], Coroutine[Any, Any, object]]) -> None:
-        """`wait` returns when the queue has records."""
+        """`wait` must return once the queue has records."""
         self._queue = queue
         self._runs = queue.runs
         self._wait = wait

@@ -30,7 +30,7 @@ class RebalanceListener:
         """Called with newly assigned partitions, before the consumer returns their first record."""
 
     async def on_partitions_revoked(self, partitions: Sequence[TopicPartition]) -> None:
-        """Called before the group revokes these partitions, and by `close`. You can still commit."""
+        """Called before the group revokes these partitions, and on `close`. You can still commit here."""
 
     async def on_partitions_lost(self, partitions: Sequence[TopicPartition]) -> None:
-        """Called when these partitions were lost. Other consumers may already own them."""
+        """Called after these partitions have been lost. Other consumers may already own them."""

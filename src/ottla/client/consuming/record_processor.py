@@ -57,7 +57,7 @@ Value = TypeVar("Value")
 Handler = Callable[[ConsumerRecord[Key, Value]], Awaitable[None] | None]
 BatchHandler = Callable[[list[ConsumerRecord[Key, Value]]], Awaitable[None] | None]
 _CHECK_INTERVAL_S: Final = 0.5
-"""How often to check whether waiting records were revoked or resumed, or their consumer has failed."""
+"""How often to check whether waiting records have been revoked or resumed, or the consumer has failed."""
 _CANCELLING_CHECK_S: Final = 0.01
 
 
@@ -68,47 +68,47 @@ class _Outcome(Enum):
 
 
 class RecordSource(Protocol):
-    """The records of a consumer or of a share consumer."""
+    """The interface through which a processor reads records from a consumer or share consumer."""
 
     @property
     def failure(self) -> BaseException | None:
-        """The error that has ended the consumer."""
+        """The fatal error that stopped the consumer, if any."""
 
     def take(self) -> RawRecord | None:
-        """Return the next record, if one is ready. It is delivered again unless it is passed to `finish`."""
+        """Return the next record, if one is ready. It will be redelivered unless passed to `finish`."""
 
     async def wait(self) -> object:
         """Wait until a record is ready. Raises the consumer's errors."""
 
     def owns(self, record: RawRecord) -> bool:
-        """Return whether an unfinished record must still be handled, which a revocation or a seek ends."""
+        """Return whether an unfinished record still needs handling (False after a revocation or seek)."""
 
     def may_start(self, record: RawRecord) -> bool:
         """Return False while the record must wait for a rebalance, or for `resume`."""
 
     def working(self, record: RawRecord | None = None) -> AbstractContextManager[None]:
-        """Enclose one attempt. A rebalance waits for attempts, but not for records that wait."""
+        """Wrap one attempt. A rebalance waits for running attempts, but not for waiting records."""
 
     def finish(self, record: RawRecord, error: Exception | None = None) -> None:
-        """Called when a record was handled, or became a dead letter because of `error`."""
+        """Called once a record has been handled, or dead-lettered because of `error`."""
 
 
 class Replays(Protocol):
-    """The requests of operators to a consumer or to a share consumer."""
+    """The source of operator requests for a consumer or share consumer."""
 
     requests: OperatorRequests
 
     async def follow(self, processor: Processor) -> None:
-        """Pass the requests on, until cancelled."""
+        """Forward operator requests to `processor` until cancelled."""
 
     async def until_read(self) -> None:
         """Wait until the consumer knows which records it must skip."""
 
     async def confirm(self, record: RawRecord) -> bool:
-        """Called before each attempt of a replay. Returns False if its state can't be read now."""
+        """Check a replay's state before each attempt. Returns False if it can't be read right now."""
 
     def owns(self, record: RawRecord) -> bool:
-        """Return whether this consumer must still handle a replay."""
+        """Return whether this consumer is still responsible for a replay."""
 
 
 class RecordProcessor(Generic[Key, Value]):
@@ -127,8 +127,9 @@ class RecordProcessor(Generic[Key, Value]):
         replays: Replays,
         earlier_letters: EarlierLetters | None = None,
     ) -> None:
-        """Without `dead_letters`, a record that can't be processed ends the processing."""
+        """Without `dead_letters`, processing stops at the first record that can't be processed."""
         check_handler(handler)
+
         self._source = source
         self._state = state
         self._handler = as_async(handler, state.threads)
@@ -139,8 +140,10 @@ class RecordProcessor(Generic[Key, Value]):
         self._replays = replays
         self._requests = replays.requests
         self._earlier_letters = earlier_letters
+
         self._replayed: dict[int, Replay] = {}
-        """The replays in the backlog, by the `id()` of their records. The source does not know them."""
+        """The replays in the backlog, keyed by the `id()` of their records. The source doesn't know about
+        them."""
         self._has_no_replays = asyncio.Event()
         self._loop = asyncio.get_running_loop()
         self._yielder = LoopYielder()
@@ -151,13 +154,14 @@ class RecordProcessor(Generic[Key, Value]):
         self._failure: asyncio.Future[None] = self._loop.create_future()
 
     async def run(self) -> None:
-        """Process records until the consumer is stopped. Running attempts finish, waiting records do not.
+        """Process records until the consumer is stopped.
 
-        Raises the error of a record that can't be processed, and errors of the consumer.
+        On shutdown, running attempts are allowed to finish, but waiting records aren't started. Raises the
+        error of any record that can't be processed, as well as the consumer's own errors.
         """
         stopped = self._state.stopped
-        works = (self._read(), self._watch_source(), stopped.wait(), self._replays.follow(self))
-        tasks: list[asyncio.Future[Any]] = list(map(asyncio.create_task, works))
+        coroutines = (self._read(), self._watch_source(), stopped.wait(), self._replays.follow(self))
+        tasks: list[asyncio.Future[Any]] = list(map(asyncio.create_task, coroutines))
         try:
             await asyncio.wait((*tasks, self._failure), return_when=asyncio.FIRST_COMPLETED)
         finally:
@@ -168,21 +172,23 @@ class RecordProcessor(Generic[Key, Value]):
             for task in tasks if stopped.is_set() else (*tasks, *attempts):
                 task.cancel()
             await asyncio.gather(*tasks, *attempts, return_exceptions=True)
+
         for outcome in (self._failure, *tasks):
             if outcome.done() and not outcome.cancelled():
                 outcome.result()
 
     def pending_records(self) -> list[RawRecord]:
-        """Return the records that were read and are not finished."""
+        """Return the records that have been read but not yet finished."""
         return [pending.record for pending in self._backlog]
 
     def waiting_records(self) -> Sequence[WaitingRecord]:
         return self._state.waiting_records()
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
-        """Make a record that has begun a dead letter, also if its call hangs."""
+        """Dead-letter a record that is already in progress, even if its handler call is hung."""
         error = SkippedByOperator()
         self._state.give_up_call(partition, offset, error)
+
         if not self._state.progress.is_unfinished(partition, offset):
             return
         for pending in self._backlog:
@@ -202,10 +208,10 @@ class RecordProcessor(Generic[Key, Value]):
             elif self._fill_backlog():
                 self._dispatch()
             else:
-                await call_in_loop(self._source.wait)  # raises the errors of listeners
+                await call_in_loop(self._source.wait)  # this also raises listener errors
 
     def _fill_backlog(self) -> int:
-        """Move ready records from the source to the backlog, as many as it wants. Returns their number."""
+        """Move as many ready records into the backlog as it will accept, and return the count."""
         now_s = self._loop.time()
         count = 0
         while self._backlog.wants_record and (record := self._source.take()) is not None:
@@ -214,10 +220,11 @@ class RecordProcessor(Generic[Key, Value]):
         return count
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Add replays to the backlog, and wait a moment for them. Each holds only its key."""
+        """Add replays to the backlog, and wait briefly for them. Each one blocks only its own key."""
         for replay in replays:
             self._replayed[id(replay.record)] = replay
             self._backlog.add(replay.record, self._ordering_key(replay.record), self._loop.time())
+
         if replays:
             self._has_no_replays.clear()
             self._dispatch()
@@ -244,12 +251,14 @@ class RecordProcessor(Generic[Key, Value]):
             self._timer.cancel()
         if self._is_ending or self._failure.done() or self._state.stopped.is_set():
             return
+
         now_s = self._loop.time()
         while pending := self._backlog.start_next(now_s):
             batch = self._backlog.fill_batch(pending, self._may_join_batch)
             attempt = self._attempt(pending) if len(batch) == 1 else self._attempt_batch(batch)
             self._attempts[pending] = asyncio.create_task(attempt)
             self._attempts[pending].add_done_callback(partial(self._on_end, batch))
+
         if (due_s := self._backlog.next_due_s) is not None:
             self._timer = self._loop.call_later(max(due_s - now_s, 0.001), self._dispatch)
         if self._backlog.wants_record:
@@ -260,6 +269,7 @@ class RecordProcessor(Generic[Key, Value]):
         del self._attempts[pending]
         if task.cancelled() and self._is_ending:
             return
+
         now_s = self._loop.time()
         error = RuntimeError("A handler's task was cancelled.") if task.cancelled() else task.exception()
         if error is not None:
@@ -270,32 +280,39 @@ class RecordProcessor(Generic[Key, Value]):
             if self._replayed.pop(id(pending.record), None) and not self._replayed:
                 self._has_no_replays.set()
             for record in _first_of_each_partition([finished.record for finished in batch]):
-                self._state.finish(record)  # the attempt has begun only these
+                self._state.finish(record)  # the attempt called `begin` only for these
             self._state.end_outage(pending)
         elif len(batch) > 1:
             self._backlog.put_back(pending, has_failed=task.result() is _Outcome.FAILED)
         elif task.result() is _Outcome.PAUSED:
-            self._state.finish(pending.record)  # a pause is no stall
+            self._state.finish(pending.record)  # a deliberate pause must not count as a stall
             self._backlog.delay(pending, now_s + _CHECK_INTERVAL_S)
         else:
             self._backlog.delay_after_failure(pending, now_s)
+
         self._dispatch()
 
     async def _attempt(self, pending: PendingRecord) -> _Outcome:
-        """Try to finish a record. The attempt lasts as long as its call, so no call of its key overlaps."""
+        """Make one attempt to finish a record.
+
+        The attempt lasts until its handler call has returned, so that calls for the same key never overlap.
+        """
         await self._yielder.yield_if_due()
         record = pending.record
         if record.is_replay and not await self._confirm_replay(record):
             return _Outcome.PAUSED
+
         # Check after the awaits above, during which the partition may have been revoked.
         if not self._owns(record):
             return _Outcome.FINISHED
         if not self._source.may_start(record):
             return _Outcome.PAUSED
+
         self._state.begin(record)
         with self._source.working(record):
             call = await self._try_handler(pending)
             is_finished = await self._try_finish(pending)
+
         # Wait outside `working`, so that a hung call blocks its key but not a rebalance.
         while call is not None and not (call.has_ended or self._is_ending):
             await asyncio.sleep(_CHECK_INTERVAL_S if call.is_hung else _CANCELLING_CHECK_S)
@@ -309,7 +326,7 @@ class RecordProcessor(Generic[Key, Value]):
         except RuntimeError:
             if not self._is_ending:
                 raise
-            return False  # `run` has closed the client that reads the requests. The replay stays open
+            return False  # `run` has closed the client that reads requests, so the replay stays open
 
     def _may_join_batch(self, pending: PendingRecord) -> bool:
         record = pending.record
@@ -317,10 +334,11 @@ class RecordProcessor(Generic[Key, Value]):
         return is_wanted and self._source.may_start(record)
 
     async def _attempt_batch(self, batch: list[PendingRecord]) -> _Outcome:
-        """Call the handler for several records. An error can't tell which of them has failed."""
+        """Call the handler with several records. If it fails, we can't tell which record is at fault."""
         await self._yielder.yield_if_due()
         records = [pending.record for pending in batch]
         firsts = _first_of_each_partition(records)
+
         call = None
         try:
             await self._note_earlier_letters(batch)
@@ -336,10 +354,11 @@ class RecordProcessor(Generic[Key, Value]):
                 await writes.wait()
                 for record in records:
                     self._source.finish(record)
-        except Exception as error:  # noqa: BLE001  # the policy decides when the record fails alone
+        except Exception as error:  # noqa: BLE001  # the policy only judges records that fail alone
             self._state.fail_batch(len(batch), firsts, error)
         else:
             return _Outcome.FINISHED
+
         while call is not None and not (call.has_ended or self._is_ending):
             await asyncio.sleep(_CHECK_INTERVAL_S if call.is_hung else _CANCELLING_CHECK_S)
             self._state.forget_ended_calls()
@@ -350,7 +369,7 @@ class RecordProcessor(Generic[Key, Value]):
         return self._state.start_call(self._handler, records, writes, failures=failures, as_list=as_list)
 
     async def _try_handler(self, pending: PendingRecord) -> HandlerCall | None:
-        """Call the handler if the record needs that, and note the result in `pending`. Returns the call."""
+        """Call the handler if needed, store the outcome in `pending`, and return the call."""
         call = None
         try:
             if await self._needs_call(pending):
@@ -362,8 +381,8 @@ class RecordProcessor(Generic[Key, Value]):
                     self._dispatch()
                 await writes.wait()
                 pending.is_handled = True
-                pending.final_error = None  # a skip has come too late
-        except Exception as error:  # noqa: BLE001  # the policy decides
+                pending.final_error = None  # any skip request arrived too late
+        except Exception as error:  # noqa: BLE001  # the failure policy decides what happens next
             self._on_failure(pending, error)
         return call
 
@@ -374,11 +393,12 @@ class RecordProcessor(Generic[Key, Value]):
         return pending.is_open
 
     async def _note_earlier_letters(self, batch: list[PendingRecord]) -> None:
-        """Count the records as handled that are dead letters already."""
+        """Mark any records that were already dead-lettered as handled."""
         earlier = self._earlier_letters
         letters = self._dead_letters
         if earlier is None or letters is None or letters.reader is None:
             return
+
         cluster = cluster_of(letters.producer)
         for pending in batch:
             needs_check = pending.is_open and not pending.record.is_replay
@@ -388,7 +408,7 @@ class RecordProcessor(Generic[Key, Value]):
 
     def _on_failure(self, pending: PendingRecord, error: Exception) -> None:
         has_letters = self._dead_letters is not None
-        # The retries of a replay would hold up all later replays.
+        # Don't retry a replay, because that would block all later replays.
         is_permanent = has_letters and pending.record.is_replay
         pending.decision = decide(
             self._policy,
@@ -397,18 +417,20 @@ class RecordProcessor(Generic[Key, Value]):
             has_letters=has_letters,
             is_permanent=is_permanent,
         )
+
         self._state.fail(pending, pending.record, error, pending.decision)
         if pending.decision.action is Action.GIVE_UP:
             pending.final_error = pending.final_error or error
 
     async def _try_finish(self, pending: PendingRecord) -> bool:
-        """Write the record's dead letter and receipt, if any. Returns whether the record is finished."""
+        """Write the record's dead letter and receipt, if any, and return whether it is finished."""
         record = pending.record
         letters = self._dead_letters
         if pending.final_error is None and not pending.is_handled:
             return False
         if pending.final_error is not None and letters is None:
             raise pending.final_error
+
         try:
             # Write the dead letter first. Once the record is finished, a crash won't redeliver it.
             if letters and pending.final_error is not None:
@@ -439,7 +461,7 @@ def decide(
     has_letters: bool,
     is_permanent: bool = False,
 ) -> Decision:
-    """Return the next step for a consumer's record. An error of the registry makes no dead letter."""
+    """Decide what to do after a record fails. A schema registry error never causes a dead letter."""
     decision = policy.decide(
         error, previous, is_permanent=is_permanent or isinstance(error, UndecodableRecord)
     )
@@ -449,12 +471,12 @@ def decide(
 
 
 def by_partition(record: RawRecord) -> Hashable:
-    """The ordering key that keeps all records of a partition in order."""
+    """Return an ordering key that keeps all of a partition's records in order."""
     return record.topic, record.partition
 
 
 def by_key(record: RawRecord) -> Hashable:
-    """The ordering key that keeps each key in order, including the null key."""
+    """Return an ordering key that keeps records with the same key in order, even the null key."""
     return record.topic, record.partition, record.key
 
 

@@ -20,16 +20,16 @@ _EMPTY_RUN = deque[RawRecord]()
 
 
 class RecordQueue:
-    """The only queue of a consumer, shared by the asyncio API and the blocking API.
+    """A consumer's record queue, shared by the asyncio API and the blocking API.
 
-    A record is first queued, then held by the application, then handled. It leaves the queue only when the
-    application gets it, so that no timeout, cancellation or error skips it. It is handled when the
-    application asks for more records, or commits it.
-    Only `RecordReader` and `RawIterator`, which run in the event loop, change `runs` and `held` from outside.
+    A record is first queued, then held by the application, and finally handled. It leaves the queue only when
+    the application receives it, so that a timeout, cancellation or error can never skip it. It counts as
+    handled once the application asks for more records or commits it. Outside this class, only `RecordReader`
+    and `RawIterator` modify `runs` and `held`, and both run on the event loop.
 
-    The event loop calls all methods. The thread of a blocking consumer calls `len`, `pop` and `pop_many`.
-    There is no lock, because a signal handler can interrupt that thread anywhere, and wait for the event
-    loop. Two rules replace the lock:
+    The event loop may call any method, while a blocking consumer's thread calls only `len`, `pop` and
+    `pop_many`. A lock isn't an option, because a signal handler can interrupt that thread at any point and
+    then wait for the event loop. Two rules take its place:
 
     - A record belongs to the thread that removes it from its run. The application removes from the front,
       and the event loop drops from the back.
@@ -40,19 +40,21 @@ class RecordQueue:
     def __init__(self) -> None:
         self.is_open = False
         self.runs: deque[deque[RawRecord]] = deque()
-        """The queued records, in runs. A run holds records of one partition, and is removed when empty."""
+        """The queued records, grouped into runs. Each run comes from one partition, and is removed once
+        empty."""
         self._ends: Positions = {}
-        """Positions after the queued records."""
+        """The position just after each partition's last queued record."""
         self.held: RawRecord | list[RawRecord] | None = None
-        """The result of the last `pop` or `pop_many`, until the application asks again."""
+        """The result of the last `pop` or `pop_many`, kept until the application asks for more."""
         self._held_starts: tuple[object, Positions] = None, {}
-        """A cache: a value of `held`, and the first unhandled position of each partition in that value."""
+        """Caches the first unhandled position in each partition, along with the `held` value it was computed
+        for."""
         self._unfinished: dict[TopicPartition, dict[int, RawRecord]] = {}
-        """Records between `begin` and `finish`, by offset."""
+        """Records that have been passed to `begin` but not yet to `finish`, by partition and offset."""
         self.unfinished_bytes = Counter[TopicPartition]()
-        """The size of the values of these records."""
+        """The total size of the unfinished records' values, by partition."""
         self._handled_before: dict[TopicPartition, HandledRanges] = {}
-        """Records that an earlier owner of the partition has handled, beyond its committed offset."""
+        """Records beyond the committed offset that the partition's previous owner already handled."""
         self.running_attempts = 0
         self.yielder = LoopYielder()
 
@@ -62,7 +64,7 @@ class RecordQueue:
     # --- for the application ---------------------------------------------------------------------
 
     def pop(self, deserialize: Deserializer) -> ConsumerRecord[Any, Any] | None:
-        """Return the next record, or None if the caller must wait. Raises the error of `deserialize`."""
+        """Return the next record, or None if the caller must wait. `deserialize` errors propagate."""
         runs = self.runs
         try:
             run = runs[0]
@@ -70,6 +72,7 @@ class RecordQueue:
         except IndexError:
             self._remove_empty_runs()  # a signal may have interrupted the last call
             return None
+
         if deserialize is not None:
             try:
                 record = deserialize(raw)
@@ -77,6 +80,7 @@ class RecordQueue:
                 if self.deliver_error(raw, error):
                     raise
                 return None
+
         self.held = raw
         try:
             if self.is_open:
@@ -84,43 +88,45 @@ class RecordQueue:
                 if not run:
                     self._remove_empty_runs()
                 return record
-        except ValueError:  # it was dropped meanwhile
+        except ValueError:  # the event loop dropped it in the meantime
             pass
         self.held = None
         return None
 
     def pop_many(self, deserialize: Deserializer, max_records: int) -> list[ConsumerRecord[Any, Any]]:
-        """Return the next records, up to the first that can't be decoded. [] if the caller must wait.
+        """Return records up to the first one that can't be decoded, or [] if the caller must wait.
 
-        Raises the error of `deserialize` if it fails for the first record.
+        An error from `deserialize` is raised only if it occurs on the first record.
         """
         raw: list[RawRecord] = []
         runs: list[deque[RawRecord]] = []
         for run in self.runs.copy():
             try:
                 raw += islice(run, max_records - len(raw))
-            except RuntimeError:  # the run has changed meanwhile
+            except RuntimeError:  # the run changed while we were reading it
                 return []
             runs += [run] * (len(raw) - len(runs))
             if len(raw) == max_records:
                 break
+
         records: list[ConsumerRecord[Any, Any]] = raw.copy() if deserialize is None else []
         if deserialize is not None:
             try:
                 for record in raw:
-                    records.append(deserialize(record))  # noqa: PERF401  # keeps those before an error
+                    records.append(deserialize(record))  # noqa: PERF401  # keep the records before an error
             except Exception as error:
                 if not records and self.deliver_error(raw[0], error):
                     raise
             del raw[len(records) :]
+
         return records[: self._hold(raw, runs)] if raw else []
 
     def release(self) -> None:
-        """Count the held records as handled, because the application asks for more."""
+        """Mark the held records as handled, because the application is asking for more."""
         self.held = None
 
     def mark_handled(self, positions: Positions) -> None:
-        """Count the held records before `positions` as handled."""
+        """Mark the held records before `positions` as handled."""
         starts = self._starts()
         returned = self._next_positions()
         for partition in positions.keys() & starts.keys() & returned.keys():
@@ -128,19 +134,19 @@ class RecordQueue:
                 starts[partition] = positions[partition]
 
     def begin(self, record: RawRecord) -> None:
-        """Count the held `record` as unhandled until `finish`, while the application continues."""
+        """Keep the held `record` unhandled until `finish`, even as the application reads on."""
         partition = partition_of(record)
         self._unfinished.setdefault(partition, {})[record.offset] = record
         self.unfinished_bytes[partition] += len(record.value or b"")
         self.held = None
 
     def was_handled_before(self, record: RawRecord) -> bool:
-        """Return whether `record` is read again only because an earlier record was unfinished."""
+        """Return whether `record` is only being re-read because an earlier record was unfinished."""
         before = self._handled_before.get(partition_of(record))
         return before is not None and before.covers(record)
 
     def unfinished(self, partition: TopicPartition) -> Mapping[int, RawRecord]:
-        """Return the records between `begin` and `finish`, by offset."""
+        """Return the records that have been passed to `begin` but not yet to `finish`, by offset."""
         return self._unfinished.get(partition, {})
 
     def finish(self, record: RawRecord) -> None:
@@ -150,6 +156,7 @@ class RecordQueue:
         if records.get(record.offset) is record:
             del records[record.offset]
             self.unfinished_bytes[partition] -= len(record.value or b"")
+
         if not records:
             self._unfinished.pop(partition, None)
             self.unfinished_bytes.pop(partition, None)
@@ -161,40 +168,42 @@ class RecordQueue:
         self.is_open = is_open
 
     def append(self, partition: TopicPartition, records: list[RawRecord], end: CommittedOffset) -> None:
-        """Queue records of one partition. `end` is the position after them."""
+        """Queue records from one partition. `end` is the position just after the last one."""
         self._ends[partition] = end
         if records:
             self.runs.append(deque(records))
 
     @property
     def is_idle(self) -> bool:
-        """Whether the application works on no record. Records may still wait for a retry."""
+        """Whether the application isn't working on any record. Some may still be awaiting a retry."""
         return self.held is None and not self.running_attempts
 
     def holds(self, partition: TopicPartition) -> bool:
-        """Return whether the application holds records of `partition`.
+        """Return whether the application is holding any records from `partition`.
 
         Records from before a seek or a revocation do not count.
         """
         return partition in self._starts()
 
     def returned(self) -> Positions:
-        """Return the positions after the records that the application got, except unfinished ones."""
+        """Return the position after the records returned so far, or at the first unfinished one."""
         return _lowest(self._next_positions(), self._first_unfinished())
 
     def handled(self, including: Sequence[RawRecord] = ()) -> Positions:
-        """Return the position of the first unhandled record of each partition.
+        """Return the position of the first unhandled record in each partition.
 
-        Its metadata names the later records that are handled. `including` count as handled too.
+        Each position's metadata lists any later records that have already been handled. The records in
+        `including` are treated as handled too.
         """
         returned = self._next_positions()
         positions = _lowest(returned, self._starts())
         included = set(map(id, including))
         for partition in positions.keys() & {*self._unfinished, *self._handled_before}:
             positions[partition] = self._first_unhandled(partition, positions[partition], included)
+
         assert all(
             position.offset <= returned[partition].offset for partition, position in positions.items()
-        ), "only records that the application got can be committed"
+        ), "only records that the application received can be committed"
         return positions
 
     def _first_unhandled(
@@ -205,6 +214,7 @@ class RecordQueue:
             for offset, record in sorted(self.unfinished(partition).items())
             if offset < unread.offset and id(record) not in including
         ] + [unread]
+
         between = [range(first.offset + 1, second.offset) for first, second in pairwise(unhandled)]
         before = self._handled_before.get(partition, HandledRanges())
         ahead = [range(max(offsets.start, unread.offset), offsets.stop) for offsets in before.ranges]
@@ -218,6 +228,7 @@ class RecordQueue:
         self._unfinished.pop(partition, None)
         self.unfinished_bytes.pop(partition, None)
         self._handled_before.pop(partition, None)
+
         if position is not None and (before := HandledRanges.of(position)).ranges:
             self._handled_before[partition] = before
         if position is None:
@@ -228,7 +239,7 @@ class RecordQueue:
     def drop_queued(
         self, partition: TopicPartition, limit: CommittedOffset | None = None
     ) -> CommittedOffset | None:
-        """Remove the queued records of `partition`. Returns the position to fetch, at most `limit`."""
+        """Remove a partition's queued records, and return where to fetch next (at most `limit`)."""
         position = self._drop(partition) or self._ends.get(partition)
         if limit is not None and (position is None or limit.offset <= position.offset):
             position = limit
@@ -239,10 +250,11 @@ class RecordQueue:
     # --- details ---------------------------------------------------------------------------------
 
     def deliver_error(self, record: RawRecord, error: Exception) -> bool:
-        """Return whether the caller must raise `error`, which came from decoding the first record.
+        """Return whether the caller should raise `error`, which occurred decoding the first record.
 
-        The result is False if the queue has changed meanwhile. After UndecodableRecord, the record counts as
-        delivered, so the next call skips it. After any other error, the next call tries the record again.
+        The result is False if the queue has changed in the meantime. After an UndecodableRecord error the
+        record counts as delivered, so the next call skips it. After any other error, the next call retries
+        the record.
         """
         runs = [run for run, first in self._first_records() if first is record]
         if not (self.is_open and runs):
@@ -251,22 +263,23 @@ class RecordQueue:
         return not isinstance(error, UndecodableRecord) or self._hold([record], runs) == 1
 
     def _hold(self, records: list[RawRecord], runs: list[deque[RawRecord]]) -> int:
-        """Move records from the queue to `held`, and return their count. Stops at a dropped record.
+        """Move records from the queue to `held`, stopping at any dropped one, and return the count.
 
-        `runs` has the run of each record.
+        `runs[i]` is the run that contains `records[i]`.
         """
         self.held = records
         removed: list[None] = []
         if self.is_open:
             with suppress(ValueError):
                 removed += map(deque[Any].remove, runs, records)
+
         if len(removed) < len(records):
             self.held = records[: len(removed)] or None
         self._remove_empty_runs()
         return len(removed)
 
     def _drop(self, partition: TopicPartition) -> CommittedOffset | None:
-        """Remove the queued records of `partition`, and return the position of the first."""
+        """Remove a partition's queued records, and return the position of the first one."""
         dropped: list[RawRecord] = []
         for run, first in reversed(self._first_records()):
             if first[:2] == partition:
@@ -286,7 +299,7 @@ class RecordQueue:
         try:
             while self.runs and not self.runs[0]:
                 self.runs.remove(_EMPTY_RUN)
-        except (IndexError, ValueError):  # the other thread was faster
+        except (IndexError, ValueError):  # the other thread got there first
             pass
 
     def _first_records(self) -> list[tuple[deque[RawRecord], RawRecord]]:
@@ -315,7 +328,7 @@ def partition_of(record: ConsumerRecord[Any, Any]) -> TopicPartition:
 
 
 def first_positions(records: Iterable[RawRecord]) -> Positions:
-    """Return the position of the first record of each partition."""
+    """Return the position of the first record in each partition."""
     firsts = {(record.topic, record.partition): record for record in reversed(list(records))}
     return {
         partition_of(record): CommittedOffset(record.offset, record.leader_epoch)

@@ -1,4 +1,4 @@
-"""Decodes the records of a consumer in the event loop, without blocking it for a schema."""
+"""Decodes a consumer's records on the event loop, without blocking the loop while a schema loads."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
@@ -24,20 +24,23 @@ class RecordReader(Generic[Key, Value]):
         self._topics = topics
         self._deserialize: Deserializer = self._decode if any(topics.values()) else None
         self._look_up: tuple[RawRecord, asyncio.Task[ConsumerRecord[Key, Value]]] | None = None
-        """A record whose schema was missing, and the task that decodes it. The task outlives a `poll`."""
+        """A record whose schema wasn't loaded yet, and the task that is decoding it. The task may outlive a
+        `poll`."""
 
     def __aiter__(self) -> AsyncIterator[ConsumerRecord[Key, Value]]:
         return RawIterator(self._queue, self._stream.wait) if self._deserialize is None else self
 
     async def __anext__(self) -> ConsumerRecord[Key, Value]:
-        # `RecordQueue.pop` without its call and its lock, which cost a third more per record.
+        # This inlines `RecordQueue.pop` without its thread safety. Calling it costs a third more per record.
         queue = self._queue
         if queue.yielder.now_s() >= queue.yielder.due_s:
             await queue.yielder.yield_if_due()
+
         while True:
             if not (queue.is_open and queue.runs):
                 await self._stream.wait()
                 continue
+
             run = queue.runs[0]
             try:
                 record = self._decode(run[0])
@@ -47,6 +50,7 @@ class RecordReader(Generic[Key, Value]):
             except Exception as error:
                 queue.deliver_error(run[0], error)
                 raise
+
             queue.held = run.popleft()
             if not run:
                 queue.runs.popleft()
@@ -70,16 +74,17 @@ class RecordReader(Generic[Key, Value]):
         return []
 
     def close(self) -> None:
-        """Stop loading a schema."""
+        """Cancel any schema lookup that is in progress."""
         if self._look_up is not None:
             self._look_up[1].cancel()
             self._look_up = None
 
     def _decode(self, record: RawRecord) -> ConsumerRecord[Key, Value]:
-        """Decode a record. Raises SchemaMissing while a task loads its schema."""
+        """Decode a record. Raises SchemaMissing while its schema is being loaded in the background."""
         topic = self._topics[record.topic]
         if topic is None:
             return record  # type: ignore[return-value]  # without types, keys and values are bytes
+
         if (schemas := schemas_of(topic)).subjects:
             if self._look_up is not None and self._look_up[0] is record and self._look_up[1].done():
                 task = self._look_up[1]
@@ -94,8 +99,8 @@ class RecordReader(Generic[Key, Value]):
         return topic.deserialize(record)
 
     async def _wait_for_schema(self, deadline_s: float | None) -> bool:
-        """Return whether the look-up has ended before the deadline."""
-        assert self._look_up is not None, "`_decode` has started it"
+        """Wait for the schema lookup, and return whether it finished before the deadline."""
+        assert self._look_up is not None, "`_decode` has started the lookup"
         timeout_s = None if deadline_s is None else deadline_s - asyncio.get_running_loop().time()
         self._stream.release()
         done, _ = await asyncio.wait([self._look_up[1]], timeout=timeout_s)
@@ -103,7 +108,7 @@ class RecordReader(Generic[Key, Value]):
 
 
 def blocking_deserializer(topics: TypedTopics) -> Deserializer:
-    """Return a function that decodes a record, and blocks its thread while it loads a schema."""
+    """Return a function that decodes a record, blocking its thread if it has to load a schema."""
 
     def deserialize(record: RawRecord) -> ConsumerRecord[Any, Any]:
         topic = topics[record.topic]
@@ -113,7 +118,7 @@ def blocking_deserializer(topics: TypedTopics) -> Deserializer:
 
 
 async def decode(topics: TypedTopics, record: RawRecord) -> ConsumerRecord[Any, Any]:
-    """Decode a record, and load its schema first if necessary. Raises UndecodableRecord, RegistryError."""
+    """Decode a record, loading its schema first if needed. Raises UndecodableRecord, RegistryError."""
     topic = topics.get(record.topic)
     if topic is None:
         return record
@@ -123,7 +128,7 @@ async def decode(topics: TypedTopics, record: RawRecord) -> ConsumerRecord[Any, 
 
 
 def by_name(topics: Any) -> TypedTopics:
-    """Index one topic or several topics by name."""
+    """Index a topic, or a collection of topics, by name."""
     listed = [topics] if isinstance(topics, str | Topic) else topics
     return {
         topic if isinstance(topic, str) else topic.name: None if isinstance(topic, str) else topic

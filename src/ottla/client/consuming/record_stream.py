@@ -1,4 +1,4 @@
-"""Fills the queue of a consumer with fetched records, and lets the application wait for them."""
+"""Fills a consumer's queue with fetched records, and lets the application wait for them."""
 
 import asyncio
 from collections import Counter, deque
@@ -21,16 +21,17 @@ from ottla.protocol.records.invalid_record import (
     UnsupportedCompression,
 )
 
-_DAMAGES = (CorruptBatch, InvalidRecord, UnsupportedCompression)
-_REPAIR = (
+_DECODING_ERRORS = (CorruptBatch, InvalidRecord, UnsupportedCompression)
+_REPAIR_ADVICE = (
     "A broker's disk may have damaged it. If another replica is in sync, repair this one before you skip "
     "records: stop its broker, check that another broker leads and serves the record, remove the "
     "partition's directory, and start the broker. "
 )
 _READ_AHEAD: Final = 500
-"""How many records to queue for an iteration."""
+"""How many records to queue ahead when the application iterates over the consumer."""
 _UNFINISHED_PER_PARTITION_MAX: Final = 10_000
-"""With this many waiting records, a partition is not read further, to leave memory for other partitions."""
+"""A partition isn't read any further while this many of its records are waiting, to leave memory for the
+others."""
 _UNFINISHED_BYTES_PER_PARTITION_MAX: Final = 16 * 2**20
 IN_LISTENER: Final = "A rebalance listener can't read from its consumer, or close it."
 
@@ -38,7 +39,8 @@ IN_LISTENER: Final = "A rebalance listener can't read from its consumer, or clos
 class RecordStream:
     """The event loop's side of a `RecordQueue`.
 
-    The asyncio API and the blocking API both pop records from the queue, and wait here.
+    The asyncio API and the blocking API both pop records from the queue directly, and use this class to wait
+    for more.
     """
 
     def __init__(self, fetcher: Fetcher, on_progress: Callable[[], None], metrics: Collector) -> None:
@@ -49,6 +51,7 @@ class RecordStream:
         self.queue = RecordQueue()
         self.loaded_records = 0
         self._fetched: deque[FetchedPartition] = deque()
+
         self.failure: BaseException | None = RuntimeError(
             "The consumer is not started. Use `async with Consumer(...) as consumer:`"
         )
@@ -56,17 +59,22 @@ class RecordStream:
         self._errors: deque[BaseException] = deque()
         """Pending errors. Each is raised once, before the next record."""
         self._damage: ApiError | None = None
-        """The error of a corrupt batch. It is raised once, after the queued records."""
+        """The error for a corrupt batch, which is raised once, after the queued records have been
+        delivered."""
         self.listener_task: asyncio.Task[None] | None = None
         """The asyncio task that runs the latest rebalance listener call."""
+
         self.is_paused = False
         self._moving: Collection[TopicPartition] = ()
-        """Partitions in which no attempt may start, because a rebalance waits for the running ones."""
+        """Partitions in which no new attempt may start, because a rebalance is waiting for the running
+        ones."""
         self._attempts = Counter[TopicPartition | None]()
-        """The number of running attempts by partition. Those of None concern all partitions."""
+        """The number of running attempts per partition. The key None counts attempts that span all
+        partitions."""
         self._is_processing = False
         self._postponed: dict[TopicPartition, int] = {}
-        """Partitions that are not read while they are at this offset."""
+        """Partitions that are held back for as long as they are at the given offset."""
+
         self._is_waiting = False
         self._progress = object()
         """A token that is replaced whenever the application waits, or finishes a record."""
@@ -76,10 +84,10 @@ class RecordStream:
     # --- for the application ---------------------------------------------------------------------
 
     async def wait(self, count: int = _READ_AHEAD, deadline_s: float | None = None) -> bool:
-        """Count the held records as handled, and wait for more. Returns False at the deadline.
+        """Mark the held records as handled, and wait for more. Returns False if the deadline passes.
 
-        Queues `count` records if they are fetched.
-        Raises errors of the background tasks and of rebalance listeners.
+        About `count` records are queued, if that many have been fetched. Errors from background tasks and
+        rebalance listeners are raised here.
         """
         self.check_not_in_listener()
         if count < 1:
@@ -88,22 +96,23 @@ class RecordStream:
             raise RuntimeError(
                 "Another task is already reading from this consumer. Use `process` with `concurrency`."
             )
+
         self.release()
         self._is_waiting = True
         try:
-            await asyncio.sleep(0)  # so that other tasks can run, however fast the application reads
+            await asyncio.sleep(0)  # let other tasks run, however fast the application reads
             await self.queue.yielder.yield_if_due()
             return await self._wait_until_queued(count, deadline_s)
         finally:
             self._is_waiting = False
 
     def release(self) -> None:
-        """Count the held records as handled."""
+        """Mark the held records as handled."""
         self.queue.release()
         self._note_progress()
 
     def check_not_in_listener(self) -> None:
-        """Raise RuntimeError in a rebalance listener, for calls that would wait for that listener."""
+        """Raise RuntimeError if called from a rebalance listener, which would end up waiting for itself."""
         if asyncio.current_task() is self.listener_task:
             raise RuntimeError(IN_LISTENER)
 
@@ -120,7 +129,7 @@ class RecordStream:
         return None
 
     def owns(self, record: RawRecord) -> bool:
-        """Return whether no seek, revocation or log truncation has dropped this record of `take`."""
+        """Return False if a seek, revocation or log truncation has dropped a record from `take`."""
         return self.queue.unfinished(partition_of(record)).get(record.offset) is record
 
     def may_start(self, record: RawRecord) -> bool:
@@ -133,7 +142,7 @@ class RecordStream:
 
     @contextmanager
     def processing(self) -> Iterator[None]:
-        """Enclose a processor's run, for which `max_poll_interval_ms` limits only a rebalance.
+        """Wrap a processor's run, during which `max_poll_interval_ms` only applies to rebalances.
 
         On exit, seek back to the unfinished records.
         """
@@ -148,7 +157,7 @@ class RecordStream:
 
     @contextmanager
     def working(self, record: RawRecord | None = None) -> Iterator[None]:
-        """Enclose one attempt of a processor. A rebalance waits for it, unless `record` does not move."""
+        """Wrap one processing attempt. A rebalance waits for it, unless `record`'s partition stays put."""
         partition = record and partition_of(record)
         self._attempts[partition] += 1
         self.queue.running_attempts += 1
@@ -160,7 +169,7 @@ class RecordStream:
             self._note_progress()
 
     def postpone(self, record: RawRecord, delay_ms: int) -> None:
-        """When `record` is fetched again, hold back its partition until `delay_ms` from now."""
+        """Once `record` is fetched again, hold back its partition until `delay_ms` from now."""
         partition = partition_of(record)
         self._postponed[partition] = record.offset
         asyncio.get_running_loop().call_later(
@@ -173,9 +182,9 @@ class RecordStream:
             self._changed.set()
 
     def finish(self, record: RawRecord, error: Exception | None = None) -> None:
-        """Count a record of `take` as handled, also if it became a dead letter with `error`."""
+        """Mark a record from `take` as handled, even if it was dead-lettered because of `error`."""
         self.queue.finish(record)
-        if self._fetched:  # a partition may be below its limit again
+        if self._fetched:  # the partition may have dropped below its limit
             self._changed.set()
 
     # --- for the consumer ------------------------------------------------------------------------
@@ -189,11 +198,11 @@ class RecordStream:
         self._changed.set()
 
     def wake(self) -> None:
-        """Called when the fetcher has a failure."""
+        """Wake a waiting reader after the fetcher has failed."""
         self._changed.set()
 
     def fail(self, error: BaseException) -> None:
-        """Give the application no more records, and raise `error` whenever it asks for one."""
+        """Stop delivering records, and raise `error` whenever the application asks for one."""
         self.failure = error
         self._fetched.clear()
         self._update()
@@ -209,7 +218,7 @@ class RecordStream:
             self.raise_once(error)
 
     def set_paused(self, *, is_paused: bool) -> None:
-        """Stop or continue giving records to the application."""
+        """Pause or resume delivering records to the application."""
         if is_paused != self.is_paused:
             self.is_paused = is_paused
             self._update()
@@ -217,13 +226,13 @@ class RecordStream:
 
     @property
     def in_progress(self) -> object:
-        """A token for the application's current work, or None if it is idle. Progress changes the token."""
-        if self._is_processing:  # each call of a handler has its own timeout
+        """A token that changes whenever the application makes progress, or None while it is idle."""
+        if self._is_processing:  # each handler call has its own timeout
             return None
         return None if self._is_waiting and self.queue.is_idle else self.queue.held or self._progress
 
     async def pause_when_idle(self, partitions: Collection[TopicPartition] | None) -> None:
-        """Pause, and wait until the application has handled its records of `partitions`, or of all."""
+        """Pause once the application has handled its records from `partitions` (None means all)."""
         self._moving = set(partitions or ())
         await self._until(lambda: not any(self._attempts[partition] for partition in self._moving))
         self._moving = ()
@@ -233,7 +242,7 @@ class RecordStream:
         await self._until(lambda: self.queue.held is None and not self._attempts[None])
 
     async def until_reading(self) -> None:
-        """Wait until the application has handled its records, and waits for more."""
+        """Wait until the application has handled its records and is waiting for more."""
         await self._until(lambda: self.in_progress is None and self.queue.is_idle)
 
     async def _until(self, condition: Callable[[], bool]) -> None:
@@ -242,7 +251,7 @@ class RecordStream:
             await self._has_progressed.wait()
 
     def read_again(self, positions: Positions) -> None:
-        """Continue at these positions, because the application has not handled the records there."""
+        """Seek back to these positions, because the application hasn't handled the records there."""
         for partition in sorted(positions.keys() & self._fetcher.partitions):
             self._fetcher.seek(partition, positions[partition].offset, positions[partition].leader_epoch)
             self.queue.set_position(partition, positions[partition])
@@ -279,14 +288,15 @@ class RecordStream:
                     damage = self._damage
                     self._damage = None
                     raise damage
-            began_s = now_s()
-            if deadline_s is not None and began_s >= deadline_s:
+
+            started_s = now_s()
+            if deadline_s is not None and started_s >= deadline_s:
                 return False
             self._changed.clear()
             with suppress(TimeoutError):
                 async with asyncio.timeout_at(deadline_s):
                     await self._changed.wait()
-            self._metrics.spend("poll.idle.ratio.avg", now_s() - began_s)
+            self._metrics.spend("poll.idle.ratio.avg", now_s() - started_s)
 
     def _raise_errors(self) -> None:
         if self._errors:
@@ -307,7 +317,7 @@ class RecordStream:
         return (is_full or is_postponed) and self._fetcher.is_current(fetched)
 
     def _load(self, count: int) -> int:
-        """Queue fetched records until the queue has `count`. Returns how many it has."""
+        """Queue fetched records until at least `count` are queued, and return the queue's length."""
         queued = len(self.queue)
         while queued < count and self._damage is None:
             fetched = next(filterfalse(self._is_held_back, self._fetched), None)
@@ -316,23 +326,25 @@ class RecordStream:
             if not self._fetcher.is_current(fetched):
                 self._fetched.remove(fetched)
                 continue
+
             try:
                 records = fetched.next_records()
-            except _DAMAGES as damage:
+            except _DECODING_ERRORS as damage:
                 self._damage = ApiError(
                     ErrorCode.CORRUPT_MESSAGE,
                     f"Received exception when fetching the next record from {fetched.partition}. "
-                    f"{_REPAIR if isinstance(damage, CorruptBatch) else ''}"
+                    f"{_REPAIR_ADVICE if isinstance(damage, CorruptBatch) else ''}"
                     "If needed, please seek past the record to continue consumption. "
                     f"Offset {fetched.position}: {damage}",
                 )
                 break
+
             self.queue.append(
                 fetched.partition, records, CommittedOffset(fetched.position, fetched.leader_epoch)
             )
             queued += len(records)
             self.loaded_records += len(records)
-            if not records or fetched.is_decoded:  # no records are left, or the last call has failed
+            if not records or fetched.is_decoded:  # it is exhausted, or the last call failed
                 self._fetched.remove(fetched)
                 self._fetcher.mark_decoded(fetched)
                 self._on_progress()

@@ -1,4 +1,4 @@
-"""Fetches the records of a share consumer, and sends their acknowledgements."""
+"""Fetches a share consumer's records, and sends their acknowledgements."""
 
 import asyncio
 import logging
@@ -38,16 +38,16 @@ _SESSION_LOST = frozenset(
 
 
 class AcknowledgedOffsets(NamedTuple):
-    """The outcome of acknowledgements of one partition."""
+    """The outcome of the acknowledgements that were sent for one partition."""
 
     partition: TopicPartition
     offsets: Sequence[int]
     error: ApiError | None
-    """Why the broker did not accept the acknowledgements. The records may be delivered again."""
+    """The error, if the broker rejected the acknowledgements. In that case the records may be redelivered."""
 
 
 class ShareDeliveries:
-    """The records that the brokers have locked for this consumer, as bytes.
+    """Manages the undecoded records that the brokers have locked for this consumer.
 
     The asyncio API and the blocking API share this queue.
     """
@@ -60,6 +60,7 @@ class ShareDeliveries:
         self._membership = membership
         self._background = Background(self.fail)
         self._changed = membership.changed
+
         self._sessions: dict[int, ShareSession] = {}
         """Share sessions by node id."""
         self._request_locks: defaultdict[int, asyncio.Lock] = defaultdict(asyncio.Lock)
@@ -70,25 +71,29 @@ class ShareDeliveries:
         self._fetching_nodes: set[int] = set()
         """Nodes with a fetch that is queued or in flight."""
         self._working_nodes: set[int] = set()
-        """Nodes whose last fetch has succeeded in all partitions. A new group starts at its first fetch."""
+        """Nodes whose last fetch succeeded for every partition. A new group's start offset is set by its
+        first fetch."""
+
         self._arrived = ShareQueue()
         self._yielder = LoopYielder()
         self._lock_ms = 0
         """The acquisition lock timeout, as reported by the last fetch response."""
         self._extending: set[Place] = set()
-        """Records whose locks are renewed automatically, not at the application's request."""
+        """Records whose locks are being renewed automatically, rather than at the application's request."""
         self._acknowledge_due_s = 0.0
         self.delivered_records = 0
         self._delivered: dict[TopicPartition, dict[int, Delivery]] = {}
-        """Records that the application has, but has not acknowledged yet, by offset."""
+        """Records that the application has received but not yet acknowledged, by partition and offset."""
         self._renewed: dict[Place, Delivery] = {}
-        """Records that the application gets again when the broker has renewed their locks."""
+        """Records to redeliver to the application once the broker has renewed their locks."""
+
         self.on_acknowledged: Callable[[Sequence[AcknowledgedOffsets]], None] | None = None
-        """Called after a broker has accepted or refused acknowledgements."""
+        """Called after a broker accepts or rejects acknowledgements."""
         self.intercept: Callable[[RawRecord], bool] | None = None
-        """Called with each record that arrives. If it returns True, the record is delivered to it alone."""
+        """Called with each record as it arrives. Returning True claims the record, so the application won't
+        see it."""
         self.intercepted_count = 0
-        """The number of records that `intercept` has taken, and not finished."""
+        """The number of records that `intercept` has claimed but not yet finished."""
         self._pending: Exception | None = None
         cluster.on_refused_credentials = self.raise_once
         self.failure: Exception | None = RuntimeError(
@@ -97,7 +102,7 @@ class ShareDeliveries:
 
     @property
     def obstacle(self) -> str:
-        """Why records can't be fetched now, or ""."""
+        """The reason that records can't be fetched right now, or "" if they can."""
         if obstacle := self._membership.obstacle:
             return obstacle
         nodes = self._membership.by_leader().keys() - self._working_nodes.copy()
@@ -126,16 +131,19 @@ class ShareDeliveries:
             raise error
 
     async def poll(self, max_records: int, timeout_ms: int | None) -> list[RawRecord]:
-        """Accept the delivered records, and return the next ones. Returns [] after `timeout_ms`."""
+        """Accept the records already delivered, and return the next ones, or [] after `timeout_ms`."""
         check_ranges(max_records=max_records, timeout_ms=timeout_ms)
+
         self.acknowledge_all(Acknowledgement.ACCEPT)
         if self._renewed:
             await self.send_acknowledgements()
+
         await self._prepare_delivery(max_records)
         now_s = asyncio.get_running_loop().time()
         if self._arrived and now_s >= self._acknowledge_due_s:  # locks may expire before the next fetch
             self._acknowledge_due_s = now_s + _ACKNOWLEDGE_INTERVAL_S
             self._background.start(self._try_to_acknowledge())
+
         with suppress(TimeoutError):
             async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
                 while not self._arrived:
@@ -143,7 +151,7 @@ class ShareDeliveries:
         return [self._deliver() for _ in range(min(max_records, len(self._arrived)))]
 
     def add_replay(self, record: RawRecord) -> "asyncio.Future[Acknowledgement]":
-        """Queue a replayed dead letter, and return its future acknowledgement."""
+        """Queue a replayed dead letter, and return a future for its acknowledgement."""
         session = ReplaySession()
         partition = TopicIdPartition(self._cluster.view.topic_id(record.topic), record.partition)
         self._arrived.append(Delivery(record, session, partition, Lock(math.inf, math.inf)))
@@ -158,13 +166,15 @@ class ShareDeliveries:
                 self._arrived.appendleft(delivery)
 
     def end_decoding(self, records: Sequence[RawRecord], decoded_count: int, error: BaseException) -> bool:
-        """Handle the error of a polled record. Returns whether the caller must raise the error.
+        """Handle an error from decoding a polled record, and return whether the caller should raise it.
 
-        If records before it are decoded, the application gets them first, and the error with the next `poll`.
+        If earlier records were decoded successfully, the application receives those first, and the next
+        `poll` raises the error.
         """
         if not isinstance(error, Exception):  # a cancellation
             self.put_back(records)
             return True
+
         is_rejected = not decoded_count and isinstance(error, UndecodableRecord)
         if is_rejected:
             self.acknowledge(records[0], Acknowledgement.REJECT)
@@ -172,7 +182,7 @@ class ShareDeliveries:
         return not decoded_count
 
     async def wait(self) -> None:
-        """Wait until `take` has a record. Raises the consumer's errors."""
+        """Wait until `take` can return a record. Raises the consumer's errors."""
         await self._prepare_delivery(1)
         while not self._arrived:
             await self._fetch()
@@ -181,53 +191,51 @@ class ShareDeliveries:
         """Return the next record without accepting earlier ones, or None if the caller must `wait`."""
         now_s = asyncio.get_running_loop().time()
         if not self._arrived or self._pending is not None or self._arrived.needs_renewal(1, now_s):
-            return None  # `wait` ends each of these conditions
+            return None  # `wait` resolves each of these conditions
         self._arrived[0] = self._arrived[0]._replace(has_handler=True)
         return self._deliver()
 
     def owns(self, record: RawRecord) -> bool:
-        """Return whether this delivery of the record is not acknowledged yet."""
+        """Return whether this delivery of the record is still unacknowledged."""
         delivery = self._delivered.get(partition_of(record), {}).get(record.offset)
         return delivery is not None and delivery.record is record
 
     def unhandled_offsets(self) -> dict[TopicPartition, int]:
-        """Return the first offset of each partition whose records the application has, or could get."""
-        delivered = (
-            delivery for of_partition in self._delivered.values() for delivery in of_partition.values()
-        )
+        """Return the first delivered or queued offset in each partition."""
+        delivered = (delivery for by_offset in self._delivered.values() for delivery in by_offset.values())
         records = [delivery.record for delivery in (*delivered, *self._arrived)]
         return {partition_of(record): record.offset for record in reversed(records)}
 
     def may_start(self, record: RawRecord) -> bool:
-        """Return False while last deliveries are saved: a handler that crashes would lose them."""
+        """Return False while last deliveries are being saved, as a crashing handler would lose them."""
         return not self.intercepted_count
 
     def working(self, record: RawRecord | None = None) -> AbstractContextManager[None]:
-        """Do nothing: the rebalances of a share group wait for no handler."""
+        """Do nothing, because share group rebalances don't wait for handlers."""
         return nullcontext()
 
     def finish(self, record: RawRecord, error: Exception | None = None) -> None:
         """Accept a record, or reject it because of `error`."""
-        if self.owns(record):  # not if the handler has done so
-            # A rejection could give a replay a second dead letter, in the queue of the brokers.
+        if self.owns(record):  # the handler may have acknowledged it already
+            # Don't reject a replay, or the brokers might write a second dead letter to their own queue.
             is_accepted = error is None or record.is_replay
             self.acknowledge(record, Acknowledgement.ACCEPT if is_accepted else Acknowledgement.REJECT)
 
     async def acknowledge_regularly(self, pending_records: Callable[[], list[RawRecord]]) -> None:
         """Send acknowledgements periodically, until cancelled.
 
-        They can't wait for the next fetch, because the locks may have expired by then.
-
-        Also renews the locks of the records that the processor has not finished.
+        They can't wait for the next fetch, because the locks may have expired by then. This also renews the
+        locks on any records that the processor hasn't finished.
         """
         while True:
             await asyncio.sleep(min(_ACKNOWLEDGE_INTERVAL_S, self._lock_ms / 4000 or math.inf))
             self._background.start(self._acknowledge_and_renew(pending_records))
 
     async def _acknowledge_and_renew(self, pending_records: Callable[[], list[RawRecord]]) -> None:
-        # Without acknowledgements, this call would only delay the renewals until the current fetch ends.
+        # With nothing to acknowledge, this call would only delay the renewals until the current fetch ends.
         if any(session.has_acknowledgements for session in self._sessions.values()):
-            await self._try_to_acknowledge()  # separately, because the group may forbid renewals
+            await self._try_to_acknowledge()  # sent separately, because the group may forbid renewals
+
         now_s = asyncio.get_running_loop().time()
         has_renewals = False
         for record in pending_records():
@@ -238,6 +246,7 @@ class ShareDeliveries:
                 delivered[record.offset] = delivery._replace(lock=Lock(math.inf, delivery.lock.end_s))
                 self._renew(delivery)
                 has_renewals = True
+
         if has_renewals:
             await self._try_to_acknowledge()
 
@@ -246,7 +255,7 @@ class ShareDeliveries:
         delivery.session.acknowledge(*delivery.place, Acknowledgement.RENEW)
 
     async def _prepare_delivery(self, count: int) -> None:
-        """Renew the locks of waiting records, and drop the records whose locks have expired.
+        """Renew the locks on queued records, and drop any records whose locks have expired.
 
         This runs only when the application asks for records, so a hung application does not keep its locks.
         """
@@ -255,7 +264,8 @@ class ShareDeliveries:
         now_s = asyncio.get_running_loop().time
         if not self._arrived.needs_renewal(count, now_s()):
             return
-        await self._try_to_acknowledge()  # separately, because the group may forbid renewals
+
+        await self._try_to_acknowledge()  # sent separately, because the group may forbid renewals
         self._arrived.start_renewal(now_s())
         for delivery in self._arrived:
             self._renew(delivery)
@@ -272,13 +282,15 @@ class ShareDeliveries:
         """Release all unacknowledged records, and leave the group."""
         self.fail(RuntimeError(_CLOSED))
         await self._background.stop()
+
         self.acknowledge_all(Acknowledgement.RELEASE)
         for delivery in (*self._arrived, *self._renewed.values()):
             delivery.session.acknowledge(delivery.partition, delivery.record.offset, Acknowledgement.RELEASE)
         self._arrived.clear()
         self._renewed.clear()
+
         for node in self._sessions:
-            with suppress(ApiError):  # `on_acknowledged` gets it
+            with suppress(ApiError):  # already reported to `on_acknowledged`
                 await self._acknowledge_at(node, close=True)
         with suppress(Disconnected, RetriableError):
             await self._membership.leave()
@@ -291,12 +303,14 @@ class ShareDeliveries:
         delivery = waiting.pop(record.offset, None)
         if delivery is None:
             raise ValueError("This record was already acknowledged, or is not from the last poll.")
+
         if kind is Acknowledgement.RENEW and delivery.has_handler:
             waiting[record.offset] = delivery
         elif kind is Acknowledgement.RENEW and delivery.record.is_replay:
             self._arrived.appendleft(delivery)
         elif kind is Acknowledgement.RENEW:
             self._renewed[delivery.partition, record.offset] = delivery
+
         self._extending.discard(delivery.place)
         delivery.session.acknowledge(delivery.partition, record.offset, kind)
 
@@ -307,9 +321,9 @@ class ShareDeliveries:
         self._delivered.clear()
 
     async def send_acknowledgements(self) -> None:
-        """Send acknowledgements to all nodes, without fetching records. Raises ApiError if one has failed.
+        """Send acknowledgements to all nodes without fetching. Raises ApiError if any of them fail.
 
-        Background tasks send them, because a session does not survive a request that is cancelled.
+        The requests run in background tasks, because cancelling one would break its session.
         """
         errors: list[Exception] = []
         sending = [
@@ -319,6 +333,7 @@ class ShareDeliveries:
         ]
         if sending:
             await asyncio.wait(sending)
+
         for error in errors:
             raise error
         if any(task.cancelled() for task in sending):
@@ -330,24 +345,26 @@ class ShareDeliveries:
                 return
             try:
                 await self._acknowledge_at(node)
-            except Exception as error:  # noqa: BLE001  # raised by the caller that waits
+            except Exception as error:  # noqa: BLE001  # re-raised by the waiting caller
                 errors.append(error)
             finally:
                 self._changed.set()
 
     async def _acknowledge_at(self, node: int, *, close: bool = False) -> None:
-        """Send the acknowledgements of one session, and report their outcome. Raises ApiError."""
+        """Send one session's acknowledgements, and report the outcome. Raises ApiError."""
         session = self._sessions[node]
         request = session.acknowledge_request(close=close)
         if request is None:
             lost = ApiError(ErrorCode.SHARE_SESSION_NOT_FOUND)
             self._finish_acknowledgements(session, lambda partition: lost)
             raise lost
+
         try:
             response = await self._cluster.request(Node(node), request)
         except (Disconnected, RetriableError):
             self._lose_session(session)
             raise ApiError(ErrorCode.NETWORK_EXCEPTION) from None
+
         if not self._check(session, response.error_code, response.error_message):
             raise ApiError(error_code(response.error_code), response.error_message)
         errors = _errors(response.responses)
@@ -358,7 +375,7 @@ class ShareDeliveries:
     def _finish_acknowledgements(
         self, session: ShareSession, error_of: Callable[[TopicIdPartition], ApiError | None]
     ) -> None:
-        """Report the outcome of the last request, and deliver renewed records again."""
+        """Report the outcome of the last request, and redeliver any renewed records."""
         outcomes: list[AcknowledgedOffsets] = []
         for partition, kinds in session.take_sent().items():
             error = error_of(partition)
@@ -367,18 +384,22 @@ class ShareDeliveries:
             if error is None and places:
                 self._arrived.extendleft(reversed(renewed))
                 self._set_locks(set(places))
-            own = {offset for _, offset in self._extending.intersection(places)}
+
+            auto_renewed = {offset for _, offset in self._extending.intersection(places)}
             self._extending.difference_update(places)
-            offsets = [at for at, kind in kinds.items() if kind is not Acknowledgement.GAP and at not in own]
+            offsets = [
+                at for at, kind in kinds.items() if kind is not Acknowledgement.GAP and at not in auto_renewed
+            ]
             if offsets:
                 topic_partition = TopicPartition(
                     self._cluster.view.name_of(partition.topic_id) or "", partition.partition
                 )
                 outcomes.append(AcknowledgedOffsets(topic_partition, offsets, error))
+
         if outcomes and self.on_acknowledged is not None:
             try:
                 self.on_acknowledged(outcomes)
-            except Exception as error:  # noqa: BLE001  # the application gets it
+            except Exception as error:  # noqa: BLE001  # passed on to the application
                 self.raise_once(error)
 
     def _set_locks(self, renewed: set[Place]) -> None:
@@ -386,8 +407,8 @@ class ShareDeliveries:
         self._arrived.set_lock(renewed, lock)
         for delivered in self._delivered.values():
             delivered |= {
-                at: delivery._replace(lock=lock)
-                for at, delivery in delivered.items()
+                offset: delivery._replace(lock=lock)
+                for offset, delivery in delivered.items()
                 if delivery.place in renewed
             }
 
@@ -395,9 +416,9 @@ class ShareDeliveries:
         return Lock.granted(asyncio.get_running_loop().time(), self._lock_ms)
 
     def _lose_session(self, session: ShareSession, error: ApiError | None = None) -> None:
-        """Open a new session with the next request. The last acknowledgements may be lost.
+        """Reset the session so the next request opens a new one. Recent acknowledgements may be lost.
 
-        The broker delivers the records of the old session again, so its queued records are dropped.
+        The broker will redeliver the old session's records, so any that are still queued are dropped.
         """
         session.reset()
         self._arrived.keep(lambda delivery: delivery.session is not session)
@@ -410,6 +431,7 @@ class ShareDeliveries:
         if self.failure is not None:
             raise self.failure
         self.raise_pending()
+
         for node, partitions in self._membership.by_leader().items():
             if node not in self._fetching_nodes:
                 self._fetching_nodes.add(node)
@@ -428,9 +450,10 @@ class ShareDeliveries:
         session = self._sessions.setdefault(
             node, ShareSession(self._settings, self._membership.member_id, _log.warning)
         )
+
         try:
             while session.has_renewals:
-                with suppress(ApiError):  # `on_acknowledged` gets it
+                with suppress(ApiError):  # already reported to `on_acknowledged`
                     await self._acknowledge_at(node)
             response = await self._cluster.request(Node(node), session.fetch(partitions))
         except (Disconnected, RetriableError):
@@ -443,9 +466,10 @@ class ShareDeliveries:
                 self._working_nodes.discard(node)
             else:
                 self._working_nodes.add(node)
+
             if self._check(session, response.error_code, response.error_message):
                 self._lock_ms = response.acquisition_lock_timeout_ms or self._lock_ms
-                await self._take(session, response.responses)
+                await self._handle_fetched(session, response.responses)
 
     def _check(self, session: ShareSession, code: int, message: str | None) -> bool:
         """Return whether the request succeeded. Raises ApiError unless the error is retriable."""
@@ -453,22 +477,24 @@ class ShareDeliveries:
         if error is ErrorCode.NONE:
             session.succeeded()
             return True
+
         self._lose_session(session, ApiError(error, message))
         if error not in _SESSION_LOST and not error.retriable:
             raise ApiError(error, message)
         return False
 
-    async def _take(self, session: ShareSession, responses: Sequence[Any]) -> None:
+    async def _handle_fetched(self, session: ShareSession, responses: Sequence[Any]) -> None:
         is_stale = False
-        refused = dict[TopicIdPartition, ApiError]()
+        rejected = dict[TopicIdPartition, ApiError]()
         lock = self._new_lock()
+
         for topic in responses:
             name = self._cluster.view.name_of(topic.topic_id) or ""
             for data in topic.partitions:
                 id_ = TopicIdPartition(topic.topic_id, data.partition_index)
                 if data.acknowledge_error_code:
                     code = error_code(data.acknowledge_error_code)
-                    refused[id_] = ApiError(code, data.acknowledge_error_message)
+                    rejected[id_] = ApiError(code, data.acknowledge_error_message)
                 error = error_code(data.error_code)
                 if error is ErrorCode.NONE:
                     records = session.acquired(TopicPartition(name, data.partition_index), id_, data)
@@ -478,20 +504,23 @@ class ShareDeliveries:
                     is_stale = True
                 else:
                     raise topic_error(error, name, data.error_message)
+
         self._acknowledge_due_s = asyncio.get_running_loop().time() + _ACKNOWLEDGE_INTERVAL_S
-        self._finish_acknowledgements(session, refused.get)
+        self._finish_acknowledgements(session, rejected.get)
         if is_stale:
             await self._membership.refresh()
 
     def _receive(self, session: ShareSession, delivery: Delivery) -> None:
-        """Queue a delivery. A record that `process` still has gets the new lock and keeps its attempts."""
+        """Queue a delivery. If `process` already has the record, it keeps its attempts under the new lock."""
         delivered = self._delivered.get(partition_of(delivery.record), {})
         earlier = delivered.get(delivery.record.offset)
+
         if earlier is not None and earlier.has_handler and earlier.place == delivery.place:
             delivered[delivery.record.offset] = earlier._replace(session=delivery.session, lock=delivery.lock)
         elif session.will_finish(*delivery.place):
-            # After a lost session, the application has acknowledged the record while it was fetched again.
-            # The broker would refuse a second acknowledgement, and with it all others of the partition.
+            # After a session was lost, the application acknowledged this record while it was being fetched
+            # again. The broker would reject a second acknowledgement, along with all the others for the
+            # partition.
             return
         elif self.intercept is not None and self.intercept(delivery.record):
             self._arrived.appendleft(delivery._replace(has_handler=True))
@@ -507,7 +536,7 @@ class ShareDeliveries:
 
 
 def _errors(topics: Iterable[ShareAcknowledgeTopicResponse]) -> dict[TopicIdPartition, ApiError]:
-    """Return the errors of partitions whose acknowledgements were refused."""
+    """Return the error for each partition whose acknowledgements were rejected."""
     return {
         TopicIdPartition(topic.topic_id, partition.partition_index): ApiError(
             error_code(partition.error_code), partition.error_message

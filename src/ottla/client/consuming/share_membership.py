@@ -1,4 +1,4 @@
-"""A consumer's membership of its share group, and the leaders of its partitions."""
+"""Maintains a consumer's share group membership, and tracks the leaders of its partitions."""
 
 import asyncio
 import logging
@@ -30,7 +30,7 @@ _UNSUPPORTED = (
 
 
 class ShareMembership:
-    """Sends heartbeats and refreshes the metadata, in two background tasks."""
+    """Runs two background tasks: one sends heartbeats, and the other refreshes the metadata."""
 
     def __init__(self, cluster: Cluster, settings: ShareConsumerSettings, names: Sequence[str]) -> None:
         self._cluster = cluster
@@ -42,7 +42,7 @@ class ShareMembership:
         self._lacks_leaders = asyncio.Event()
         """Set while a partition has no known leader."""
         self._missing = ""
-        """Names the topics that the last refresh has not found."""
+        """A message naming the topics that the last refresh didn't find."""
         self._has_coordinator = True
         self.changed = asyncio.Event()
         """Set when the assignment or a leader may have changed."""
@@ -60,42 +60,46 @@ class ShareMembership:
     @property
     def assignment(self) -> list[TopicPartition]:
         """The partitions that this consumer reads. Other members of the group may read them too."""
-        found = [
+        named = [
             (self._cluster.view.name_of(assigned.topic_id), assigned.partition)
             for assigned in self._member.assigned
         ]
-        return [TopicPartition(name, partition) for name, partition in found if name is not None]
+        return [TopicPartition(name, partition) for name, partition in named if name is not None]
 
     @property
     def obstacle(self) -> str:
-        """Why the member can't fetch now, or "". A share group gives each member a partition."""
+        """The reason that the member can't fetch, or "". Every member should be assigned a partition."""
         if self._missing:
             return self._missing
         if not self._has_coordinator:
             return "The group coordinator is unavailable."
         if not (partitions := self.assignment):
             return f"The share group {self._settings.group_id} has not assigned any partitions yet."
-        leaderless = [each for each in partitions if self._cluster.view.leader(each) == NO_LEADER]
+        leaderless = [
+            partition for partition in partitions if self._cluster.view.leader(partition) == NO_LEADER
+        ]
         return f"{leaderless[0]} has no leader." if leaderless else ""
 
     def by_leader(self) -> dict[int, set[TopicIdPartition]]:
-        """Return the assigned partitions by the node id of their leader."""
+        """Return the assigned partitions, grouped by their leader's node id."""
         view = self._cluster.view
-        found = dict[int, set[TopicIdPartition]]()
+        partitions = dict[int, set[TopicIdPartition]]()
         for assigned in self._member.assigned:
             name = view.name_of(assigned.topic_id)
             leader = NO_LEADER if name is None else view.leader(TopicPartition(name, assigned.partition))
             if leader != NO_LEADER:
-                found.setdefault(leader, set()).add(assigned)
-        return found
+                partitions.setdefault(leader, set()).add(assigned)
+        return partitions
 
     async def refresh(self) -> None:
         with suppress(CallTimedOut):
             await self._cluster.refresh(self._names, create=True)
+
         missing = check_topics(self._cluster.view, self._names)
         if missing and missing != self._missing:
             self._cluster.notify(ExtraWarning(missing))
         self._missing = missing
+
         if self._all_have_leaders():
             self._lacks_leaders.clear()
         else:
@@ -112,7 +116,7 @@ class ShareMembership:
         )
 
     async def _watch_topics(self) -> None:
-        """Refresh the metadata regularly, and more often while a partition has no leader."""
+        """Refresh the metadata periodically, and more often while any partition has no leader."""
         settings = self._settings
         while True:
             await self.refresh()
@@ -136,14 +140,16 @@ class ShareMembership:
                 raise self._unsupported() from None
             except ApiError as error:
                 raise self._unsupported() if error.code is ErrorCode.UNSUPPORTED_VERSION else error from None
+
             if self._member.assigned != before:
                 _log.info(
                     "Share group %s: assigned [%s]",
                     self._settings.group_id,
                     ", ".join(map(str, self.assignment)),
                 )
-                if not self._all_have_leaders():  # such as a partition that was just added
+                if not self._all_have_leaders():  # for example, a partition was just added
                     self._lacks_leaders.set()
+
             if self._has_coordinator:
                 pause_ms = self._member.heartbeat_interval_ms
             else:

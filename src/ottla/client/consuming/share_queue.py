@@ -16,7 +16,7 @@ Place = tuple[TopicIdPartition, int]
 
 
 class Lock(NamedTuple):
-    """How long the broker locks a record for one member. Times are those of the event loop."""
+    """The renewal and expiry times of a record's acquisition lock, on the event loop's clock."""
 
     renew_s: float
     end_s: float
@@ -27,7 +27,7 @@ class Lock(NamedTuple):
 
 
 class ReplaySession:
-    """Takes the acknowledgement of a replayed dead letter, which no broker has locked."""
+    """A stand-in session that receives the acknowledgement for a replay, which no broker has locked."""
 
     def __init__(self) -> None:
         self.acknowledged: asyncio.Future[Acknowledgement] = asyncio.get_running_loop().create_future()
@@ -45,7 +45,7 @@ class Delivery(NamedTuple):
     partition: TopicIdPartition
     lock: Lock
     has_handler: bool = False
-    """Whether a handler of `process` has the record. The handler then keeps the record after a renewal."""
+    """Whether a `process` handler is working on the record. If so, a renewal leaves it with that handler."""
 
     @property
     def place(self) -> Place:
@@ -53,7 +53,7 @@ class Delivery(NamedTuple):
 
 
 class ShareQueue(deque[Delivery]):
-    """Deliveries in the order in which the application gets them."""
+    """Deliveries in the order that the application will receive them."""
 
     def keep(self, is_kept: Callable[[Delivery], bool]) -> None:
         """Drop the deliveries for which `is_kept` is false."""
@@ -64,7 +64,7 @@ class ShareQueue(deque[Delivery]):
         return any(min(delivery.lock) <= now_s for delivery in islice(self, count))
 
     def start_renewal(self, now_s: float) -> None:
-        """Drop the records whose locks have expired. Each other lock gets one attempt at renewal."""
+        """Drop the records whose locks have expired, and allow each remaining lock one renewal attempt."""
         self._replace(
             [
                 delivery._replace(lock=Lock(math.inf, delivery.lock.end_s))

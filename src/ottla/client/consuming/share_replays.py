@@ -1,4 +1,4 @@
-"""Delivers replayed dead letters to a share consumer, like the records that brokers deliver."""
+"""Delivers replayed dead letters to a share consumer as if a broker had delivered them."""
 
 import asyncio
 from collections import defaultdict
@@ -35,7 +35,7 @@ _WAITING_S: Final = 0.5
 
 
 class ShareReplays(ReplayTarget):
-    """The replays of one share consumer, from the brokers' dead-letter queue and the topic of `process`."""
+    """Follows replay requests for the brokers' dead-letter queue and `process`'s dead-letter topic."""
 
     def __init__(
         self,
@@ -45,20 +45,22 @@ class ShareReplays(ReplayTarget):
         deliveries: ShareDeliveries,
     ) -> None:
         self._cluster = Cluster(settings.addresses, settings, lambda _: None)
-        """On the consumer's own connections, each request would wait behind a fetch."""
+        """Separate connections, because on the consumer's own, every request would wait behind a fetch."""
         self._group_id = group_id
         self._membership = membership
         self._deliveries = deliveries
         self.reader = reader_name("share-group", group_id)
+
         self._background = Background(deliveries.fail)
         self.requests = OperatorRequests()
         self._processor: Processor | None = None
-        """Set during `process`."""
+        """The active processor, while `process` is running."""
         self._delivery_count_limit = _DEFAULT_LIMIT
         self._topics: set[str] = set()
         self._own_topic: str | None = None
+
         self._delivered: dict[Place, Replay] = {}
-        """The replays whose outcomes are not written yet."""
+        """Replays whose outcomes haven't been written yet."""
         self._outcomes = defaultdict[str, list[StateRecord]](list)
         self._writing = asyncio.Lock()
 
@@ -70,7 +72,7 @@ class ShareReplays(ReplayTarget):
             await self._background.stop()
 
     def use_topic(self, topic: str | None) -> None:
-        """Called with the dead-letter topic of `process`."""
+        """Follow replay requests for the dead-letter topic that was passed to `process`."""
         self._own_topic = topic
         self._follow(topic)
 
@@ -93,7 +95,7 @@ class ShareReplays(ReplayTarget):
     async def _follow_group_settings(self) -> None:
         group = ConfigResource(ConfigResourceType.GROUP, self._group_id)
         while True:
-            with suppress(KafkaError):  # most groups have no queue, and so do not need DescribeConfigs
+            with suppress(KafkaError):  # most groups have no queue, so they needn't allow DescribeConfigs
                 entries = (await describe_configs(self._cluster, [group]))[group]
                 values = {entry.name: entry.value for entry in entries}
                 self._delivery_count_limit = int(values.get(_LIMIT_SETTING) or _DEFAULT_LIMIT)
@@ -101,7 +103,7 @@ class ShareReplays(ReplayTarget):
             await asyncio.sleep(self._cluster.settings.metadata_max_age_ms / 1000)
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
-        """Members share partitions. The member with the lowest id takes the replays of a partition."""
+        """Return the origins that this member replays. On a shared partition, the lowest member id wins."""
         members = sorted(
             (await self._cluster.call(describe_share_group(self._group_id))).members, reverse=True
         )
@@ -109,7 +111,7 @@ class ShareReplays(ReplayTarget):
         return {origin for origin in origins if owners.get(origin) == self._membership.member_id}
 
     def is_last_delivery(self, record: RawRecord) -> bool:
-        """Return whether the brokers would drop `record` if this consumer released it, or was killed."""
+        """Return whether the brokers would drop `record` if this consumer released it or crashed."""
         return (record.delivery_count or 0) >= self._delivery_count_limit
 
     def waiting_records(self) -> Sequence[WaitingRecord]:
@@ -120,7 +122,7 @@ class ShareReplays(ReplayTarget):
             self._processor.skip(partition, offset)
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Deliver replays. A processor gets all at once, and confirms each before its attempts."""
+        """Deliver replays. A processor receives them all at once, and confirms each before an attempt."""
         deliveries = []
         for replay in replays:
             if self._processor is not None:
@@ -141,15 +143,16 @@ class ShareReplays(ReplayTarget):
     async def confirm(self, record: RawRecord) -> bool:
         if (replay := self._delivered.get(place_of(record))) is None or not self.owns(record):
             return True
+
         is_own = await self._is_own(replay)
         if is_own is False:
-            self._delivered.pop(place_of(record), None)  # so it gets no receipt
+            self._delivered.pop(place_of(record), None)  # so that no receipt is written
             self._deliveries.finish(record)
         return is_own is not None
 
     async def _is_own(self, replay: Replay) -> bool | None:
-        """Return whether this member must handle a replay, or None if that is unknown now."""
-        with suppress(KafkaError):  # the follower reports the error
+        """Return whether this member is responsible for a replay, or None if that can't be determined."""
+        with suppress(KafkaError):  # the task that follows requests reports the error
             if await replay.read_state():  # a new member can take over at any time
                 return replay.is_open and bool(await self.owned({replay.letter.origin}))
         return None
@@ -172,12 +175,13 @@ class ShareReplays(ReplayTarget):
             raise
 
     async def _write_outcome(self, replay: Replay, kind: Acknowledgement) -> None:
-        """Write the outcome of a replay, together with the others that have ended meanwhile."""
+        """Write a replay's outcome, batched with any others that have finished in the meantime."""
         if self._delivered.get(place_of(replay.record)) is not replay:
             return
         outcome = replay.receipt if kind is Acknowledgement.ACCEPT else replay.rejection
         outcomes = self._outcomes[outcome.topic]
         outcomes.append(outcome)
+
         async with self._writing:
             while outcome in (written := outcomes.copy()):
                 try:

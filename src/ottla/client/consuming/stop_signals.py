@@ -1,4 +1,4 @@
-"""Lets a service finish its current work before a signal ends the process."""
+"""Graceful shutdown: lets a service finish its current work when it receives a signal."""
 
 import asyncio
 import signal
@@ -12,24 +12,27 @@ _SIGNALS = (signal.SIGINT, signal.SIGTERM)
 _stops: list[Callable[[], Any]] = []
 """The stop function of each running service. All services share the process's signal handlers."""
 _earlier_handlers: dict[int, Any] = {}
-"""The handlers before the first service started, by signal number."""
+"""The handlers that were installed before the first service started, by signal number."""
 
 
 @contextmanager
 def stopped_by_signals(stop: Callable[[], Any], loop: asyncio.AbstractEventLoop) -> Iterator[None]:
-    """Call `stop` in `loop` instead of ending the process. Has no effect outside of the main thread.
+    """On SIGINT or SIGTERM, call `stop` in `loop` instead of exiting. Works only in the main thread.
 
-    A second signal ends the process at once, for example if its current work takes long.
+    A second signal terminates the process immediately, which is useful if the current work is taking too
+    long.
     """
     if threading.current_thread() is not threading.main_thread():
         yield
         return
+
     stop_in_loop = partial(loop.call_soon_threadsafe, stop)
     _stops.append(stop_in_loop)
     if len(_stops) == 1:
         for number in _SIGNALS:
             _earlier_handlers[number] = signal.getsignal(number)
             signal.signal(number, _stop_all)
+
     try:
         yield
     finally:

@@ -29,16 +29,18 @@ async def load_positions(
     letters: EarlierLetters,
     partitions: Sequence[TopicPartition],
 ) -> Positions:
-    """Return the stored positions. Raises ClusterRestored, and the errors of `load` except for outages."""
+    """Return the stored positions. Raises ClusterRestored, and any non-outage error from `load`."""
     while not cluster.view.nodes:  # the cluster id is not known yet
         with suppress(CallTimedOut):
             await cluster.refresh([])
+
     loaded = await _load(load, state, partitions)
     stored = stored_offsets_of(
         {partition: loaded[partition] for partition in partitions if partition in loaded}
     )
     check_offsets({partition: offset for partition, (offset, _) in stored.items()})
     check_cluster(stored, cluster.view.cluster_id or "", _ADVICE)
+
     letters.start_at(
         dict.fromkeys(partitions, 0) | {partition: offset for partition, (offset, _) in stored.items()}
     )
@@ -46,7 +48,7 @@ async def load_positions(
 
 
 async def _load(load: OffsetLoader, state: ProcessingState, partitions: Sequence[TopicPartition]) -> Offsets:
-    """Call `load`, again and again during an outage."""
+    """Call `load`, retrying for as long as an outage lasts."""
     policy = FailurePolicy(retry_delays_ms=())
     decision = NOT_FAILED
     while True:
@@ -61,6 +63,7 @@ async def _load(load: OffsetLoader, state: ProcessingState, partitions: Sequence
                 raise
             state.start_problem = f"The stored offsets can't be loaded: {loggable(error)}"
         await asyncio.sleep(decision.delay_ms / 1000)
+
     state.start_problem = ""
     state.end_outage(load_positions)
     check_argument("The result of stored_offsets", offsets, Mapping[tuple[str, int], int | tuple[int, str]])

@@ -27,9 +27,9 @@ _NO_ACCESS = {
 
 
 class Subscription:
-    """The topics that a consumer reads: some names, or all that match a pattern.
+    """The topics that a consumer reads, given either by name or by a pattern.
 
-    Without topics, the consumer reads the partitions that the application assigns.
+    If there are no topics, the consumer reads the partitions that the application assigns manually.
     """
 
     def __init__(
@@ -49,13 +49,14 @@ class Subscription:
         self._refreshing = asyncio.Lock()
         self._has_refreshed = False
         self._missing = ""
-        """Names the topics that the last refresh has not found."""
+        """A message naming the topics that the last refresh didn't find."""
         self.keeps_start = settings.auto_offset_reset == "latest"
-        """Whether to skip only the records from before the start. Kafka's tools skip more, as in Java."""
+        """Whether `latest` skips only records written before the consumer started. Kafka's tools skip more,
+        as Java does."""
         self.membership: Membership | None = None
-        """The membership of a group, which chooses the partitions.
+        """The group membership, which determines the partitions to read.
 
-        Without a group, all partitions are read.
+        Without a group, the consumer reads every partition.
         """
 
     def __bool__(self) -> bool:
@@ -68,34 +69,35 @@ class Subscription:
 
     @property
     def obstacle(self) -> str:
-        """Why the consumer can't read now, or "". It needs its topics, its group, and each partition."""
+        """The reason that the consumer's topics, group or partitions aren't ready yet, or ""."""
         if self and not self._has_refreshed:
             return "The consumer is looking up its topics."
-        of_group = "" if self.membership is None else self.membership.obstacle
-        return self._missing or of_group or self._fetcher.obstacle
+        group_obstacle = "" if self.membership is None else self.membership.obstacle
+        return self._missing or group_obstacle or self._fetcher.obstacle
 
     async def find_start(self) -> None:
-        """With `latest`, find the ends of the partitions now, so that no later record is missed.
+        """With `latest`, look up the end offsets right away, so that no later record is missed.
 
         This waits for at most `socket_connection_setup_timeout_ms`, because leaders may be down.
         """
         if self._starts_at_end:
             timeout_s = self._settings.socket_connection_setup_timeout_ms / 1000
-            with suppress(TimeoutError, KafkaError):  # `run` tries again, and the first poll raises its error
+            with suppress(TimeoutError, KafkaError):  # `run` retries, and the first poll raises its error
                 async with asyncio.timeout(timeout_s):
                     await self._refresh()
                     await self._fetch_sender.until_positions(timeout_s)
 
     async def run(self) -> None:
-        """Refresh the metadata regularly, and more often while a topic is unknown.
+        """Refresh the metadata periodically, and more often while a topic is unknown.
 
-        Raises ApiError if a topic does not exist for `default_api_timeout_ms`.
+        Raises ApiError if a topic is still missing after `default_api_timeout_ms`.
         """
         settings = self._settings
         stale = self._fetch_sender.metadata_is_stale
         loop = asyncio.get_running_loop()
         failures = 0
         found_s = loop.time()
+
         while True:
             stale.clear()
             try:
@@ -105,6 +107,7 @@ class Subscription:
                 found_s = loop.time()
                 continue
             self._fetch_sender.wake()
+
             missing = [topic for topic in self._topics if not self._cluster.view.partitions_of(topic)]
             if missing and loop.time() - found_s > settings.default_api_timeout_ms / 1000:
                 raise ApiError(
@@ -112,6 +115,7 @@ class Subscription:
                     f"Topics that do not exist after {settings.default_api_timeout_ms} ms: "
                     f"[{', '.join(missing)}]. Create them, or correct their names.",
                 )
+
             if not missing:
                 failures = 0
                 with suppress(TimeoutError):
@@ -126,7 +130,7 @@ class Subscription:
             await self._refresh_topics()
             view = self._cluster.view
             partitions = [
-                TopicPartition(name, at) for name in self._topics for at in view.partitions_of(name)
+                TopicPartition(name, number) for name in self._topics for number in view.partitions_of(name)
             ]
             if self.membership is not None:
                 await self._update_group(self.membership, partitions)
@@ -138,11 +142,14 @@ class Subscription:
         if self._pattern is not None:
             view = await self._cluster.refresh(None)
             pattern = self._pattern
-            found = sorted(name for name in view.topics if pattern.fullmatch(name) and not is_internal(name))
-            self._topics = tuple(found)
+            matching = sorted(
+                name for name in view.topics if pattern.fullmatch(name) and not is_internal(name)
+            )
+            self._topics = tuple(matching)
         else:
             wanted = self._topics or {partition.topic for partition in self._fetcher.partitions}
             view = await self._cluster.refresh(wanted, create=self._settings.allow_auto_create_topics)
+
         missing = check_topics(view, self._topics)
         if self._pattern is not None and not self._topics:
             missing = f"No topic matches the pattern {self._pattern.pattern}."
@@ -160,20 +167,21 @@ class Subscription:
         membership.topics_refreshed(self._topics)
 
     def _read(self, partitions: list[TopicPartition]) -> None:
-        """Read all partitions, without a group."""
+        """Read every partition, for a consumer that has no group."""
         added = set(partitions) - set(self._fetcher.partitions)
-        # One broker's metadata can be stale. A topic counts as deleted only if its leader does not know it.
+        # One broker's metadata can be stale, so a topic only counts as deleted if its leader doesn't know it.
         self._fetch_sender.remove(
             [partition for partition in self._fetcher.unknown() if partition.topic not in self._topics]
         )
         self._fetch_sender.add_at_committed(added)
+
         if self._has_refreshed and self._starts_at_end:
-            for partition in added:  # all its records were written after the start
+            for partition in added:  # all of its records were written after the consumer started
                 self._fetcher.seek_to_time(partition, EARLIEST)
 
 
 def check_topics(view: ClusterView, topics: Sequence[str]) -> str:
-    """Return a text that names the missing topics, or "". Raises ApiError for invalid or forbidden ones."""
+    """Return a message naming any missing topics. Raises ApiError for invalid or unauthorized ones."""
     for code, text in _NO_ACCESS.items():
         if refused := [name for name in topics if name in view.topics and view.topics[name].error == code]:
             raise ApiError(code, f"{text}: [{', '.join(refused)}]")

@@ -73,9 +73,9 @@ from ottla.protocol.errors import ApiError, ErrorCode, KafkaError
 from ottla.protocol.ids import TopicPartition
 
 _TRANSACTION_S = 0.1
-"""How long to add records to a transaction, as in Kafka Streams.
+"""How long a transaction keeps accepting records. Kafka Streams uses the same value.
 
-The time is short, because consumers see the results only after the commit.
+It is kept short because consumers can't see the results until the commit.
 """
 _REFUSED_RESULT = frozenset(
     {
@@ -98,20 +98,21 @@ _INTERRUPTED = frozenset(
         ErrorCode.TRANSACTION_ABORTABLE,
     }
 )
-"""Errors after a rebalance, or after an outage in which the membership or the transaction has timed out.
+"""Errors that follow a rebalance, or an outage long enough for the membership or transaction to time out.
 
-If a newer producer has fenced this producer instead, the abort fails too, which ends the processing.
+If the real cause is that a newer producer has fenced this one, the abort fails too, which stops processing.
 """
 _ABORT_POLICY = FailurePolicy()
-"""Retries errors that no record caused. Under the user's policy, one broker error could stop the service."""
+"""Retries errors that weren't caused by a record. With the user's policy, one broker error could stop the
+service."""
 _CHECK_INTERVAL_S = 0.1
 _TOO_SLOW = "The handler took longer than the producer's transaction_timeout_ms."
 _UNUSABLE = (TransactionState.UNINITIALIZED, TransactionState.OPEN, TransactionState.FAILED)
-"""States after a failure in which the producer can't begin a transaction, however long it waits."""
+"""Post-failure states from which the producer can never begin another transaction."""
 _OUTCOME_UNKNOWN = (TransactionState.COMMITTING, TransactionState.FAILED)
 """States in which the commit may have succeeded.
 
-This includes a fenced producer, whose first commit attempt may have succeeded before its retry was refused.
+This includes a fenced producer, whose first commit attempt may have succeeded before its retry was rejected.
 """
 
 
@@ -119,7 +120,7 @@ _Process = Callable[[RawRecord], Awaitable[object]]
 
 
 class _RecordFailed(Exception):
-    """A transaction has failed because of one of its first `count` records."""
+    """A transaction failed because of one of its first `count` records."""
 
     def __init__(self, count: int, error: Exception) -> None:
         super().__init__()
@@ -128,13 +129,15 @@ class _RecordFailed(Exception):
 
 
 class TransactionalProcessor(Generic[Key, Value]):
-    """Polls records, and processes them in transactions.
+    """Polls for records, and processes them in transactions.
 
-    A transaction commits one offset for each partition. So while a record waits for a retry, its whole
-    partition waits. The record is then fetched again, and no transaction stays open meanwhile.
+    A transaction commits a single offset per partition, so a record that is waiting for a retry blocks its
+    whole partition. The record is fetched again after the delay, and no transaction stays open in the
+    meantime.
 
-    Only the abort of a transaction with one record counts as an attempt. The records of a larger one run
-    again, each in its own transaction. So an abort repeats a successful call once, and not without end.
+    An abort only counts as an attempt if the transaction contained a single record. The records from a larger
+    transaction are rerun, each in its own transaction, so an abort repeats a successful call once rather than
+    indefinitely.
     """
 
     def __init__(
@@ -158,7 +161,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._producer = producer
         self._handler = as_async(handler, state.threads)
         self._sizes = BatchSizes(max_records)
-        """Limits the records of the next transaction, and knows which records are suspect."""
+        """Limits the size of the next transaction, and tracks which records are suspect."""
         self._max_records = max_records
         self._policy = policy
         self._dead_letters = dead_letters
@@ -166,33 +169,38 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._using_producer = asyncio.Lock()
         """Held during each transaction and `_settle`, because polled records and replays share a producer."""
         self._stopped = state.stopped
-        self._committed_count = 0
-        """Number of records that the last transaction committed. A cancelled transaction may still commit."""
-        self._dead_letter_count = 0
-        """Number of dead letters that `_add_dead_letter` has added to the current transaction."""
-        self._failures: dict[TopicPartition, tuple[int, Decision]] = {}
-        """The offset and the history of the last record that has failed alone in each partition.
 
-        One entry is enough, because no record overtakes a postponed one. An entry outlives its record until
-        the next `_forget_moved`, so `_history_of` compares the offset.
+        self._committed_count = 0
+        """The number of records that the last transaction committed. Even a cancelled transaction may
+        commit."""
+        self._dead_letter_count = 0
+        """The number of dead letters that `_add_dead_letter` has added to the current transaction."""
+        self._failures: dict[TopicPartition, tuple[int, Decision]] = {}
+        """For each partition, the offset and failure history of the last record that failed on its own.
+
+        One entry per partition is enough, because no record can overtake a postponed one. An entry outlives
+        its record until the next `_forget_moved`, which is why `_history_of` checks the offset.
         """
         self._is_skipped = replays.requests.is_skipped
         self._replayed = Backlog(concurrency=1, records_max=1)
-        """The unfinished replays. One that waits holds only the later replays of its partition."""
+        """The unfinished replays. A delayed replay only blocks later replays for the same partition."""
+
         self._backoff = SharedBackoff()
-        """Slows down all partitions after a handler has met an outage. A commit of polled records ends it."""
+        """Slows down all partitions after a handler hits an outage, until polled records are committed
+        again."""
         self._backoff_round = 0
         self._longest_call_s = 0.0
-        """The duration of the longest call in the current transaction, without its wait for the brokers."""
+        """The duration of the longest handler call in the current transaction, excluding time spent waiting
+        for brokers."""
         self._now_s = asyncio.get_running_loop().time
         self._renewed: set[TopicPartition] = set()
-        """The partitions of the last renewal of offsets."""
+        """The partitions that the last offset renewal covered."""
         self._renewal_due_s = 0.0
         self._aborts = NOT_FAILED
-        """The history of the failures since the last commit that no record has caused."""
+        """The history of failures since the last commit that weren't caused by a record."""
 
     async def run(self) -> None:
-        """Process records until the consumer is stopped, and finish the current transaction."""
+        """Process records until the consumer is stopped, then finish the current transaction."""
         stopping = asyncio.create_task(self._stopped.wait())
         following = asyncio.create_task(self._replays.follow(self))
         try:
@@ -206,9 +214,11 @@ class TransactionalProcessor(Generic[Key, Value]):
                     async with self._using_producer:
                         await self._process(polling.result())
                         await self._renew_offsets()
+
                 if following.done():
                     following.result()
-            await self._using_producer.acquire()  # a replay finishes its transaction too
+
+            await self._using_producer.acquire()  # let a running replay finish its transaction too
         finally:
             stopping.cancel()
             following.cancel()
@@ -218,21 +228,23 @@ class TransactionalProcessor(Generic[Key, Value]):
         return self._state.waiting_records()
 
     def skip(self, partition: TopicPartition, offset: int) -> None:
-        """Make a waiting record a dead letter, also if its call hangs."""
+        """Dead-letter a waiting record, even if its handler call is hung."""
         self._state.give_up_call(partition, offset, SkippedByOperator())
         self._stream.end_postponement(partition, offset)
         self._replayed.end_delays(lambda pending: self._is_skipped(pending.record))
 
     async def _poll(self) -> list[RawRecord]:
-        """Settle the last transaction, and return the next records. Returns [] after a second without any."""
+        """Settle the last transaction, then return the next records, or [] after an idle second."""
         await self._replays.until_read()
         await asyncio.sleep(self._aborts.delay_ms / 1000)
+
         try:
             async with self._using_producer:
                 await self._settle()
-        except Exception as error:  # noqa: BLE001  # the policy decides
+        except Exception as error:  # noqa: BLE001  # the abort policy decides what happens next
             self._on_abort(error)
             return []
+
         records = await self._reader.poll(self._max_records, timeout_s=1)
         if not records:
             self._end_aborts()
@@ -240,8 +252,8 @@ class TransactionalProcessor(Generic[Key, Value]):
         return records
 
     async def _settle(self) -> None:
-        """End a transaction that an outage has interrupted, and skip its records if it was committed."""
-        assert self._using_producer.locked(), "a transaction that is still in use is not settled"
+        """Complete a transaction that an outage interrupted, and skip its records if it committed."""
+        assert self._using_producer.locked(), "a transaction that is still in use must not be settled"
         producer = self._producer
         if producer.transaction_state is TransactionState.COMMITTING:
             await producer.commit_transaction()
@@ -252,7 +264,7 @@ class TransactionalProcessor(Generic[Key, Value]):
     async def _process(self, records: list[RawRecord]) -> None:
         """Process records in as many transactions as necessary.
 
-        After an error, or when a rebalance begins, the remaining records are fetched again.
+        After an error, or when a rebalance starts, the remaining records are fetched again.
         """
         try:
             while records and await self._wait_for_turn(records[0]):
@@ -262,7 +274,7 @@ class TransactionalProcessor(Generic[Key, Value]):
                 finally:
                     # A cancelled transaction may still have committed. Drop its records before rewinding.
                     records = records[self._committed_count :]
-                if is_postponed:  # the other partitions get the next turn
+                if is_postponed:  # move on to the other partitions
                     partition = partition_of(records[0])
                     self._read_again([records[0]])
                     records = [record for record in records if partition_of(record) != partition]
@@ -270,30 +282,32 @@ class TransactionalProcessor(Generic[Key, Value]):
             if isinstance(failed.error, UndecodableRecord):
                 records = records[1:]
             raise failed.error from None
-        except Exception as error:  # noqa: BLE001  # the policy decides
+        except Exception as error:  # noqa: BLE001  # the abort policy decides what happens next
             self._on_abort(error)
         finally:
             self._read_again(records)
             self._stream.release()
 
     async def _renew_offsets(self) -> None:
-        """Commit all offsets again after an assignment, and then regularly, so that they do not expire."""
+        """Recommit all offsets after an assignment, and then periodically, so that they don't expire."""
         positions = self._membership.handled_positions()
         is_due = self._now_s() >= self._renewal_due_s or not positions.keys() <= self._renewed
         if not (positions and is_due and self._may_renew()):
             return
+
         member = self._membership.identity
         try:
             with self._stream.working():
                 async with self._producer.transaction():
                     await self._producer.send_offsets(member, positions)
-        except Exception as error:  # noqa: BLE001  # the policy decides
+        except Exception as error:  # noqa: BLE001  # the abort policy decides what happens next
             self._on_abort(error)
+
         self._renewed = set(positions)
         self._renewal_due_s = self._now_s() + RENEWAL_INTERVAL_S
 
     def _may_renew(self) -> bool:
-        """Return whether the positions are certain, and no overdue call could write into a transaction."""
+        """Return whether the positions are settled and no timed-out call could still be writing."""
         is_rebalancing = self._stream.is_paused or self._membership.obstacle
         is_unsettled = self._aborts != NOT_FAILED or self._membership.offsets_in_doubt
         if is_rebalancing or is_unsettled or self._stopped.is_set():
@@ -303,13 +317,14 @@ class TransactionalProcessor(Generic[Key, Value]):
     def _read_again(self, records: list[RawRecord]) -> None:
         positions = first_positions(records)
         self._stream.read_again(
-            {partition: at for partition, at in positions.items() if self._owns(partition)}
+            {partition: position for partition, position in positions.items() if self._owns(partition)}
         )
 
     async def _wait_for_turn(self, record: RawRecord) -> bool:
-        """Wait for the shared back-off, and for an overdue call, which could write into a later transaction.
+        """Wait until the shared back-off has expired and any timed-out call has finished.
 
-        Returns False after a stop, or when a rebalance begins.
+        A timed-out call could otherwise write into a later transaction. Returns False if the consumer is
+        stopped or a rebalance starts.
         """
         while not (self._stopped.is_set() or self._stream.is_paused):
             is_due = self._state.forget_ended_calls() and self._now_s() >= self._backoff.next_try_s
@@ -319,13 +334,14 @@ class TransactionalProcessor(Generic[Key, Value]):
         return False
 
     def _owns(self, partition: TopicPartition) -> bool:
-        """Return whether the polled records of `partition` are still for this consumer to process."""
+        """Return whether this consumer is still responsible for the records it polled from `partition`."""
         return self._stream.queue.holds(partition) and not self._membership.has_left
 
     def _on_abort(self, error: Exception) -> None:
-        """Set the pause after a failure that no record has caused. Raises `error` if no retry can help."""
+        """Back off after a failure that no record caused. Raises `error` if retrying can't help."""
         if cluster_of(self._producer).is_closed or self._producer.transaction_state in _UNUSABLE:
             raise error
+
         self._sizes.shrink()
         if _is_interruption(error):
             self._aborts = wait_for_outage(self._aborts)
@@ -333,6 +349,7 @@ class TransactionalProcessor(Generic[Key, Value]):
             self._aborts = _ABORT_POLICY.decide(error, self._aborts)
         if self._aborts.action is Action.GIVE_UP:
             raise error
+
         self._state.report(self, "A transaction", error, self._aborts)
 
     def _end_aborts(self) -> None:
@@ -340,7 +357,7 @@ class TransactionalProcessor(Generic[Key, Value]):
         self._state.end_outage(self)
 
     def _forget_moved(self) -> None:
-        """Forget the failed records that are committed, paused, or belong to another consumer now."""
+        """Forget failed records that have since been committed, paused or moved to another consumer."""
         positions = self._stream.queue.handled()
         replayed = {(partition_of(record), record.offset) for record in self.waiting_replays()}
 
@@ -356,16 +373,18 @@ class TransactionalProcessor(Generic[Key, Value]):
                 self._state.end_outage(partition)
 
     async def _transact_first(self, records: list[RawRecord]) -> bool:
-        """Process the first records in one transaction. Returns whether the first must wait for a retry."""
+        """Process the leading records in one transaction. Returns whether the first was postponed."""
         first = records[0]
         if self._is_skipped(first):
             return await self._on_failure(first, SkippedByOperator())
+
         self._backoff_round = self._backoff.start(self._now_s())
         try:
             await self._transact(self._sizes.take(records), self._handle_or_dead_letter)
         except _RecordFailed as failed:
             self._sizes.shrink(records[: failed.count])
             return failed.count == 1 and await self._on_failure(first, failed.error)
+
         self._sizes.grow(self._committed_count)
         return False
 
@@ -378,20 +397,21 @@ class TransactionalProcessor(Generic[Key, Value]):
                 raise
 
     async def _add_dead_letter(self, record: RawRecord, error: Exception) -> bool:
-        """Add a failed record's dead letter to the open transaction. Returns False if that must be aborted.
+        """Add a failed record's dead letter to the open transaction, or return False to abort it.
 
-        After an abort, each earlier record needs a transaction of its own. A busy partition could not keep
-        up if every invalid record from a faulty device had that cost.
+        After an abort, each earlier record needs its own transaction. A busy partition couldn't keep up if
+        every invalid record from a faulty device cost that much.
         """
         if self._dead_letters is None or _is_interruption(error) or self._needs_rollback():
             return False
         decision = decide(self._policy, error, self._history_of(record), has_letters=True)
         if decision.action is not Action.GIVE_UP:
             return False
+
         self._state.fail(partition_of(record), record, error, decision)
         try:
             await self._dead_letters.send(record, error, decision.attempts)
-        except KafkaError:  # after the abort, `_transact_dead_letter` tries again and handles the error
+        except KafkaError:  # after the abort, `_transact_dead_letter` retries and handles the error
             return False
         self._dead_letter_count += 1
         return True
@@ -409,20 +429,22 @@ class TransactionalProcessor(Generic[Key, Value]):
         return decision if offset == record.offset else NOT_FAILED
 
     async def _on_failure(self, record: RawRecord, error: Exception) -> bool:
-        """Postpone a failed record and return True, or write its dead letter.
+        """Postpone a failed record and return True, or dead-letter it and return False.
 
-        Without a topic for dead letters, raise _RecordFailed.
+        Raises _RecordFailed if the record needs a dead letter but there is no dead-letter topic.
         """
         partition = partition_of(record)
         previous = self._history_of(record)
         decision = decide(self._policy, error, previous, has_letters=self._dead_letters is not None)
         self._failures[partition] = record.offset, decision
         self._state.fail(partition, record, error, decision)
+
         if decision.action is Action.WAIT:
             self._backoff.fail(self._backoff_round, self._now_s())
         if decision.action is not Action.GIVE_UP:
             self._stream.postpone(record, decision.delay_ms)
             return True
+
         if self._dead_letters is None:
             raise _RecordFailed(1, error)
         await self._transact_dead_letter(partial(self._transact, [record]), error, decision)
@@ -431,42 +453,46 @@ class TransactionalProcessor(Generic[Key, Value]):
     async def _transact_dead_letter(
         self, transact: Callable[[_Process], Awaitable[None]], error: Exception, decision: Decision
     ) -> None:
-        """Write the dead letter of a record in a transaction, without its content if the topic refuses it."""
+        """Write a dead letter in a transaction, omitting the record's content if the topic rejects it."""
         letters = self._dead_letters
         assert letters is not None, "only a consumer with a dead-letter topic gives up a record or replays it"
+
         try:
             await transact(partial(letters.send, error=error, attempts=decision.attempts))
-        except _RecordFailed as refused:
-            if not is_refused_content(refused.error):
+        except _RecordFailed as rejected:
+            if not is_refused_content(rejected.error):
                 raise
             await transact(partial(letters.send_without_content, error=error, attempts=decision.attempts))
         self._state.count_dead_letters()
 
     async def _transact(self, records: list[RawRecord], process: _Process) -> None:
-        """Process the first records in one transaction, and set `_committed_count`. Raises _RecordFailed.
+        """Process the leading records in one transaction, and set `_committed_count`.
 
-        Records of partitions that this consumer has lost are left out: their new owners read these records
-        again.
+        Records from partitions that this consumer has lost are skipped, because their new owners will read
+        them again. Raises _RecordFailed.
         """
         assert self._using_producer.locked(), "a producer has one transaction at a time"
-        assert records, "a transaction has a record"
+        assert records, "a transaction needs at least one record"
+
         member = self._membership.identity
         next_offsets: dict[TopicPartition, CommittedOffset] = {}
-        ends_s = self._now_s() + _TRANSACTION_S
+        deadline_s = self._now_s() + _TRANSACTION_S
         self._longest_call_s = 0
         self._dead_letter_count = 0
         count = 0
+
         try:
             async with self._producer.transaction():
-                while count < len(records) and (not count or self._may_add(records[count], ends_s)):
+                while count < len(records) and (not count or self._may_add(records[count], deadline_s)):
                     record = records[count]
                     partition = partition_of(record)
-                    if count:  # only the last record waits for the commit
+                    if count:  # only the last record stays in progress until the commit
                         self._state.finish(records[count - 1])
                     if self._owns(partition):
                         await self._attempt(process, record, count + 1)
                         next_offsets[partition] = CommittedOffset(record.offset + 1, record.leader_epoch)
                     count += 1
+
                 if next_offsets:
                     # Record these first: the commit may succeed even if we never see the response.
                     self._membership.offsets_in_doubt = next_offsets
@@ -476,7 +502,8 @@ class TransactionalProcessor(Generic[Key, Value]):
                 raise _RecordFailed(max(count, 1), HandlerTimedOut(_TOO_SLOW)) from None
             if error.code not in _REFUSED_RESULT:
                 raise
-            raise _RecordFailed(count, error) from error  # any record may have caused the refused result
+            # Any of the records may have produced the rejected output.
+            raise _RecordFailed(count, error) from error
         finally:
             state = self._producer.transaction_state
             if state is TransactionState.COMMITTED and count:
@@ -488,17 +515,17 @@ class TransactionalProcessor(Generic[Key, Value]):
             if state not in _OUTCOME_UNKNOWN:
                 self._membership.offsets_in_doubt = {}
 
-    def _may_add(self, record: RawRecord, ends_s: float) -> bool:
-        return self._now_s() < ends_s and not self._is_skipped(record)
+    def _may_add(self, record: RawRecord, deadline_s: float) -> bool:
+        return self._now_s() < deadline_s and not self._is_skipped(record)
 
     def _was_too_slow(self) -> bool:
-        """Return whether one call has outlasted the transaction. Otherwise an outage explains a timeout."""
+        """Return whether one call outlasted the transaction. If not, a timeout is due to an outage."""
         settings = cluster_of(self._producer).settings
         assert isinstance(settings, ProducerSettings), "the cluster belongs to a producer"
         return self._longest_call_s * 1000 > settings.transaction_timeout_ms
 
     async def _attempt(self, process: _Process, record: RawRecord, count: int) -> None:
-        """Process the last of `count` records of a transaction. Raises _RecordFailed for its errors."""
+        """Process the `count`th record in a transaction. Raises _RecordFailed if it is at fault."""
         self._state.begin(record)
         try:
             with self._stream.working():
@@ -510,18 +537,20 @@ class TransactionalProcessor(Generic[Key, Value]):
             raise _RecordFailed(count, error) from error
 
     async def replay(self, replays: Sequence[Replay]) -> None:
-        """Process the replays that are due, each in a transaction, until one of them must wait."""
+        """Process the replays that are due, each in its own transaction, until one has to wait."""
         for replay in replays:
             self._replayed.add(replay.record, by_partition(replay.record), self._now_s())
+
         while pending := self._replayed.start_next(self._now_s()):
             try:
                 async with self._using_producer:
                     is_finished = await self._try_replay(pending)
             except _RecordFailed as failed:
                 raise failed.error from None
-            except Exception as error:  # noqa: BLE001  # the policy decides
+            except Exception as error:  # noqa: BLE001  # the abort policy decides what happens next
                 self._on_abort(error)
                 is_finished = False
+
             if not is_finished:
                 return self._replayed.delay_after_failure(pending, self._now_s())
             self._replayed.remove(pending)
@@ -533,17 +562,18 @@ class TransactionalProcessor(Generic[Key, Value]):
         return [pending.record for pending in self._replayed]
 
     async def _try_replay(self, pending: PendingRecord) -> bool:
-        """Make one attempt for a replay, unless it is withdrawn. Returns whether the replay is finished."""
+        """Attempt a replay unless it has been withdrawn, and return whether it is finished."""
         record = pending.record
         if not await self._wait_for_turn(record):
             return False
-        await self._settle()  # an interrupted transaction may have the receipt
+        await self._settle()  # an interrupted transaction may contain the receipt
         if not await self._replays.confirm(record):
             return False
         if not self._replays.owns(record):
             return True
         if not self._stream.may_start(record):
             return False
+
         transact = partial(self._transact_replay, self._replays.requests.replays[place_of(record)])
         try:
             if self._is_skipped(record):
@@ -553,6 +583,7 @@ class TransactionalProcessor(Generic[Key, Value]):
             error = failed.error
         else:
             return True
+
         pending.decision = decide(self._policy, error, pending.decision, has_letters=True, is_permanent=True)
         self._state.fail(pending, record, error, pending.decision)
         if is_given_up := pending.decision.action is Action.GIVE_UP:
@@ -560,11 +591,13 @@ class TransactionalProcessor(Generic[Key, Value]):
         return is_given_up
 
     async def _transact_replay(self, replay: Replay, process: _Process) -> None:
-        """Process a replay in one transaction with its receipt. Raises _RecordFailed."""
+        """Process a replay and write its receipt in the same transaction. Raises _RecordFailed."""
         assert self._using_producer.locked(), "a producer has one transaction at a time"
         member = self._membership.identity
-        # These offsets are not new. They let the coordinator refuse a consumer that has lost the partition.
+        # These offsets haven't changed, but sending them lets the coordinator reject a consumer that has lost
+        # the partition.
         positions = self._stream.queue.handled()
+
         try:
             with self._stream.working():
                 async with self._producer.transaction():
@@ -580,8 +613,9 @@ class TransactionalProcessor(Generic[Key, Value]):
     async def _handle(self, record: RawRecord) -> None:
         writes = EnqueuedWrites()
         failures = 0 if record.is_replay else self._history_of(record).attempts
-        began_s = self._now_s()
+        started_s = self._now_s()
         call = self._state.start_call(self._handler, [record], writes, failures=failures)
+
         try:
             await self._state.result_of(call)
         except asyncio.CancelledError:
@@ -593,18 +627,19 @@ class TransactionalProcessor(Generic[Key, Value]):
             raise
         finally:
             if self._state.has_brokers:
-                own_s = self._now_s() - began_s - writes.longest_wait_s
+                own_s = self._now_s() - started_s - writes.longest_wait_s
                 self._longest_call_s = max(self._longest_call_s, own_s)
-        await writes.wait()  # of other producers
+
+        await writes.wait()  # wait for writes made through other producers
 
 
 def _is_interruption(error: Exception) -> bool:
-    """Return whether an outage or a rebalance has ended a transaction, whatever its records are."""
+    """Return whether an outage or rebalance ended the transaction, regardless of its records."""
     codes = {cause.code for cause in causes(error) if isinstance(cause, ApiError)}
     return is_kafka_outage(error) or not codes.isdisjoint(_INTERRUPTED)
 
 
 def _is_about_handler(error: Exception) -> bool:
-    """Return whether a handler lacks a schema, or has itself tried to begin or end a transaction."""
+    """Return whether the handler couldn't get a schema, or tried to begin or end a transaction itself."""
     is_misuse = isinstance(error, ApiError) and error.code is ErrorCode.INVALID_TXN_STATE
     return is_misuse or isinstance(error, RegistryError)

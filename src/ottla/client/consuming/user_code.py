@@ -1,4 +1,4 @@
-"""Calls functions of the application, so that nothing they raise can stop a client or its event loop."""
+"""Calls application code safely, so that nothing it raises can stop a client or its event loop."""
 
 import asyncio
 import contextvars
@@ -18,7 +18,7 @@ _NO_YIELD = "handler must be a function without `yield`."
 
 
 class Exit(BaseException):
-    """A wrapper that carries an error to the application without any retry.
+    """Carries an error straight to the application, bypassing any retries.
 
     SystemExit needs this wrapper, because raising it in a task would stop the event loop.
     """
@@ -30,7 +30,7 @@ class Exit(BaseException):
 
 @contextmanager
 def raising_exits() -> Iterator[None]:
-    """Raise the error that an `Exit` carries. Only for code that runs in the application's task or thread."""
+    """Unwrap an `Exit` and raise its error. Use this only in the application's own task or thread."""
     try:
         yield
     except Exit as carrier:
@@ -38,7 +38,7 @@ def raising_exits() -> Iterator[None]:
 
 
 def check_plain(name: str, function: object) -> None:
-    """Raise TypeError unless `function` is a plain function. The client does not await it."""
+    """Raise TypeError unless `function` is synchronous, since the client won't await it."""
     if not callable(function) or inspect.iscoroutinefunction(function):
         raise TypeError(f"{name} must be a plain function, without `async`.")
 
@@ -54,10 +54,10 @@ def check_handler(handler: Callable[[Any], Any]) -> None:
 
 
 async def call_in_loop(function: Callable[..., Awaitable[Result]], *arguments: Any) -> Result:
-    """Call a coroutine function.
+    """Call and await a coroutine function from the application.
 
-    Raises Exit. Raises RuntimeError if the function raises CancelledError although the current task was not
-    cancelled.
+    SystemExit and KeyboardInterrupt are wrapped in Exit. If the function raises CancelledError even though
+    the current task wasn't cancelled, RuntimeError is raised instead.
     """
     try:
         return await function(*arguments)
@@ -71,12 +71,12 @@ async def call_in_loop(function: Callable[..., Awaitable[Result]], *arguments: A
 
 
 def as_async(handler: Callable[[Any], Any], threads: Executor | None) -> AsyncHandler:
-    """Return a coroutine function. A plain `handler` runs in a thread, so that it delays no heartbeat."""
+    """Make `handler` awaitable. A synchronous one runs in a thread, so it can't delay heartbeats."""
     return handler if inspect.iscoroutinefunction(handler) else partial(_call_in_thread, threads, handler)
 
 
 async def call_handler(handler: AsyncHandler, argument: Any) -> Any:
-    """Like `call_in_loop`, but also refuse a generator that a wrapper has hidden from `check_handler`."""
+    """Like `call_in_loop`, but also reject a generator that a wrapper hid from `check_handler`."""
     result = await call_in_loop(handler, argument)
     if isinstance(result, (GeneratorType, AsyncGeneratorType)):
         raise Exit(TypeError(_NO_YIELD))  # neither retries nor dead letters would help
@@ -84,7 +84,7 @@ async def call_handler(handler: AsyncHandler, argument: Any) -> Any:
 
 
 def call_plain(function: Callable[[Any], Any], argument: Any) -> Any:
-    """Call a function whose outcome goes into a future. Raises Exit, and RuntimeError for StopIteration."""
+    """Call a function, converting errors that a future can't carry into Exit or RuntimeError."""
     try:
         return function(argument)
     except (SystemExit, KeyboardInterrupt) as error:

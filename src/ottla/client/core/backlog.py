@@ -1,6 +1,6 @@
-"""Decides which records a handler gets next, while other records wait for a retry or for their key.
+"""Schedules records for a handler, working around those that are waiting for a retry or their key.
 
-A record is in exactly one of these states, from `add` until `remove`:
+From `add` until `remove`, a record is in exactly one of these states:
 
     State               Kept in                Waits for                        Next state
     queued              only `_by_key`         the earlier records of its key   ready, batched
@@ -11,12 +11,12 @@ A record is in exactly one of these states, from `add` until `remove`:
     delayed             `_delayed`             the time of its next attempt     ready, ready after outage
     ready after outage  `_ready_after_outage`  a slot                           running
 
-Two events go back: `put_back` makes the records of a batch ready or queued again, and `end_delays` makes
-records in the last two states ready.
+Two operations move records backwards: `put_back` returns a batch's records to ready or queued, and
+`end_delays` makes records in the last two states ready.
 
-The first record of a key is never queued, and all later records are queued or in its batch. This keeps the
-order of each key. For example, with one slot and the records a1, a2, b1: a1 fails and is delayed, b1 takes
-the slot, and a2 stays queued until a1 is removed.
+The first record for a key is never queued, and all later ones are either queued or in its batch, which
+preserves the order within each key. For example, given one slot and the records a1, a2 and b1: if a1 fails
+and is delayed, b1 takes the slot, while a2 stays queued until a1 is removed.
 """
 
 from collections import deque
@@ -37,43 +37,46 @@ _BYTES_MAX: Final = 64 * 2**20
 
 @dataclass(slots=True, eq=False)
 class PendingRecord:
-    """A record that was read and is not finished."""
+    """A record that has been read but not yet finished."""
 
     record: RawRecord
     key: Hashable
-    """Records with equal keys are handled one after the other."""
+    """The ordering key. Records with the same key are handled one at a time, in order."""
     number: int
-    """The position in the order of reading."""
+    """A sequence number that reflects the order in which records were read."""
     added_s: float
     size_bytes: int
     is_ready: bool = False
-    """Whether it is in the heap of ready records."""
+    """Whether the record is in the ready heap."""
     decision: Decision = NOT_FAILED
     is_handled: bool = False
-    """Set when the handler has returned, and its records are written. The receipt of a replay may remain."""
+    """Set once the handler has returned and its writes are acknowledged. A replay may still need its
+    receipt."""
     final_error: Exception | None = None
-    """Set when the record was given up, and only its dead letter remains to be written."""
+    """Set once we have given up on the record, and all that remains is to write its dead letter."""
     backoff_round: int = 0
     """The result of `SharedBackoff.start` for the last attempt."""
     progress_at_outage: int | None = None
-    """The backlog's progress count when an outage delayed the record. None if its last delay had no outage.
+    """The backlog's progress count when an outage last delayed the record, or None if the last delay had
+    another cause.
 
-    If the count has grown by its next outage, other records get through, and need no shared back-off.
+    If the count has grown by the time of its next outage, other records are getting through, so the shared
+    back-off isn't needed.
     """
 
     @property
     def is_open(self) -> bool:
-        """Whether the record still needs a call of the handler."""
+        """Whether the record still needs to be passed to the handler."""
         return not self.is_handled and self.final_error is None
 
 
 class Backlog:
-    """The pending records of a consumer. All times are monotonic seconds.
+    """A consumer's pending records. All times are in seconds on a monotonic clock.
 
-    A running record occupies one of `concurrency` slots. A delayed record holds only its key. While each
-    attempt ends in an outage, a shared back-off limits the rate of all attempts.
+    A running record occupies one of `concurrency` slots, whereas a delayed record only blocks its key. As
+    long as every attempt ends in an outage, a shared back-off limits the overall rate of attempts.
 
-    A running batch is known by its first record, and holds the keys of all its records.
+    A running batch is identified by its first record, and blocks the keys of all its records.
     """
 
     def __init__(
@@ -84,40 +87,50 @@ class Backlog:
         self._batch_wait_s = batch_wait_ms / 1000
         self._concurrency = concurrency
         self._records_max = max(records_max, concurrency)
+
         self._numbers = count()
         self._by_key: dict[Hashable, deque[PendingRecord]] = {}
-        """All records, each key's in the order of reading. No queue is empty, so old keys use no memory."""
+        """All records, in read order for each key. Empty queues are removed, so old keys don't use memory."""
         self._ready: list[tuple[int, PendingRecord]] = []
-        """A heap by number, so that the oldest record starts first. Exactly these records are `is_ready`."""
+        """A heap ordered by `number`, so that the oldest record starts first. These are the records with
+        `is_ready` set."""
         self._ready_count = 0
-        """The number of ready records and of those queued behind them: the most that a batch could get."""
+        """The number of ready records plus those queued behind them, which is the largest batch that could be
+        formed."""
         self._batches: dict[PendingRecord, list[PendingRecord]] = {}
-        """The batches of two or more records, by their first record, which is in `_in_slots`.
+        """Batches of two or more records, keyed by their first record (the one that is in `_in_slots`).
 
-        A batch has the first records of each of its keys, without a gap. So `remove` pops from the left.
+        For each of its keys, a batch contains a contiguous prefix of that key's queue, so `remove` can pop
+        from the left.
         """
         self._ready_after_outage: deque[PendingRecord] = deque()
-        """The records whose delay after an outage has passed, in that order. Each has `progress_at_outage`.
+        """Records whose outage delay has expired, in order of expiry. They all have `progress_at_outage` set.
 
-        They alternate with `_ready`, so that neither starves the other. During the shared back-off `_ready`
-        goes first, because only another record can show that the outage does not affect all records.
+        They alternate with `_ready`, so that neither starves the other. During the shared back-off, `_ready`
+        takes priority, because only a different record can show that the outage doesn't affect them all.
         """
+
         self._is_turn_of_outages = False
         self._delayed: list[tuple[float, int, PendingRecord]] = []
-        """A heap by the time of the next attempt. The unique number breaks ties."""
+        """A heap ordered by the time of the next attempt, with the record's unique number as a
+        tie-breaker."""
         self._in_slots: set[PendingRecord] = set()
-        """The running records. No record starts while there are `concurrency` or more.
+        """The running records. No new record starts while there are `concurrency` or more.
 
-        There can be more, because a writing record returns here without waiting for a free slot.
+        The limit can be exceeded, because a writing record moves back here without waiting for a free slot.
         """
         self._writing: set[PendingRecord] = set()
-        """The records after `release_slot_early`. Each is the only record of its key, and has no slot."""
+        """Records that gave up their slot through `release_slot_early`. Each is the only record for its
+        key."""
+
         self._backoff = SharedBackoff()
         self._progress_count = 0
-        """How often a record was removed, was delayed without an outage, or had its delay ended early."""
+        """Incremented whenever a record is removed, is delayed for a reason other than an outage, or has its
+        delay cut short."""
         self._count = 0
         self._bytes = 0
-        """`_count` and `_bytes` are sums over `_by_key`. `wants_record` applies their limits, not `add`."""
+        """`_count` and `_bytes` are totals over `_by_key`. Their limits are enforced by `wants_record`, not
+        by `add`."""
 
     def __len__(self) -> int:
         return self._count
@@ -127,12 +140,12 @@ class Backlog:
 
     @property
     def wants_record(self) -> bool:
-        """Whether another record could get the next turn, and the limits of memory allow it."""
+        """Whether a newly added record could run next, and the memory limits leave room for it."""
         return self._batch_has_room and (self._has_free_slot or bool(self._ready_after_outage))
 
     @property
     def next_due_s(self) -> float | None:
-        """When to call `start_next` again, unless a record is added or an attempt ends before."""
+        """When to call `start_next` again, unless a record is added or an attempt finishes first."""
         times = [self._delayed[0][0]] if self._delayed else []
         if self._has_free_slot and (self._ready or self._ready_after_outage):
             times.append(max(self._backoff.next_try_s, 0 if self._ready_after_outage else self._batch_due_s))
@@ -143,10 +156,12 @@ class Backlog:
         pending = PendingRecord(record, key, next(self._numbers), now_s, size_bytes)
         self._count += 1
         self._bytes += size_bytes
+
         if key not in self._by_key:
             self._by_key[key] = deque([pending])
             self._make_ready(pending)
             return
+
         first = self._by_key[key][0]
         self._by_key[key].append(pending)
         self._ready_count += first.is_ready
@@ -155,15 +170,17 @@ class Backlog:
             self._in_slots.add(first)
 
     def start_next(self, now_s: float) -> PendingRecord | None:
-        """Return a record that may run now. Pass it to `delay`, `delay_after_failure` or `remove` later."""
+        """Return a record to run now. Pass it to `delay`, `delay_after_failure` or `remove` afterwards."""
         while self._delayed and self._delayed[0][0] <= now_s:
             _, _, pending = heappop(self._delayed)
             if pending.progress_at_outage is None:
                 self._make_ready(pending)
             else:
                 self._ready_after_outage.append(pending)
+
         if not self._has_free_slot or now_s < self._backoff.next_try_s:
             return None
+
         if (
             self._ready
             and now_s >= self._batch_due_s
@@ -174,6 +191,7 @@ class Backlog:
             pending = self._ready_after_outage.popleft()
         else:
             return None
+
         assert self._by_key[pending.key][0] is pending, "only the first record of a key runs"
         self._is_turn_of_outages = pending.progress_at_outage is None
         pending.backoff_round = self._backoff.start(now_s)
@@ -183,29 +201,31 @@ class Backlog:
     def fill_batch(
         self, first: PendingRecord, may_join: Callable[[PendingRecord], bool]
     ) -> list[PendingRecord]:
-        """Return a record that has just started, and the next ready records that run in its batch."""
+        """Return a batch made up of a record that has just started and the ready records that can join it."""
         batch = [first]
         if not (self._may_share(first) and may_join(first)):
             return batch
-        of_key = {first.key: islice(self._by_key[first.key], 1, None)}
-        successors: list[tuple[int, PendingRecord]] = []  # a heap with the next record of each key
+
+        rest_by_key = {first.key: islice(self._by_key[first.key], 1, None)}
+        successors: list[tuple[int, PendingRecord]] = []  # a heap holding the next record for each key
         while len(batch) < self._sizes.size:
-            if (successor := next(of_key[batch[-1].key], None)) is not None:
+            if (successor := next(rest_by_key[batch[-1].key], None)) is not None:
                 heappush(successors, (successor.number, successor))
             _, pending = min([*successors[:1], *self._ready[:1]], default=(0, None))
             if pending is None or not (self._may_share(pending) and may_join(pending)):
                 break
             if pending.is_ready:
-                of_key[pending.key] = islice(self._by_key[self._pop_ready().key], 1, None)
+                rest_by_key[pending.key] = islice(self._by_key[self._pop_ready().key], 1, None)
             else:
                 heappop(successors)
             batch.append(pending)
+
         if len(batch) > 1:
             self._batches[first] = batch
         return batch
 
     def put_back(self, first: PendingRecord, *, has_failed: bool) -> None:
-        """Make the records of a running batch ready again. After a failure, each of them runs alone."""
+        """Make a running batch's records ready again. After a failure, each one will run on its own."""
         batch = self._batches.pop(first)
         self._free_slot(first)
         if has_failed:
@@ -214,18 +234,18 @@ class Backlog:
         self._check_invariants()
 
     def release_slot_early(self, pending: PendingRecord) -> None:
-        """Free the slot of a record whose handler has returned, and whose writes are not acknowledged yet.
+        """Free a record's slot once its handler has returned, before its writes are acknowledged.
 
-        The record keeps its slot, or occupies one again, if another record is queued behind it. Otherwise
-        a concurrency of 1 would not keep the order of the partition: of the records a1, a2, b1, the record b1
-        would get the free slot while a2 waits for the writes of a1.
+        If another record is queued behind it, the record keeps its slot (or takes one again). Otherwise a
+        concurrency of 1 wouldn't preserve partition order: given the records a1, a2 and b1, b1 would take the
+        free slot while a2 was waiting for a1's writes.
         """
         if len(self._by_key[pending.key]) == 1 and pending not in self._batches:
             self._in_slots.remove(pending)
             self._writing.add(pending)
 
     def delay(self, pending: PendingRecord, until_s: float) -> None:
-        """Let a running record, and all later records of its key, wait."""
+        """Delay a running record, and with it all later records for the same key, until `until_s`."""
         self._free_slot(pending)
         self._count_progress()
         pending.progress_at_outage = None
@@ -233,7 +253,7 @@ class Backlog:
         self._check_invariants()
 
     def delay_after_failure(self, pending: PendingRecord, now_s: float) -> None:
-        """Let a running record wait as its `decision` says. An outage also slows down all other records.
+        """Delay a failed record according to its `decision`. An outage slows all other records too.
 
         If other records have succeeded since this record's last outage, only this record is slowed down.
         """
@@ -241,6 +261,7 @@ class Backlog:
         if pending.decision.action is not Action.WAIT:
             self.delay(pending, now_s + pending.decision.delay_ms / 1000)
             return
+
         self._free_slot(pending)
         is_first_outage = pending.progress_at_outage is None
         if is_first_outage or pending.progress_at_outage == self._progress_count:
@@ -250,7 +271,7 @@ class Backlog:
         self._check_invariants()
 
     def end_delays(self, applies_to: Callable[[PendingRecord], bool]) -> None:
-        """Let some delayed records run at once, because they need no call of the handler any more."""
+        """Cut short the delays of matching records, which no longer need a handler call."""
         waiting = (*(pending for _, _, pending in self._delayed), *self._ready_after_outage)
         ended = dict.fromkeys(filter(applies_to, waiting))
         if ended:
@@ -265,11 +286,12 @@ class Backlog:
         self._check_invariants()
 
     def remove(self, pending: PendingRecord) -> None:
-        """Forget a running record or batch. The next record of each key becomes ready."""
+        """Remove a finished record or batch, making the next record for each of its keys ready."""
         batch = self._batches.pop(pending, [pending])
         self._free_slot(pending)
         self._count_progress()
         self._sizes.grow(len(batch))
+
         self._count -= len(batch)
         for finished in batch:
             self._bytes -= self._by_key[finished.key].popleft().size_bytes
@@ -311,7 +333,7 @@ class Backlog:
 
     @property
     def _batch_due_s(self) -> float:
-        """When the first ready record stops waiting for a full batch."""
+        """The time at which the first ready record stops waiting for its batch to fill up."""
         _, first = self._ready[0]
         return first.added_s + self._batch_wait_s if self._batch_has_room and self._may_share(first) else 0
 
@@ -329,7 +351,7 @@ class Backlog:
         self._backoff.end()
 
     def _check_invariants(self) -> None:
-        """Compare the sizes of the collections. A record that succeeds at once does not pay for this."""
+        """Check that the collection sizes agree. Records that succeed first time skip this check."""
         states = (self._ready, self._in_slots, self._writing, self._delayed, self._ready_after_outage)
         first_records = sum(map(len, states))
         assert first_records <= len(self._by_key), "the first record of a key is in only one state"

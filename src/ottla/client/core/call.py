@@ -1,6 +1,7 @@
 """A request to a cluster: the message, the node that must handle it, and how to read the response.
 
-`client/connecting/cluster.py` makes the calls: it finds the node, waits for the response and retries.
+Calls are executed by `client/connecting/cluster.py`, which finds the node, waits for the response and handles
+retries.
 """
 
 from collections.abc import Callable, Iterable
@@ -14,25 +15,25 @@ Result = TypeVar("Result")
 
 
 class Node(NamedTuple):
-    """Target: the node with this id."""
+    """Addresses a call to the node with this id."""
 
     id: int
 
 
 class Coordinator(NamedTuple):
-    """Target: the coordinator of a group or a transactional id."""
+    """Addresses a call to the coordinator for a group or transactional id."""
 
     key: str
     kind: int = 0
-    """`key_type` of FindCoordinator: 0 groups, 1 transactions, 2 shares."""
+    """FindCoordinator's `key_type`: 0 for a group, 1 for a transaction, 2 for a share partition."""
 
 
 class AnyNode:
-    """Target: any node."""
+    """Addresses a call to whichever node is available."""
 
 
 class Controller:
-    """Target: the controller according to the metadata.
+    """Addresses a call to the node that the metadata names as the controller.
 
     With KRaft this is a broker, which forwards the request to the active controller.
     """
@@ -44,7 +45,7 @@ CONTROLLER: Final = Controller()
 
 
 class RetriableError(Exception):
-    """The response has a temporary error. The caller should retry, possibly with another node."""
+    """The response contained a transient error. The caller should retry, possibly on another node."""
 
     def __init__(self, code: ErrorCode, message: str | None = None) -> None:
         super().__init__(code.name)
@@ -54,7 +55,7 @@ class RetriableError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Call(Generic[Result]):
-    """A request with its target.
+    """A request, along with the node that it should be sent to.
 
     `read` converts the response to the result, or raises ApiError or RetriableError.
     """
@@ -65,13 +66,14 @@ class Call(Generic[Result]):
     request: Message
     read: Callable[[Any], Result]
     version_max: int | None = None
-    """The highest version to use, if later ones need data that the client does not have."""
+    """The highest API version to use, for cases where later versions need data that the client doesn't
+    have."""
 
 
 MOVED: Final = frozenset(
     {ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_COORDINATOR, ErrorCode.NOT_LEADER_OR_FOLLOWER}
 )
-"""Errors of a node that is no longer the right target."""
+"""Errors that mean the node is no longer the right target for the call."""
 COORDINATOR_RETRIABLE: Final = frozenset(
     {
         ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -82,7 +84,7 @@ COORDINATOR_RETRIABLE: Final = frozenset(
 
 
 def raise_error(code: int, message: str | None = None, *, retriable: Iterable[ErrorCode] = ()) -> None:
-    """Raise RetriableError for codes in `retriable`, ApiError for others, nothing for 0."""
+    """Raise RetriableError if `code` is in `retriable`, or ApiError if it is any other non-zero code."""
     if code == 0:
         return
     error = error_code(code)
@@ -92,14 +94,14 @@ def raise_error(code: int, message: str | None = None, *, retriable: Iterable[Er
 
 
 def topic_error(code: ErrorCode, topic: str, message: str | None = None) -> ApiError:
-    """Return the error of a fetch or a write. As in Java, a missing permission names its topic."""
+    """Build the error for a fetch or write. As in Java, an authorization failure names the topic."""
     if code is ErrorCode.TOPIC_AUTHORIZATION_FAILED:
         message = f"Not authorized to access topics: [{topic}]"
     return ApiError(code, message)
 
 
 def error_code(code: int) -> ErrorCode:
-    """Return the error code. Unknown numbers become UNKNOWN_SERVER_ERROR, as in Kafka's clients."""
+    """Convert a number to an `ErrorCode`. As in Kafka's clients, unknown ones are UNKNOWN_SERVER_ERROR."""
     try:
         return ErrorCode(code)
     except ValueError:

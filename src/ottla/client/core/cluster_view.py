@@ -1,4 +1,4 @@
-"""A client's metadata: the nodes, topics and partition leaders of a cluster."""
+"""A client's view of its cluster's nodes, topics and partition leaders."""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -21,7 +21,7 @@ class NodeAddress(NamedTuple):
 
 
 class PartitionView(NamedTuple):
-    """A partition. `leader` is a node id or NO_LEADER."""
+    """A partition's metadata. `leader` is a node id or NO_LEADER."""
 
     partition: int
     leader: int
@@ -32,7 +32,7 @@ class PartitionView(NamedTuple):
 
 
 class TopicView(NamedTuple):
-    """A topic with its partitions. `error` is the error code of its metadata, or 0."""
+    """A topic and its partitions. `error` is the error code from the Metadata response, or 0."""
 
     name: str
     id: bytes
@@ -42,7 +42,7 @@ class TopicView(NamedTuple):
 
 
 class ClusterView:
-    """The latest metadata of all nodes and topics, merged from Metadata responses."""
+    """The latest metadata for all nodes and topics, merged from Metadata responses."""
 
     def __init__(self) -> None:
         self.cluster_id: str | None = None
@@ -58,6 +58,7 @@ class ClusterView:
             broker.node_id: NodeAddress(broker.node_id, broker.host, broker.port, broker.rack)
             for broker in response.brokers
         }
+
         if everything:
             self.topics.clear()
         for topic in response.topics:
@@ -90,7 +91,7 @@ class ClusterView:
 
 
 def metadata_request(topics: Iterable[str] | None, *, create: bool = False) -> MetadataRequest:
-    """Create a request for these topics, or for all."""
+    """Build a Metadata request for `topics`, or for all topics if it is None."""
     asked = None if topics is None else [MetadataRequestTopic(name=name) for name in sorted(topics)]
     return MetadataRequest(topics=asked, allow_auto_topic_creation=create)
 
@@ -108,8 +109,9 @@ def _topic(topic: MetadataResponseTopic, known: TopicView | None) -> TopicView:
         )
         for partition in topic.partitions
     }
+
     if known is not None and known.id == topic.topic_id:
-        # A node with old metadata must not replace a newer leader by an older one.
+        # Don't let a node with stale metadata replace a newer leader with an older one.
         for index, partition in known.partitions.items():
             if index in partitions and partitions[index].leader_epoch < partition.leader_epoch:
                 partitions[index] = partition

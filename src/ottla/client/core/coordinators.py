@@ -10,12 +10,12 @@ _RETRIABLE = (ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.COORDINATOR_LOAD_IN
 
 
 def find_coordinator(wanted: Coordinator) -> Call[NodeAddress]:
-    """Get the address of the coordinator."""
+    """Build a call that looks up the coordinator's address."""
     request = FindCoordinatorRequest(key_type=wanted.kind, coordinator_keys=[wanted.key])
-    return Call("findCoordinator", ANYONE, request, _found)
+    return Call("findCoordinator", ANYONE, request, _read_coordinator)
 
 
-def _found(response: FindCoordinatorResponse) -> NodeAddress:
+def _read_coordinator(response: FindCoordinatorResponse) -> NodeAddress:
     coordinator = response.coordinators[0]
     raise_error(coordinator.error_code, coordinator.error_message, retriable=_RETRIABLE)
     return NodeAddress(coordinator.node_id, coordinator.host, coordinator.port)

@@ -1,7 +1,8 @@
-"""The format of dead letters, for consumers, share groups, Streams and Connect.
+"""The dead-letter format shared by consumers, share groups, Streams and Connect.
 
-A dead letter has the key, the value and the headers of the record that failed. Kafka's headers for the origin
-and the error follow (KIP-298, KIP-1034, KIP-1191). Last come Ottla's headers for what Kafka does not record.
+A dead letter carries the key, value and headers of the record that failed. These are followed by Kafka's
+headers for the origin and the error (KIP-298, KIP-1034, KIP-1191), and finally by Ottla's headers for the
+details that Kafka doesn't record.
 """
 
 import re
@@ -20,15 +21,16 @@ BROKER: Final = "__dlq.errors."
 SINK_GROUP_PREFIX: Final = "connect-"
 _OWN: Final = "__ottla.errors."
 _COUNT: Final = f"{_OWN}headers"
-"""The last header. It counts the record's own headers, which may imitate the headers of a dead letter."""
+"""The final header, which holds the number of original headers, since those might look like dead-letter
+headers."""
 _TEXT_BYTES_MAX: Final = 2_000
-"""The maximum size of an added header, so that a dead letter without content fits into any topic."""
+"""The maximum size of each added header, chosen so that a dead letter without content fits in any topic."""
 _RESPONSE: Final = f"{_OWN}response"
 _RESPONSE_BYTES_MAX: Final = 2**19
 
 
 class ReplayObstacle(StrEnum):
-    """Why a dead letter can't be replayed."""
+    """The reason that a dead letter can't be replayed."""
 
     NO_READER = "no-reader"
     NO_CONTENT = "no-content"
@@ -54,7 +56,7 @@ class LetterId(NamedTuple):
 
     @classmethod
     def parse(cls, text: str) -> "LetterId | None":
-        """Parse `PARTITION@OFFSET`. Returns None for any other text."""
+        """Parse `PARTITION@OFFSET`, or return None if the string isn't in that format."""
         match = re.fullmatch(r"(\d{1,9})@(\d{1,18})", text)
         return cls(int(match[1]), int(match[2])) if match else None
 
@@ -65,7 +67,7 @@ def reader_name(kind: Literal["group", "share-group", "streams", "sink", "source
 
 
 def group_of(reader: str) -> str:
-    """Return the id of a reader's group."""
+    """Return a reader's group id."""
     kind, _, name = reader.partition(":")
     return SINK_GROUP_PREFIX + name if kind == "sink" else name
 
@@ -84,15 +86,15 @@ def letter_headers(
     response_code: str | None = None,
     response: bytes | None = None,
 ) -> list[Header]:
-    """Return all headers of a dead letter. Values that are None get no header.
+    """Build the complete list of headers for a dead letter, omitting any whose value is None.
 
     Args:
         original: The headers of the failed record, or None if the dead letter omits the record's content.
         prefix: The prefix of Kafka's headers: CONNECT or STREAMS.
         context: Kafka's headers, without their prefix.
         timestamp_ms: The timestamp of the failed record.
-        is_key_added: Whether the record has a null key, and the dead letter has a key for a compacted topic.
-        response: What the receiver of a sink has responded when it refused the record.
+        is_key_added: Whether a key was added to a null-keyed record, so that a compacted topic accepts it.
+        response: The response with which a sink's destination rejected the record.
     """
     response_bytes_max = _TEXT_BYTES_MAX if original is None else _RESPONSE_BYTES_MAX
     added = {
@@ -107,6 +109,7 @@ def letter_headers(
         f"{_RESPONSE}.code": response_code,
         _COUNT: len(original or ()),
     }
+
     return [
         *(original or ()),
         *([(_RESPONSE, response[:response_bytes_max])] if response else ()),
@@ -119,12 +122,12 @@ def letter_headers(
 
 
 def origin_of(record: RawRecord) -> dict[str, object]:
-    """Return Kafka's headers for the origin of a consumed record, without their prefix."""
+    """Return Kafka's origin headers for a consumed record, without their prefix."""
     return {"topic": record.topic, "partition": record.partition, "offset": record.offset}
 
 
 class DeadLetter:
-    """A record of a dead-letter topic, from Ottla, Apache Kafka or Spring. Any header may be missing."""
+    """A dead letter written by Ottla, Apache Kafka or Spring. Any of its headers may be missing."""
 
     def __init__(self, stored: RawRecord) -> None:
         self.stored = stored
@@ -132,6 +135,7 @@ class DeadLetter:
         last_name, last_value = stored.headers[-1] if stored.headers else ("", None)
         self._is_own = last_name == _COUNT
         self.is_from_broker = last_name.startswith(BROKER)
+
         count = (_number(_text(last_value)) or 0) if self._is_own else 0
         self.original_headers = stored.headers[:count]
         self.context = {
@@ -161,7 +165,10 @@ class DeadLetter:
 
     @property
     def origin(self) -> TopicPartition:
-        """Where the record was read, or where a source wanted to write it. An unknown partition is -1."""
+        """The partition that the record was read from, or that a source tried to write it to.
+
+        The partition number is -1 if it is unknown.
+        """
         partition = self.number("partition")
         return TopicPartition(self.context.get("topic", ""), -1 if partition is None else partition)
 
@@ -180,36 +187,38 @@ class DeadLetter:
 
     @property
     def message(self) -> str:
-        """The message of the error. It can quote the record."""
+        """The error message, which may quote the record's content."""
         return self.context.get("exception.message") or self.context.get("message", "")
 
     @property
     def response_code(self) -> str:
-        """The receiver's code, such as `AE` or `422`. Other texts are omitted, so masks can show the code."""
+        """The receiver's status code, such as `AE` or `422`. Only codes pass, so it needs no masking."""
         code = self.context.get("response.code", "")
         return code if re.fullmatch("[A-Z]{2}|[0-9]{3}", code) else ""
 
     @property
     def response(self) -> str:
-        """The start of the receiver's response. It can quote the record."""
+        """The start of the receiver's response, which may quote the record's content."""
         return self.context.get("response", "")
 
     @property
     def has_content(self) -> bool:
-        """Whether the dead letter has the key and the value of its record."""
+        """Whether the dead letter includes the original record's key and value."""
         if self.is_from_broker:
             return self.stored.key is not None or self.stored.value is not None
         return "content.omitted" not in self.context
 
     @property
     def obstacle(self) -> ReplayObstacle | None:
-        """Why no replay is possible, as far as the dead letter itself shows it."""
+        """The reason that a replay is impossible, if one is evident from the dead letter alone."""
         if not (self.reader and (self._is_own or self.is_from_broker)):
             return ReplayObstacle.NO_READER
-        return next((known for known in ReplayObstacle if known == self.context.get("obstacle")), None)
+        return next(
+            (obstacle for obstacle in ReplayObstacle if obstacle == self.context.get("obstacle")), None
+        )
 
     def copied_record(self) -> RawRecord:
-        """Return the failed record, as far as the dead letter has it. An unknown number is -1."""
+        """Reconstruct the failed record from the dead letter, using -1 for any unknown number."""
         offset = self.number("offset")
         timestamp = self.stored.timestamp if self.is_from_broker else self.number("timestamp")
         return ConsumerRecord(

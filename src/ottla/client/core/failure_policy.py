@@ -1,4 +1,4 @@
-"""Decides what happens to a record that has failed. Consumers, Streams and Connect share this policy."""
+"""Decides what happens to a failed record. Consumers, Streams and Connect all share this policy."""
 
 from collections.abc import Callable, Sequence
 from enum import Enum, auto
@@ -9,7 +9,8 @@ from ottla.net.backoff import Backoff
 from ottla.protocol.errors import KafkaError
 
 OutageErrors = Sequence[type[Exception]] | Callable[[Exception], bool]
-"""Error classes that mean an outage in addition to connection errors, or a function that decides instead."""
+"""Error classes to treat as outages in addition to connection errors, or a function that replaces the default
+check."""
 ErrorClasses = Sequence[type[Exception]]
 RETRY_DELAYS_MS: Final = (100, 1_000, 10_000)
 OUTAGE_BACKOFF: Final = Backoff(initial_ms=100, max_ms=5_000)
@@ -20,46 +21,46 @@ class HandlerTimedOut(KafkaError):
 
 
 class SkippedByOperator(KafkaError):
-    """The error in the dead letter of a record that an operator has skipped."""
+    """The error recorded in a dead letter when an operator skips the record."""
 
     def __init__(self, message: str = "An operator skipped the record.") -> None:
         super().__init__(message)
 
 
 class LastDelivery(KafkaError):
-    """The error in the dead letter of a record that its share group would not deliver again."""
+    """The error recorded in a dead letter when the share group wouldn't deliver the record again."""
 
 
 class Action(Enum):
     """What to do with a failed record."""
 
     WAIT = auto()
-    """Another system is unavailable. Try again after the delay, without using up an attempt."""
+    """Another system is unavailable. Retry after the delay, without counting this as an attempt."""
     RETRY = auto()
-    """The record may work later. Try again after the delay."""
+    """The record might succeed later. Retry after the delay."""
     GIVE_UP = auto()
-    """Write a dead letter. Without a dead-letter topic, stop with the error."""
+    """Write a dead letter, or stop with the error if there is no dead-letter topic."""
 
 
 class Decision(NamedTuple):
-    """The next step for a failed record, with the record's history."""
+    """The next step for a failed record, along with its failure history."""
 
     action: Action
     delay_ms: int
     attempts: int
-    """Number of the record's failures that were not outages."""
+    """How many times the record has failed, not counting outages."""
     outages: int = 0
-    """Number of consecutive failures that were outages."""
+    """How many consecutive failures were outages."""
 
 
 NOT_FAILED: Final = Decision(Action.RETRY, delay_ms=0, attempts=0)
-"""The history of a record before its first attempt."""
+"""The history of a record that hasn't been attempted yet."""
 
 
 class FailurePolicy:
-    """Waits during outages, retries other errors after the given delays, and then gives up.
+    """Waits out outages, retries other errors after the given delays, and then gives up.
 
-    An outage of the brokers or of the schema registry is one whatever `outage_errors` says.
+    A broker or schema registry outage always counts as an outage, regardless of `outage_errors`.
     """
 
     def __init__(
@@ -68,14 +69,15 @@ class FailurePolicy:
         outage_errors: OutageErrors = (),
         permanent_errors: ErrorClasses = (),
     ) -> None:
-        """`permanent_errors` are given up without a retry. Raises TypeError."""
+        """Errors in `permanent_errors` aren't retried. Raises TypeError for invalid error classes."""
         self._permanent: tuple[type[Exception], ...] = (SkippedByOperator, *permanent_errors)
         if not _are_error_classes(self._permanent):
             raise TypeError("permanent_errors must be exception classes, such as [ValueError].")
+
         self._retry_delays_ms = tuple(retry_delays_ms)
         self._is_outage: Callable[[Exception], bool] = is_connection_error
         self._classes: tuple[type[Exception], ...] = ()
-        if isinstance(outage_errors, type):  # one class, which is callable too
+        if isinstance(outage_errors, type):  # check this first, because a class is callable too
             self._classes = (outage_errors,)
         elif callable(outage_errors):
             self._is_outage = outage_errors
@@ -85,14 +87,15 @@ class FailurePolicy:
             raise TypeError("outage_errors must be exception classes, or a function that takes an error.")
 
     def is_outage(self, error: Exception) -> bool:
-        """Return whether `error` says that another system is unavailable, and nothing about the record."""
+        """Return whether `error` means that another system is unavailable, not that the record is bad."""
         if is_kafka_outage(error):
             return True
         if self._is_permanent(error):
             return False
+
         try:
             return any(isinstance(cause, self._classes) for cause in causes(error)) or self._is_outage(error)
-        except Exception as mistake:  # noqa: BLE001  # one unexpected error must not end the reader
+        except Exception as mistake:  # noqa: BLE001  # a bug in the callback must not stop the reader
             error.add_note(
                 f"The outage_errors function raised {type(mistake).__name__} while checking this error."
             )
@@ -107,14 +110,15 @@ class FailurePolicy:
         """
         if self.is_outage(error):
             return wait_for_outage(previous)
+
         is_permanent = is_permanent or self._is_permanent(error)
         if is_permanent or previous.attempts >= len(self._retry_delays_ms):
             return Decision(Action.GIVE_UP, 0, previous.attempts + 1)
         return Decision(Action.RETRY, self._retry_delays_ms[previous.attempts], previous.attempts + 1)
 
     def _is_permanent(self, error: Exception) -> bool:
-        # HTTP clients raise one class for all statuses. Users list it for a 404, not to discard every
-        # record while the server is down.
+        # HTTP clients raise the same class for every status. Users list it to give up on a 404, not to
+        # discard every record while the server is down.
         return isinstance(error, self._permanent) and not has_outage_status(error)
 
 
@@ -145,7 +149,7 @@ def _are_error_classes(classes: Sequence[object]) -> bool:
 
 
 def is_panic(error: BaseException) -> bool:
-    """Return whether an extension in Rust has panicked. Each has its own class, which is no `Exception`."""
+    """Return whether a Rust extension panicked. Each defines its own class, which isn't an `Exception`."""
     return type(error).__name__ == "PanicException" and not isinstance(error, Exception)
 
 

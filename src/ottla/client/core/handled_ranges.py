@@ -1,8 +1,9 @@
-"""Stores in the metadata of a committed offset which later records are already handled.
+"""Uses a committed offset's metadata to record which later records have already been handled.
 
-While offset 5 waits for a retry, other keys go on, but the group can commit only 5. If 6, 7 and 9 are
-handled, the metadata is `ottla.handled:5:0:1+2,1+1`: the offset, a leader epoch, and pairs of a number of
-unhandled and a number of handled offsets. The next owner of the partition then does not repeat 6, 7 and 9.
+While offset 5 waits for a retry, other keys keep going, but the group can only commit 5. If 6, 7 and 9 have
+been handled, the metadata is `ottla.handled:5:0:1+2,1+1`: the offset, a leader epoch, and then pairs that
+count a run of unhandled offsets and the run of handled offsets after it. This lets the partition's next owner
+skip 6, 7 and 9.
 """
 
 import re
@@ -15,22 +16,25 @@ from ottla.client.core.consumer.record import RawRecord
 
 _FORMAT: Final = re.compile(r"ottla\.handled:(\d{1,19}):(-?\d{1,10}):((?:\d{1,19}\+\d{1,19}(?:,|$))+)")
 _CHARACTERS_MAX: Final = 4_096
-"""The default of `offset.metadata.max.bytes`. Ranges that do not fit are left out, and so repeat."""
+"""The default `offset.metadata.max.bytes`. Ranges that don't fit are dropped, so their records may be handled
+again."""
 
 
 class HandledRanges(NamedTuple):
-    """Ascending ranges of offsets whose records are handled."""
+    """The offset ranges that have already been handled, in ascending order."""
 
     ranges: Sequence[range] = ()
     leader_epoch: int = -1
-    """A record with a newer epoch is not handled: it has replaced a handled record after a log truncation."""
+    """Records with a newer epoch don't count as handled, because they replaced the originals after a log
+    truncation."""
 
     @classmethod
     def of(cls, position: CommittedOffset) -> "HandledRanges":
-        """Read the metadata. It is ignored if it is foreign, or was copied from another offset."""
+        """Parse an offset's metadata, ignoring it if it isn't ours or was copied from another offset."""
         match = _FORMAT.fullmatch(position.metadata or "")
         if match is None or int(match[1]) != position.offset:
             return cls()
+
         ranges = []
         stop = position.offset
         for unhandled, handled in re.findall(r"(\d+)\+(\d+)", match[3]):
@@ -40,8 +44,10 @@ class HandledRanges(NamedTuple):
         return cls(ranges, int(match[2]))
 
     def covers(self, record: RawRecord) -> bool:
-        at = bisect_right(self.ranges, record.offset, key=lambda offsets: offsets.start)
-        return at > 0 and record.offset in self.ranges[at - 1] and record.leader_epoch <= self.leader_epoch
+        index = bisect_right(self.ranges, record.offset, key=lambda offsets: offsets.start)
+        return (
+            index > 0 and record.offset in self.ranges[index - 1] and record.leader_epoch <= self.leader_epoch
+        )
 
     def added_to(self, position: CommittedOffset) -> CommittedOffset:
         """Return `position` with these ranges as its metadata. No range may start before `position`."""
@@ -51,5 +57,6 @@ class HandledRanges(NamedTuple):
             assert offsets.start >= stop, "ranges ascend from the committed offset"
             pairs += f"{offsets.start - stop}+{offsets.stop - offsets.start},"
             stop = offsets.stop
+
         text = f"ottla.handled:{position.offset}:{self.leader_epoch}:{pairs}"
         return position._replace(metadata=text[:_CHARACTERS_MAX].rpartition(",")[0])

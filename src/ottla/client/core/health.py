@@ -1,4 +1,4 @@
-"""The health signal of clients and applications."""
+"""The health status that clients and applications report."""
 
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -7,16 +7,17 @@ from typing import Final, Literal, NamedTuple
 from ottla.protocol.ids import TopicPartition
 
 NO_OFFSET: Final = -1
-"""The offset of the timers and held-back results of a Streams step. The step's name is their topic."""
+"""The placeholder offset for a Streams step's timers and held-back results. The step's name serves as the
+topic."""
 
 
 def position_text(partition: TopicPartition, offset: int) -> str:
-    """Return the argument of `ottla groups skip --at`: `orders-0@17`, or `sums-0` for a Streams step."""
+    """Format a position for `ottla groups skip --at`: `orders-0@17`, or `sums-0` for a Streams step."""
     return str(partition) if offset == NO_OFFSET else f"{partition}@{offset}"
 
 
 class WaitingRecord(NamedTuple):
-    """The first record in a partition that was not finished within `stall_timeout_ms`.
+    """The first record in a partition that hasn't finished within `stall_timeout_ms`.
 
     Example:
         ```python
@@ -28,11 +29,12 @@ class WaitingRecord(NamedTuple):
     partition: TopicPartition
     offset: int
     since_ms: int
-    """Time of the first attempt to process the record, in milliseconds since 1970."""
+    """When the record was first attempted, in milliseconds since the Unix epoch."""
     error_class: str
-    """The class of the last error. Empty if no call has finished yet."""
+    """The class name of the most recent error, or an empty string if no call has returned yet."""
     stalls_partition: bool
-    """True if no record in the partition finished within `stall_timeout_ms`; False if just one key waits."""
+    """True if the whole partition made no progress within `stall_timeout_ms`, and False if only one key is
+    blocked."""
 
     def __str__(self) -> str:
         since = datetime.fromtimestamp(self.since_ms // 1000, UTC)
@@ -45,7 +47,7 @@ class WaitingRecord(NamedTuple):
 class Health:
     """The health status of a client or an application, which is truthy only while "running".
 
-    Reading `health` never waits for a broker, so a health check can run often.
+    Reading `health` never waits for a broker, so it is cheap enough for frequent health checks.
 
     Example:
         ```python
@@ -62,13 +64,14 @@ class Health:
     a call has timed out and can't be cancelled.
     """
     reason: str = ""
-    """The cause of the status. It never contains record content."""
+    """An explanation of the status. It never includes record content."""
     waiting_records: tuple[WaitingRecord, ...] = ()
-    """Records that block their partition or key. The status can be `running` while other keys progress."""
+    """Records that are blocking their partition or key. The status can still be `running` if other keys are
+    progressing."""
 
     @classmethod
     def of_reader(cls, waiting_records: tuple[WaitingRecord, ...]) -> "Health":
-        """Return the health of a started reader that has its connections: "running" or "stalled"."""
+        """Return the health of a reader that is started and connected: "running" or "stalled"."""
         stall = next((record for record in waiting_records if record.stalls_partition), None)
         if stall is None:
             return cls("running", waiting_records=waiting_records)

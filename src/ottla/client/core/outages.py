@@ -1,7 +1,7 @@
-"""Recognises the errors that mean that another system is unavailable, without importing their libraries.
+"""Recognizes errors that mean another system is unavailable, without importing any client libraries.
 
-An outage is retried without limit. So an error that one record can cause every time is not an outage: a
-violated constraint, a query or a response that takes too long, or the HTTP status 500.
+Outages are retried indefinitely, so an error that a single record could cause every time must not count as
+one. Examples are a constraint violation, a query or response that takes too long, and HTTP status 500.
 """
 
 import errno
@@ -27,47 +27,51 @@ _CONNECTION_ERRORS: Final = {
     "ssl": {"SSLEOFError"},
     "urllib": {"ConnectTimeoutError"},
 }
-"""Class names by package. Django and SQLAlchemy raise their errors from those of the database driver."""
+"""Exception class names by package. Django and SQLAlchemy chain the database driver's error as the cause of
+their own."""
 _OUTAGE_MESSAGES: Final = {
     ("asyncpg", "InterfaceError"): "^connection is closed",
     ("psycopg", "InterfaceError"): "^connection (already|is) closed",
-    ("psycopg", "OperationalError"): "^(?!.*number of parameters)",  # all but a query that is too large
-    ("requests", "RetryError"): "too many (429|502|503) error responses",  # it has no response
+    ("psycopg", "OperationalError"): "^(?!.*number of parameters)",  # anything but an oversized query
+    ("requests", "RetryError"): "too many (429|502|503) error responses",  # it carries no response to check
     ("sqlalchemy", "PendingRollbackError"): "/(8s2b|e3q8)",  # after a lost connection or an OperationalError
 }
-"""The classes that mean an outage only if their message matches a pattern."""
+"""Exception classes that only indicate an outage if their message matches a pattern."""
 _ERRNOS: Final = (errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ETIMEDOUT)
 _WINDOWS_ERRORS: Final = (121, 1231, 1232)
-"""What asyncio raises on Windows if a connection times out, or if its network or host is unreachable."""
+"""The error codes that asyncio reports on Windows for a connection timeout, or an unreachable network or
+host."""
 _SQLSTATES: Final = ("08", "57P", "53100", "53300", "25006", "40001", "40P01")
-"""Prefixes for: no connection, a shutdown, a full disk, too many connections, read-only after a failover,
-a serialization failure and a deadlock."""
+"""SQLSTATE prefixes for a connection failure, a shutdown, a full disk, too many connections, a read-only
+server after a failover, a serialization failure and a deadlock."""
 _SQLITE_ERRORS: Final = ("SQLITE_BUSY", "SQLITE_CANTOPEN", "SQLITE_FULL", "SQLITE_IOERR")
 _MYSQL_ERRORS: Final = (1040, 1053, 1213, 1927, 2002, 2003, 2005, 2006, 2013)
-"""Too many connections, a shutdown, a deadlock, and a killed, failed or lost connection."""
+"""MySQL error codes for too many connections, a shutdown, a deadlock, and a killed, failed or lost
+connection."""
 _HTTP_STATUSES: Final = (429, 502, 503)
 _NOT_OUTAGES: Final = (ErrorCode.CORRUPT_MESSAGE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-"""Kafka calls these errors retriable, but a healthy cluster can return them every time."""
+"""Kafka classes these errors as retriable, but even a healthy cluster can return them every time."""
 
 
 def causes(error: BaseException) -> list[BaseException]:
-    """Return `error` and its explicit causes, such as those of `raise ... from`.
+    """Return `error` and all of its explicit causes, such as errors chained with `raise ... from`.
 
-    An error that was only being handled is no cause: the code may have recovered from it.
+    An error that was merely being handled at the time doesn't count, because the code may have recovered from
+    it.
     """
-    found = [error]
-    for effect in found:
-        direct = [effect.__cause__]
-        if isinstance(effect, OSError) and isinstance(reason := getattr(effect, "reason", None), OSError):
-            direct.append(reason)  # urllib does not use `from`
-        if isinstance(effect, BaseExceptionGroup):
-            direct += effect.exceptions
-        found += [cause for cause in direct if cause is not None and id(cause) not in map(id, found)]
-    return found
+    errors = [error]
+    for current in errors:
+        direct = [current.__cause__]
+        if isinstance(current, OSError) and isinstance(reason := getattr(current, "reason", None), OSError):
+            direct.append(reason)  # urllib doesn't use `raise ... from`
+        if isinstance(current, BaseExceptionGroup):
+            direct += current.exceptions
+        errors += [cause for cause in direct if cause is not None and id(cause) not in map(id, errors)]
+    return errors
 
 
 def is_kafka_outage(error: BaseException) -> bool:
-    """Return whether `error` or a cause of it says that brokers or the schema registry are unavailable."""
+    """Return whether `error` or any of its causes indicates a broker or schema registry outage."""
     return any(map(_is_kafka_outage, causes(error)))
 
 
@@ -120,15 +124,18 @@ def _is_kafka_outage(error: BaseException) -> bool:
 def _is_connection_error(error: BaseException) -> bool:
     classes = list(_classes(error))
     packages = {package for package, _ in classes}
+
     if packages & {"pymysql", "MySQLdb", "mysql", "asyncmy"}:
         return bool(error.args) and error.args[0] in _MYSQL_ERRORS
     if sqlstate := getattr(error, "sqlstate", None) or getattr(error, "pgcode", None):
         return str(sqlstate).startswith(_SQLSTATES)
     if "sqlite" in packages:
         return getattr(error, "sqlite_errorname", "").startswith(_SQLITE_ERRORS)
+
     for class_ in classes:
         if pattern := _OUTAGE_MESSAGES.get(class_):
             return re.search(pattern, str(error)) is not None
+
     return (
         any(name in _CONNECTION_ERRORS.get(package, ()) for package, name in classes)
         or (isinstance(error, OSError) and _is_unreachable(error))
@@ -140,12 +147,13 @@ def _is_unreachable(error: OSError) -> bool:
     return (
         error.errno in _ERRNOS
         or getattr(error, "winerror", None) in _WINDOWS_ERRORS
-        or isinstance(getattr(error, "reason", None), TimeoutError)  # urllib, while it connects
-        or (type(error) is OSError and "Connect call failed" in str(error))  # asyncio, for several addresses
+        or isinstance(getattr(error, "reason", None), TimeoutError)  # urllib's connect timeout
+        # Asyncio, after trying several addresses.
+        or (type(error) is OSError and "Connect call failed" in str(error))
     )
 
 
 def _classes(error: BaseException) -> Iterator[tuple[str, str]]:
-    """Yield the package and the name of each class of `error`. `psycopg2` counts as `psycopg`."""
+    """Yield the package and name of each class in the error's MRO. `psycopg2` counts as `psycopg`."""
     for class_ in type(error).__mro__:
         yield class_.__module__.partition(".")[0].rstrip("0123456789"), class_.__name__

@@ -1,6 +1,7 @@
-"""Finds the partitions in which a reader makes no progress. Consumers, Streams and sinks share this rule.
+"""Detects partitions in which a reader has stalled. Consumers, Streams and sinks share this logic.
 
-The rule needs no cause: a record that was begun and is not finished waits, whatever its errors have said.
+The cause is irrelevant: any record that was started but hasn't finished counts as waiting, whatever errors it
+has raised.
 """
 
 from collections.abc import Callable
@@ -22,36 +23,36 @@ class _Unfinished:
 @dataclass(slots=True)
 class _Partition:
     progress_ms: int
-    """When the last record was finished, or the first was begun."""
+    """When a record last finished or, if none has, when the first one was started."""
     unfinished: dict[int, _Unfinished] = field(default_factory=dict)
-    """By offset."""
+    """The unfinished records, by offset."""
 
 
 class ProgressWatch:
-    """The records that a reader has begun and not finished. All `now_ms` are monotonic times.
+    """Tracks the records that a reader has started but not finished. `now_ms` is a monotonic time.
 
-    A reader that works in batches needs to report only one record of each batch and partition.
-    Any thread may call `waiting_records`.
+    A reader that works in batches only needs to report one record per partition in each batch. It is safe to
+    call `waiting_records` from any thread.
     """
 
     def __init__(self, stall_timeout_ms: int = STALL_TIMEOUT_MS) -> None:
         self._stall_timeout_ms = stall_timeout_ms
         self._partitions: dict[TopicPartition, _Partition] = {}
-        """Only the partitions that have unfinished records."""
+        """The state of each partition that has unfinished records."""
 
     def begin(self, partition: TopicPartition, offset: int, now_ms: int) -> None:
-        """Called before each attempt. The time of the first attempt counts."""
+        """Called before each attempt. Only the time of the first attempt is recorded."""
         if partition not in self._partitions:
             self._partitions[partition] = _Partition(now_ms)
         self._partitions[partition].unfinished.setdefault(offset, _Unfinished(now_ms))
 
     def fail(self, partition: TopicPartition, offset: int, error: BaseException) -> None:
-        """Called when an attempt has failed. Only the class of the error is kept."""
+        """Called when an attempt fails. Only the error's class name is kept."""
         if self.is_unfinished(partition, offset):
             self._partitions[partition].unfinished[offset].error_class = type(error).__name__
 
     def finish(self, partition: TopicPartition, offset: int, now_ms: int) -> None:
-        """Called when a record is handled, or is a dead letter."""
+        """Called once a record has been handled or dead-lettered."""
         if self.is_unfinished(partition, offset):
             watched = self._partitions[partition]
             watched.progress_ms = now_ms
@@ -63,7 +64,7 @@ class ProgressWatch:
         return partition in self._partitions and offset in self._partitions[partition].unfinished
 
     def keep_only(self, is_wanted: Callable[[TopicPartition, int], bool]) -> None:
-        """Forget the other records, for example after a revocation or a seek. This is no progress."""
+        """Forget all other records, as after a revocation or seek. This doesn't count as progress."""
         for partition, watched in list(self._partitions.items()):
             watched.unfinished = {
                 offset: record
@@ -74,15 +75,15 @@ class ProgressWatch:
                 del self._partitions[partition]
 
     def waiting_records(self, now_ms: int, wall_ms: int) -> tuple[WaitingRecord, ...]:
-        """Return the first record of each partition that has waited for the stall timeout."""
+        """Return the first record in each partition that has been waiting for at least the stall timeout."""
         limit_ms = now_ms - self._stall_timeout_ms
-        found = []
+        waiting = []
         for partition, watched in sorted(self._partitions.copy().items()):
-            unfinished = watched.unfinished.copy()  # a copy is atomic
+            unfinished = watched.unfinished.copy()  # copying is atomic, so another thread can't interfere
             if overdue := [offset for offset, record in unfinished.items() if record.began_ms <= limit_ms]:
                 offset = min(overdue)
                 record = unfinished[offset]
-                found.append(
+                waiting.append(
                     WaitingRecord(
                         partition=partition,
                         offset=offset,
@@ -91,4 +92,4 @@ class ProgressWatch:
                         stalls_partition=watched.progress_ms <= limit_ms,
                     )
                 )
-        return tuple(found)
+        return tuple(waiting)

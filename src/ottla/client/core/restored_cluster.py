@@ -1,14 +1,14 @@
-"""How a client recognises a cluster that was restored from a backup.
+"""The error that a client raises when it detects a cluster that was restored from a backup.
 
-Such a cluster has the topic ids of the lost cluster, and gives the offsets of lost records to new records. So
-whatever was derived from offsets is valid only together with the cluster id.
+A restored cluster keeps the lost cluster's topic ids, but reuses the offsets of lost records for new ones.
+Anything derived from offsets is therefore only valid in combination with the cluster id.
 """
 
 from ottla.protocol.errors import ApiError
 
 
 class ClusterRestored(ApiError, codes="INCONSISTENT_CLUSTER_ID"):
-    """The cluster was restored from a backup while the client ran, or a stored offset's cluster id differs.
+    """The cluster was restored while the client was running, or a stored offset has another cluster's id.
 
-    See [what to do](../operations/backup.md#state-outside-the-cluster).
+    See [what to do](../operations/backup.md#state-outside-the-cluster) after restoring from a backup.
     """

@@ -1,4 +1,4 @@
-"""Settings that all clients share."""
+"""Settings shared by all clients."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, fields
@@ -20,7 +20,7 @@ _NEEDS_PROTOCOL = {
         "ssl_keystore_key",
     ],
 }
-"""Settings that apply only if `security_protocol` contains SSL or SASL, grouped by that word."""
+"""Settings that only take effect if `security_protocol` contains SSL or SASL, keyed by that substring."""
 
 
 @runtime_checkable
@@ -33,27 +33,30 @@ class PathLike(Protocol):
 Properties = str | PathLike | Mapping[str, object]
 
 
-# No `__repr__`, which would show passwords, and no `__eq__`. Each method adds a millisecond to the import.
+# Skip `__repr__`, which would reveal passwords, and `__eq__`. Each generated method adds a millisecond to the
+# import time.
 @dataclass(frozen=True, kw_only=True, eq=False, repr=False)
 class ClientSettings:
-    """Settings of every client.
+    """The settings that every client accepts.
 
-    Names and defaults are those of Kafka's clients, with underscores for dots. Names that end with `_ms` are
-    times in milliseconds.
+    The names and defaults match Kafka's clients, with underscores in place of dots. Names that end in `_ms`
+    are durations in milliseconds.
     """
 
     bootstrap_servers: str | Sequence[str] = "localhost:9092"
-    """Addresses of one or more brokers, as `host:port`. The client discovers the others from them."""
+    """The addresses of one or more brokers, as `host:port`. The client uses them to discover the rest of the
+    cluster."""
     properties: Properties | None = None
-    """Settings under Kafka's names, such as `linger.ms`, as a mapping or a path to a properties file.
+    """Settings under their Kafka names, such as `linger.ms`, given as a mapping or as the path to a
+    properties file.
 
-    Keyword arguments take precedence. `environment_properties()` returns the properties that are set in
-    environment variables.
+    Keyword arguments take precedence. To read properties from environment variables, pass
+    `environment_properties()`.
     """
     client_id: str = ""
     """The name that identifies this client in broker logs, metrics and quotas."""
     request_timeout_ms: int = 30_000
-    """How long to wait for the response to one request, before the client reconnects and retries."""
+    """How long the client waits for a response to a single request before it reconnects and retries."""
     default_api_timeout_ms: int = 60_000
     """The total time allowed for a call, such as a commit or an `Admin` method."""
     retry_backoff_ms: int = 100
@@ -65,7 +68,8 @@ class ClientSettings:
     reconnect_backoff_max_ms: int = 1_000
     """Maximum delay between connection attempts."""
     socket_connection_setup_timeout_ms: int = 10_000
-    """How long connecting may take, including authentication. `start` raises an error after this time."""
+    """How long to allow for establishing a connection, including authentication. `start` raises an error
+    after this time."""
     metadata_max_age_ms: int = 300_000
     """How often to check for new topics, partitions and leaders, even if no request fails."""
 
@@ -75,13 +79,14 @@ class ClientSettings:
     security_protocol: SecurityProtocol = "PLAINTEXT"
     """The listener's protocol. `SSL` encrypts, `SASL_PLAINTEXT` authenticates, `SASL_SSL` does both."""
     ssl_truststore_location: str | None = None
-    """File with the certificate authorities to trust: PEM, PKCS12 or JKS. Default: the operating system's."""
+    """A PEM, PKCS12 or JKS file containing the certificate authorities to trust. Defaults to the operating
+    system's."""
     ssl_truststore_password: str | None = None
     """Password for a PKCS12 or JKS truststore."""
     ssl_truststore_certificates: str | None = None
     """The certificate authorities as PEM text, instead of a file."""
     ssl_keystore_location: str | None = None
-    """File with the client's key and certificate, if brokers require one: PEM, PKCS12 or JKS."""
+    """A PEM, PKCS12 or JKS file containing the client's key and certificate, if the brokers require one."""
     ssl_keystore_password: str | None = None
     """Password for a PKCS12 or JKS keystore."""
     ssl_keystore_key: str | None = None
@@ -91,7 +96,7 @@ class ClientSettings:
     ssl_key_password: str | None = None
     """Password for the private key, if it is encrypted."""
     ssl_endpoint_identification_algorithm: Literal["https", ""] = "https"
-    """Whether a broker's certificate must match its host name. An empty string turns this off."""
+    """Whether a broker's certificate must match its host name. Pass an empty string to disable the check."""
     sasl_mechanism: SaslMechanism | None = None
     """How to authenticate. Required for `SASL_PLAINTEXT` and `SASL_SSL`."""
     sasl_username: str | None = None
@@ -101,22 +106,24 @@ class ClientSettings:
     sasl_tokenauth: bool = False
     """Whether the user name and password are a delegation token's id and secret. Requires `SCRAM`."""
     sasl_oauth_token: str | Callable[[], str] | None = None
-    """Access token for `OAUTHBEARER`, or a function that returns one. It is called for each connection."""
+    """The access token for `OAUTHBEARER`, or a function that is called for each connection to return one."""
     sasl_kerberos_service_name: str = "kafka"
-    """First part of the brokers' Kerberos principals, for `GSSAPI`."""
+    """The service name (the first component) of the brokers' Kerberos principals, for `GSSAPI`."""
     sasl_kerberos_principal: str | None = None
-    """The client's Kerberos principal. Default: the one in the ticket or keytab."""
+    """The client's Kerberos principal. Defaults to the principal in the ticket or keytab."""
     sasl_kerberos_keytab: str | None = None
-    """File with the client's Kerberos key. Without it, the client uses the ticket from `kinit`."""
+    """The keytab file containing the client's Kerberos key. If it isn't set, the client uses the ticket from
+    `kinit`."""
     sasl_kerberos_ticket_cache: str | None = None
     """The ticket cache file written by `kinit`, if it is not the system default."""
 
     def __post_init__(self) -> None:
         for field in fields(self):
             value = getattr(self, field.name)
-            is_duration = field.name.endswith("_ms") and field.name != "max_task_idle_ms"  # Kafka's -1
+            is_duration = field.name.endswith("_ms") and field.name != "max_task_idle_ms"  # Kafka allows -1
             if is_duration and isinstance(value, int | float) and value < 0:
                 raise ValueError(f"{field.name} is {value}, but must not be negative.")
+
         check_choice("security_protocol", self.security_protocol, get_args(SecurityProtocol))
         for part, names in _NEEDS_PROTOCOL.items():
             for name in names:
@@ -128,6 +135,7 @@ class ClientSettings:
                         f"{name} has no effect with security_protocol={self.security_protocol!r}. "
                         f"Set security_protocol to {suitable}."
                     )
+
         if iscoroutinefunction(self.sasl_oauth_token):
             raise TypeError("sasl_oauth_token must be a plain function, without `async`. It may block.")
         if not self.security_protocol.startswith("SASL"):
@@ -139,24 +147,24 @@ class ClientSettings:
 
     @property
     def addresses(self) -> list[Address]:
-        """Host and port of each bootstrap server. Raises ValueError."""
-        given = self.bootstrap_servers
-        texts = given.split(",") if isinstance(given, str) else given
-        found = [read_address("bootstrap_servers", text.strip(), "localhost:9092") for text in texts]
-        if not found:
+        """The host and port of each bootstrap server. Raises ValueError if any is invalid."""
+        servers = self.bootstrap_servers
+        texts = servers.split(",") if isinstance(servers, str) else servers
+        addresses = [read_address("bootstrap_servers", text.strip(), "localhost:9092") for text in texts]
+        if not addresses:
             raise ValueError("bootstrap_servers is empty. Pass a node's address, such as 'localhost:9092'.")
-        return found
+        return addresses
 
 
 def check_choice(name: str, value: Any, choices: Sequence[Any]) -> None:
-    """Raise ValueError if a setting has none of these values."""
+    """Raise ValueError unless a setting's value is one of `choices`."""
     if value not in choices:
         listed = ", ".join(repr(choice) for choice in choices)
         raise ValueError(f"{name} must be one of: {listed}")
 
 
 def read_address(name: str, text: str, example: str) -> Address:
-    """Return the host and port of a setting. Raises ValueError."""
+    """Parse a setting's `host:port` value. Raises ValueError if it is invalid."""
     host, separator, port = str(text).rpartition(":")
     if not separator or "/" in host or not port.isdecimal() or int(port) > _PORT_MAX:
         # Don't quote the value: it may be a URL that contains a password.

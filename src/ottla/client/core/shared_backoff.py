@@ -1,14 +1,14 @@
-"""The back-off of an outage, which all records of a reader share."""
+"""A back-off that all of a reader's records share during an outage."""
 
 from ottla.client.core.failure_policy import OUTAGE_BACKOFF
 
 
 class SharedBackoff:
-    """Slows a reader down while each call ends in an outage, so that the other system is not flooded.
+    """Slows a reader down while every call is hitting an outage, to avoid flooding the other system.
 
-    While the back-off is active, the reader starts one call after each pause, for the next key or partition.
-    Any other outcome ends it. So a record that always fails does not hold up the other records.
-    All times are monotonic seconds.
+    While the back-off is active, the reader starts a single call after each pause, moving on to the next key
+    or partition each time. Any other outcome ends the back-off, so one record that always fails can't block
+    the rest. All times are in seconds on a monotonic clock.
     """
 
     def __init__(self) -> None:
@@ -22,20 +22,20 @@ class SharedBackoff:
         return self._pauses > 0
 
     def start(self, now_s: float) -> int:
-        """Called when a call starts. Returns the value for `fail`."""
+        """Note that a call is starting, and return a token to pass to `fail`."""
         if self.is_active:
             self._pause(now_s)
         return self._round
 
     def fail(self, started: int, now_s: float) -> None:
-        """Called when a call has ended in an outage. Calls that ran at the same time count once."""
+        """Called when a call hits an outage. Concurrent calls only count once."""
         if started == self._round:
             self._round += 1
             self._pauses += 1
             self._pause(now_s)
 
     def end(self) -> None:
-        """Called when a call has any other outcome."""
+        """End the back-off, because a call had an outcome other than an outage."""
         self._pauses = 0
         self.next_try_s = 0.0
 

@@ -1,4 +1,4 @@
-"""The headers with which Spring describes a dead letter (`KafkaHeaders` in Spring for Apache Kafka)."""
+"""Reads the dead-letter headers that Spring for Apache Kafka writes (see its `KafkaHeaders`)."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -6,19 +6,21 @@ from typing import Final
 from ottla.protocol.records.records import Header
 
 SPRING_PREFIXES: Final = ("kafka_dlt-", "kafka_", "x-")
-"""The prefixes of `DeadLetterPublishingRecoverer`, of `@RetryableTopic` and of Spring Cloud Stream."""
+"""The header prefixes used by `DeadLetterPublishingRecoverer`, `@RetryableTopic` and Spring Cloud Stream."""
 
 
 def spring_context(headers: Sequence[Header]) -> dict[str, bytes]:
-    """Translate Spring's headers to the names and decimal numbers of Kafka's. Other records have no entries.
+    """Translate Spring's headers to Kafka's names and decimal numbers. Returns {} if there are none.
 
-    Each retry topic can append the headers again. The result has the first origin and the last error.
+    Each retry topic may append the headers again, so the result combines the first origin with the last
+    error.
     """
     first = dict(reversed(headers))
     last = dict(headers)
     prefix = next((prefix for prefix in SPRING_PREFIXES if f"{prefix}original-topic" in first), None)
     if prefix is None:
         return {}
+
     context = {
         "topic": first[f"{prefix}original-topic"],
         "partition": _decimal(first.get(f"{prefix}original-partition"), size=4),
@@ -31,7 +33,7 @@ def spring_context(headers: Sequence[Header]) -> dict[str, bytes]:
 
 
 def _decimal(data: bytes | None, size: int) -> bytes | None:
-    """Convert a big-endian integer of `size` bytes to its digits. Returns None for any other size."""
+    """Convert a big-endian integer of `size` bytes to decimal digits, or return None for other sizes."""
     if data is None or len(data) != size:
         return None
     return b"%d" % int.from_bytes(data, signed=True)

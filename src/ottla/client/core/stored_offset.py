@@ -1,4 +1,4 @@
-"""Offsets that are stored outside the cluster. They are valid only in the cluster that they are from."""
+"""Offsets stored outside the cluster, which are only valid in the cluster that they came from."""
 
 from collections.abc import Mapping
 from typing import NamedTuple
@@ -9,18 +9,18 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.uuid import is_restored
 
 Offsets = Mapping[TopicPartition, int | tuple[int, str]]
-"""The next offset to read in each partition, preferably with the id of the cluster that it is from."""
+"""The next offset to read in each partition, ideally paired with the id of the cluster that it came from."""
 
 
 class StoredOffset(NamedTuple):
-    """The next offset to read, and the id of the cluster that it is from, if that was stored."""
+    """The next offset to read, and the id of the cluster that it came from, if known."""
 
     offset: int
     cluster_id: str = ""
 
 
 def stored_offsets_of(offsets: Offsets) -> dict[TopicPartition, StoredOffset]:
-    """Convert the result of a user's `stored_offsets`. Raises TypeError."""
+    """Convert the result of the user's `stored_offsets` function. Raises TypeError if it is invalid."""
     converted = {}
     for partition, stored in offsets.items():
         match stored:
@@ -36,12 +36,12 @@ def stored_offsets_of(offsets: Offsets) -> dict[TopicPartition, StoredOffset]:
 
 
 def is_foreign(stored_id: str, cluster_id: str) -> bool:
-    """Return whether state was stored with another cluster id, or with none while this one is restored."""
+    """Return whether stored state is from another cluster. No id counts as foreign after a restore."""
     return stored_id != cluster_id if stored_id else is_restored(cluster_id)
 
 
 def check_cluster(offsets: Mapping[TopicPartition, StoredOffset], cluster_id: str, advice: str) -> None:
-    """Raise ClusterRestored if an offset is foreign. The offset 0 skips nothing, so it is always valid."""
+    """Raise ClusterRestored if an offset is from another cluster. Offset 0 is always safe to use."""
     if foreign := [
         f"{partition} at {stored.offset}"
         for partition, stored in sorted(offsets.items())

@@ -1,4 +1,4 @@
-"""The records that a producer has not written yet, up to `buffer.memory`."""
+"""Buffers the records that a producer hasn't written yet, up to `buffer.memory`."""
 
 import asyncio
 from collections.abc import Hashable, Iterable, Sequence
@@ -32,7 +32,7 @@ This keeps other tasks from waiting for more than a few milliseconds.
 """
 _INBOX_BYTES_MAX = 262_144
 _TIMESTAMP_MAX = 2**63 - 1
-_Checked = tuple[
+_CheckedRecord = tuple[
     Partitioner[PartitionQueue],
     int | None,
     bytes | None,
@@ -42,16 +42,16 @@ _Checked = tuple[
     int,
     Hashable | None,
 ]
-"""An accepted record: partitioner, partition, key, value, headers, timestamp, size, ticket."""
+"""A validated record, as (partitioner, partition, key, value, headers, timestamp, size, ticket)."""
 
 
 class RecordBuffer:
-    """Appends records to the batches of their partitions.
+    """Appends each record to a batch for its partition.
 
-    `appender.append` is a plain method, because a coroutine for each record would take longer. It uses an
-    allowance of bytes that lasts for one event-loop iteration. Without an allowance, `wait_and_append` waits
-    for metadata and buffer space, and renews the allowance. The records of a topic are appended in the order
-    of the calls. `offer` is `append` for other threads.
+    The fast path, `appender.append`, is synchronous, because creating a coroutine per record would be slower.
+    It draws on a byte allowance that lasts for one event loop iteration. When there is no allowance left,
+    `wait_and_append` waits for metadata and buffer space, and then renews it. Records for the same topic are
+    appended in call order. Other threads use `offer` instead of `append`.
     """
 
     def __init__(
@@ -70,20 +70,22 @@ class RecordBuffer:
         self._sender = sender
         self.deliveries = deliveries
         self._wall_s = current_ports().wall_s
+
         self._allowance_max = min(settings.max_request_size, settings.buffer_memory) - HEADER_SIZE
         self._iteration_bytes_left: int | None = None
         """The bytes that may still be appended before yielding to the event loop.
 
-        None before the first record of an event-loop iteration.
+        It is None until the first record in each event loop iteration.
         """
         self._waiting = partitioners.waiting_records
         self._in_order: dict[str, asyncio.Lock] = {}
-        """FIFO locks for the calls in `wait_and_append`, by topic."""
+        """A FIFO lock per topic, which keeps `wait_and_append` calls in order."""
         self._now_ms = 0
-        """Monotonic time of this event-loop iteration."""
+        """The monotonic time of the current event loop iteration."""
         self._allocating = asyncio.Lock()
-        """FIFO lock for callers that wait for buffer space."""
-        self._inbox = Inbox[_Checked](self._append_all)
+        """A FIFO lock for callers that are waiting for buffer space."""
+
+        self._inbox = Inbox[_CheckedRecord](self._append_all)
         self._is_closed = False
         self.has_new_records = False
         """Whether any task or thread has tried to append a record since `watch_for_records`."""
@@ -106,6 +108,7 @@ class RecordBuffer:
             return False
         if partition is not None and not 0 <= partition < len(partitioner.partitions):
             return False
+
         key = as_bytes(key)
         value = as_bytes(value)
         size = buffered_size(key, value, headers)
@@ -123,14 +126,16 @@ class RecordBuffer:
         timestamp_ms: int | None,
         ticket: Hashable | None = None,
     ) -> Batch:
-        """Wait for earlier calls, metadata and memory, and add a record to a batch. Raises ApiError."""
+        """Add a record to a batch after waiting for earlier calls, metadata and memory. Raises ApiError."""
         self.has_new_records = True
         transaction = self.check_open()
         self.deliveries.raise_failure()
+
         headers = check_record(topic, headers, partition, timestamp_ms)
         key = as_bytes(key)
         value = as_bytes(value)
         size = buffered_size(key, value, headers)
+
         try:
             self._check_size(record_size(key, value, headers))
             free = await self._wait_in_order(topic, partition, size)
@@ -138,19 +143,20 @@ class RecordBuffer:
             if self._transactions is not None and transaction is not None:
                 self._transactions.prevent_commit(transaction, error)
             raise
+
         self._check_still_open(transaction)
         batch = self._append_all(
             [(self._partitioners[topic], partition, key, value, headers, timestamp_ms, size, ticket)]
         )
         must_yield = not self._is_closed and self._renew_allowance(free, size)
         if must_yield:
-            await asyncio.sleep(0)  # after appending, so that no later record overtakes this one
+            await asyncio.sleep(0)  # yield after appending, so that no later record overtakes this one
         return batch
 
     def check_open(self, transaction: int | None = None) -> int | None:
-        """Raise an error unless records are accepted. Returns the number of the open transaction, if any.
+        """Raise unless records are being accepted, and return the open transaction's number, if any.
 
-        After any wait, call it again with this number.
+        After any wait, call this again with that number.
         """
         self.check_not_closed()
         return self._check_still_open(transaction)
@@ -160,7 +166,7 @@ class RecordBuffer:
             raise RuntimeError("The producer is closed. Create another one.")
 
     def revoke_allowance(self) -> None:
-        """Make the next record use `wait_and_append`, because `append` and `offer` do not check the state."""
+        """Force the next record through `wait_and_append`, since the fast paths don't check the state."""
         self.appender.bytes_left = 0
         self._inbox.close()
 
@@ -170,7 +176,7 @@ class RecordBuffer:
         self.has_new_records = bool(self._waiting)
 
     def halt(self, failure: Failed) -> None:
-        """Fail all later records of a partition. Call it in `deliveries.on_outcome`, before they are sent."""
+        """Fail a partition's later records. Call this from `deliveries.on_outcome`, before they are sent."""
         self._core.halt(failure)
 
     def drain_inbox(self) -> None:
@@ -178,7 +184,7 @@ class RecordBuffer:
         self._inbox.drain()
 
     async def close(self) -> None:
-        """Refuse new records, and wait for the calls that have begun to append one."""
+        """Reject new records, and wait for any calls that are already appending one."""
         self._is_closed = True
         self.revoke_allowance()
         for lock in list(self._in_order.values()):
@@ -189,8 +195,8 @@ class RecordBuffer:
         self._sender.check_open()
         return None if self._transactions is None else self._transactions.check_open(transaction)
 
-    def _append_all(self, records: Iterable[_Checked]) -> Batch:
-        """Append records. Returns the batch of the last one."""
+    def _append_all(self, records: Iterable[_CheckedRecord]) -> Batch:
+        """Append the records, and return the batch that holds the last one."""
         self._now_ms = int(asyncio.get_running_loop().time() * 1000)
         self.appender.wall_ms = wall_ms = int(self._wall_s() * 1000)
         batch = NO_BATCH
@@ -209,12 +215,13 @@ class RecordBuffer:
         return self._core.add_batch(queue, self._now_ms)
 
     async def _wait_in_order(self, topic: str, partition: int | None, size: int) -> int:
-        """Wait for earlier calls, metadata and memory, up to `max_block_ms`. Returns the free bytes."""
+        """Wait up to `max_block_ms` for earlier calls, metadata and memory. Returns the free bytes."""
         now_s = asyncio.get_running_loop().time
         deadline_s = now_s() + self._settings.max_block_ms / 1000
         if topic not in self._waiting:
             self._in_order[topic] = asyncio.Lock()
         self._waiting[topic] += 1
+
         try:
             async with self._in_order[topic]:  # earlier calls have earlier deadlines
                 if not self._partitioners.knows(topic, partition):
@@ -229,16 +236,17 @@ class RecordBuffer:
                 del self._waiting[topic], self._in_order[topic]
 
     def _renew_allowance(self, free: int, size: int) -> bool:
-        """Called after a record of `size` bytes was appended. Returns whether other tasks should run."""
+        """Renew the allowance after appending `size` bytes, and return whether to yield to other tasks."""
         assert size <= free, "a record is appended only if the buffer has room for it"
         self._inbox.open(min(free - size, self._allowance_max, _INBOX_BYTES_MAX))
         if self._iteration_bytes_left is None:
             self._iteration_bytes_left = _BYTES_PER_ITERATION
             asyncio.get_running_loop().call_soon(self._end_iteration)
-        left = self._iteration_bytes_left + self.appender.bytes_left - size
-        self.appender.bytes_left = max(0, min(free - size, left, self._allowance_max))
-        self._iteration_bytes_left = left - self.appender.bytes_left
-        return left < 0
+
+        remaining = self._iteration_bytes_left + self.appender.bytes_left - size
+        self.appender.bytes_left = max(0, min(free - size, remaining, self._allowance_max))
+        self._iteration_bytes_left = remaining - self.appender.bytes_left
+        return remaining < 0
 
     def _end_iteration(self) -> None:
         self.appender.bytes_left = 0
@@ -246,10 +254,11 @@ class RecordBuffer:
 
     def _check_size(self, size: int) -> None:
         size += HEADER_SIZE
-        most = self._settings.max_request_size
+        request_max = self._settings.max_request_size
         memory = self._settings.buffer_memory
-        if size > most:
-            larger_than = f"{most}, which is the value of the max.request.size configuration."
+
+        if size > request_max:
+            larger_than = f"{request_max}, which is the value of the max.request.size configuration."
         elif size > memory:
             larger_than = "the total memory buffer you have configured with the buffer.memory configuration."
         else:
@@ -258,7 +267,7 @@ class RecordBuffer:
         raise ApiError(ErrorCode.MESSAGE_TOO_LARGE, text)
 
     async def _wait_for_memory(self, size: int, deadline_s: float) -> int:
-        """Wait until `size` bytes of the buffer are free. Returns the number of free bytes."""
+        """Wait until the buffer has `size` bytes free, and return the number of free bytes."""
         within_ms = self._settings.max_block_ms
         memory = self._settings.buffer_memory
         try:
@@ -279,7 +288,7 @@ class RecordBuffer:
 def check_record(
     topic: str, headers: Headers, partition: int | None, timestamp_ms: int | None
 ) -> Sequence[Header]:
-    """Raise TypeError or ValueError if an argument for a record is invalid. Returns a copy of the headers."""
+    """Validate a record's arguments, and return a copy of its headers. Raises TypeError, ValueError."""
     if not isinstance(topic, str):
         raise TypeError(f"topic must be a string or a Topic, not {type(topic).__name__}.")
     if partition is not None and not isinstance(partition, int):

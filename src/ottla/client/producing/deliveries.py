@@ -1,4 +1,4 @@
-"""Passes the results of written records to the application."""
+"""Reports the outcome of each write to the application."""
 
 import asyncio
 import logging
@@ -29,7 +29,7 @@ class RecordMetadata(NamedTuple):
     topic: str
     partition: int
     offset: int
-    """The record's offset, or -1 if the broker returned none: with `acks=0`, or for a duplicate."""
+    """The record's offset, or -1 if the broker didn't return one (with `acks=0`, or for a duplicate)."""
 
 
 class EarlierRecordFailed(ApiError):
@@ -43,7 +43,7 @@ DeliveryCallback = Callable[[RecordMetadata | ApiError], None]
 
 
 class Deliveries:
-    """Calls the callbacks of records, and remembers the first error of a record without a callback."""
+    """Runs delivery callbacks, and remembers the first failure of any record that has no callback."""
 
     def __init__(self, *, remembers_failures: bool) -> None:
         self._remembers_failures = remembers_failures
@@ -51,15 +51,16 @@ class Deliveries:
         self._completed = asyncio.Event()
         self.written_records = self.failed_records = 0
         self.on_outcome: Callable[[Outcome], None] = _notify_all
-        """Handles the tickets of a completed batch. Connect replaces it: its tickets are not callbacks."""
+        """Handles a completed batch's tickets. Connect replaces this, because its tickets aren't
+        callbacks."""
 
     @property
     def has_failure(self) -> bool:
-        """Whether a record has failed, and the application has not learned of it."""
+        """Whether a record has failed and the application hasn't been told yet."""
         return self._failure is not None
 
     def complete(self, outcomes: list[Outcome]) -> None:
-        """Call the callbacks of all records in these batches, and wake up the waiting calls."""
+        """Run the callbacks for all records in these batches, and wake any waiting callers."""
         for outcome in outcomes:
             batch = outcome.batch
             if isinstance(outcome, Failed):
@@ -80,10 +81,11 @@ class Deliveries:
         await self._completed.wait()
 
     def raise_failure(self) -> None:
-        """Raise the remembered error, once. A handler gets only the errors of its own records."""
+        """Raise the remembered error once. A handler only sees errors for its own records."""
         if (writes := writes_of_handler()) is not None:
             writes.raise_failure()
             return
+
         failure = self._failure
         self._failure = None
         if failure is not None:
@@ -97,7 +99,7 @@ class Deliveries:
 
 
 def settle(future: "asyncio.Future[RecordMetadata]", result: RecordMetadata | ApiError) -> None:
-    """Set the result of a record whose caller waits for it. The caller may have been cancelled."""
+    """Resolve the future that a record's caller is awaiting, unless the caller was cancelled."""
     if future.done():
         return
     if isinstance(result, ApiError):
@@ -109,7 +111,7 @@ def settle(future: "asyncio.Future[RecordMetadata]", result: RecordMetadata | Ap
 def notify_handler(
     writes: EnqueuedWrites, on_delivery: DeliveryCallback | None, result: RecordMetadata | ApiError
 ) -> None:
-    """Pass the result of a record to the handler that has enqueued it, and to its own callback."""
+    """Pass a record's result to the handler call that enqueued it, and to its `on_delivery`."""
     writes.on_result(result)
     if on_delivery is not None:
         on_delivery(result)
@@ -124,7 +126,7 @@ def check_callback(on_delivery: object) -> None:
 
 
 def notify(ticket: Any, result: RecordMetadata | ApiError) -> None:
-    """Call `on_delivery`, and log its error. Raises only SystemExit and KeyboardInterrupt."""
+    """Call `on_delivery`, logging any error. Only SystemExit and KeyboardInterrupt propagate."""
     try:
         ticket(result)
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001  # must not stop the client
@@ -136,6 +138,7 @@ def _notify_all(outcome: Outcome) -> None:
         for _, ticket in outcome.batch.tickets:
             _notify(ticket, outcome.error)
         return
+
     (topic, partition) = outcome.batch.partition
     base = outcome.base_offset
     for index, ticket in outcome.batch.tickets:

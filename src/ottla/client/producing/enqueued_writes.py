@@ -1,4 +1,4 @@
-"""The records that one call of a handler has enqueued. Its input is handled only when they are written."""
+"""Tracks the records that a handler call enqueues, which must be written before its input is done."""
 
 import asyncio
 from collections.abc import Awaitable
@@ -10,13 +10,13 @@ from ottla.protocol.errors import ApiError
 
 Result = TypeVar("Result")
 ENQUEUED_WRITES: Final[ContextVar["EnqueuedWrites | None"]] = ContextVar("ENQUEUED_WRITES", default=None)
-"""Set in a handler, and in the tasks that it starts. These tasks can outlive the call."""
+"""Set inside a handler and inherited by any tasks that it starts, which may outlive the call."""
 
 
 class EnqueuedWrites:
-    """Collects the results of records, so that an error reaches the call that has enqueued the record.
+    """Collects record results, so that an error reaches the handler call that enqueued the record.
 
-    The producer may run in another thread than the handler's consumer.
+    The producer may be running in a different thread from the handler's consumer.
     """
 
     def __init__(self) -> None:
@@ -33,40 +33,40 @@ class EnqueuedWrites:
 
     @property
     def longest_wait_s(self) -> float:
-        """The longest time for which the call has awaited one acknowledgement, or is still awaiting it."""
+        """The longest that the call has waited for one acknowledgement, including waits in progress."""
         now_s = self._loop.time()
         return max(self._longest_wait_s, now_s - min(self._waiting_since_s, default=now_s))
 
     async def timed(self, acknowledgement: Awaitable[Result]) -> Result:
-        """Await the brokers, and note how long that takes. That time is not the handler's fault."""
-        began_s = self._loop.time()
-        self._waiting_since_s.append(began_s)
+        """Await an acknowledgement and time the wait, which shouldn't be blamed on the handler."""
+        started_s = self._loop.time()
+        self._waiting_since_s.append(started_s)
         try:
             return await acknowledgement
         finally:
-            self._longest_wait_s = max(self._longest_wait_s, self._loop.time() - began_s)
-            self._waiting_since_s.remove(began_s)
+            self._longest_wait_s = max(self._longest_wait_s, self._loop.time() - started_s)
+            self._waiting_since_s.remove(started_s)
 
     @property
     def is_complete(self) -> bool:
         return self._completed_count >= self.enqueued_count
 
     def on_result(self, result: object) -> None:
-        """Called by the producer with the result of a record."""
+        """Called by the producer with a record's result."""
         if isinstance(result, ApiError) and self._failure is None:
             self._failure = result
         with suppress(RuntimeError):  # the consumer's event loop is closed
             self._loop.call_soon_threadsafe(self._count_result)
 
     async def wait(self) -> None:
-        """Wait until each record is written or has failed. Raises the first ApiError."""
+        """Wait until every record has been written or has failed, then raise the first ApiError, if any."""
         while not self.is_complete:
             self._waiters.append(asyncio.Event())
             await self._waiters[-1].wait()
         self.raise_failure()
 
     def raise_failure(self) -> None:
-        if self._failure is not None:  # all records of a batch share this error, so raise a copy
+        if self._failure is not None:  # every record in a batch shares this error, so raise a copy
             raise ApiError(self._failure.code, f"An enqueued record was not written: {self._failure}")
 
     def fence(self, producer: object) -> None:
@@ -88,6 +88,6 @@ class EnqueuedWrites:
 
 
 def writes_of_handler() -> EnqueuedWrites | None:
-    """Return the writes of the handler that makes the current call, or None outside of a handler."""
+    """Return the writes for the handler call that is currently running, or None outside a handler."""
     writes = ENQUEUED_WRITES.get()
     return writes if writes is not None and writes.is_open else None

@@ -10,32 +10,33 @@ Record = TypeVar("Record")
 
 
 class Inbox(Generic[Record]):
-    """A queue of records from other threads. It is 20 times faster than a call into the event loop.
+    """A queue for records from other threads, which is 20 times faster than calling into the event loop.
 
-    Only `put` is for other threads. It uses no lock, because a signal handler can interrupt it and then call
-    the producer. Each record that it accepts is passed to `append_all` exactly once, before later calls of
-    the same thread reach the event loop.
+    Other threads may only call `put`. It doesn't take a lock, because a signal handler can interrupt it and
+    then call the producer. Every record that it accepts is passed to `append_all` exactly once, before any
+    later call from the same thread reaches the event loop.
     """
 
     def __init__(self, append_all: Callable[[Iterator[Record]], object]) -> None:
         self._append_all = append_all
         self._loop: asyncio.AbstractEventLoop
         self._records: deque[Record] | None = None
-        """None while the inbox is closed."""
+        """The queued records, or None while the inbox is closed."""
         self._bytes_left = 0
         self._drains = 0
-        """Number of calls of `drain` that have started."""
+        """The number of `drain` calls that have started."""
         self._scheduled_after = -1
-        """The value of `_drains` when the last call of `drain` was scheduled."""
+        """The value of `_drains` when `drain` was last scheduled."""
 
     def put(self, record: Record, size: int) -> bool:
         """Add a record of `size` bytes. Returns False if the inbox is closed or full."""
         records = self._records
         if records is None or size > self._bytes_left:
             return False
+
         self._bytes_left -= size
         records.append(record)
-        if records is not self._records:  # it was closed meanwhile, with or without this record
+        if records is not self._records:  # closed concurrently, and it may or may not have taken this record
             with suppress(ValueError):
                 records.remove(record)
                 return False
@@ -45,7 +46,7 @@ class Inbox(Generic[Record]):
         return True
 
     def open(self, bytes_max: int) -> None:
-        """Accept records of up to `bytes_max` bytes in total, from now on."""
+        """Start accepting records, up to a total of `bytes_max` bytes."""
         self._loop = asyncio.get_running_loop()
         self._bytes_left = bytes_max
         if self._records is None:

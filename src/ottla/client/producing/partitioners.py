@@ -20,20 +20,20 @@ _NO_SUCH_TOPIC = {
     ErrorCode.TOPIC_AUTHORIZATION_FAILED: "Not authorized to access topics",
 }
 _ATTEMPTS_BEFORE_WARNING = 10
-"""The number of metadata requests after which a missing topic is logged.
+"""The number of metadata requests to make before warning about a missing topic.
 
-An auto-created topic appears sooner, so it causes no warning.
+An auto-created topic appears sooner than this, so it doesn't trigger the warning.
 """
 _ATTEMPTS_FOR_PARTITION = 10
-"""The number of metadata requests before a partition counts as missing.
+"""The number of metadata requests to make before concluding that a partition doesn't exist.
 
-Retries are needed because a broker can learn of a new partition later than the client.
+Retries are needed because a broker may learn about a new partition later than the client does.
 """
 _log = logging.getLogger("ottla.client")
 
 
 class Partitioners(dict[str, Partitioner[PartitionQueue]]):
-    """The partitioner of each topic, by name. Call `find` for a new topic."""
+    """Maps each topic name to its partitioner. Call `find` to add a new topic."""
 
     def __init__(self, settings: ProducerSettings, cluster: Cluster, core: ProducerCore) -> None:
         super().__init__()
@@ -44,23 +44,25 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
         self._finding: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         """A lock for each topic, so that many waiting calls share one metadata request."""
         self.waiting_records = Counter[str]()
-        """Number of records that wait for metadata or memory, by topic. Topics without any are left out."""
+        """The number of records waiting for metadata or memory, by topic. Topics with none are omitted."""
 
     def knows(self, topic: str, partition: int | None) -> bool:
-        """Return whether the topic is known, and has `partition` if that is not None."""
+        """Return whether the topic is known and, if `partition` is given, whether that partition exists."""
         return topic in self and (partition is None or 0 <= partition < len(self[topic].partitions))
 
     async def find(self, topic: str, partition: int | None = None, deadline_s: float | None = None) -> None:
         """Wait for the topic's metadata. The request creates the topic if the cluster allows it.
 
-        Raises ApiError if `partition` does not exist, or at `deadline_s`. The default deadline is
+        Raises ApiError if `partition` doesn't exist, or if `deadline_s` passes. The default deadline is
         `max_block_ms` from now.
         """
         if not isinstance(topic, str):
             raise TypeError(f"topic must be a string or a Topic, not {type(topic).__name__}.")
+
         within_ms = self._settings.max_block_ms
         if deadline_s is None:
             deadline_s = asyncio.get_running_loop().time() + within_ms / 1000
+
         try:
             async with asyncio.timeout_at(deadline_s), self._finding[topic]:
                 await self._refresh_until_known(topic)
@@ -98,25 +100,26 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
         If the topic is missing, keep its old partitions.
         """
         numbers = self._cluster.view.partitions_of(topic)
-        known = self.get(topic)
-        if numbers and (known is None or len(known.partitions) != len(numbers)):
+        current = self.get(topic)
+        if numbers and (current is None or len(current.partitions) != len(numbers)):
             queues = [self._core.queue(TopicPartition(topic, number)) for number in numbers]
             self[topic] = Partitioner(queues, self._settings.batch_size, self._choose)
 
     def _choose(self, queues: Sequence[PartitionQueue]) -> PartitionQueue:
-        """Choose a random partition, and prefer partitions that have a leader."""
+        """Choose a random partition, preferring those that have a leader."""
         view = self._cluster.view
         choices = [queue for queue in queues if view.leader(queue.partition) != NO_LEADER] or queues
         return choices[self._entropy.below(len(choices))]
 
     async def _refresh_until_added(self, topic: str, partition: int) -> None:
-        """Refresh the metadata a few times if it lacks the partition, which may have just been added."""
+        """Refresh the metadata a few times while the partition is missing, in case it was just added."""
         for attempt in range(_ATTEMPTS_FOR_PARTITION):
             if partition < len(self[topic].partitions):
                 break
             if attempt:
                 await asyncio.sleep(self._settings.retry_backoff_ms / 1000)
             await self.refresh([topic])
+
         if not self.knows(topic, partition):
             count = len(self[topic].partitions)
             text = f"Partition {partition} of topic {topic} with partition count {count} is not present."
@@ -129,11 +132,13 @@ class Partitioners(dict[str, Partitioner[PartitionQueue]]):
             if attempts == _ATTEMPTS_BEFORE_WARNING:
                 within_s = self._settings.max_block_ms / 1000
                 _log.warning("Topic %s does not exist. Create it within %g s.", topic, within_s)
+
             view = await self._cluster.refresh([topic], create=True)
             if view.partitions_of(topic):
                 return
-            known = view.topics.get(topic)
-            if known is not None and known.error in _NO_SUCH_TOPIC:
-                code = ErrorCode(known.error)
+
+            description = view.topics.get(topic)
+            if description is not None and description.error in _NO_SUCH_TOPIC:
+                code = ErrorCode(description.error)
                 raise ApiError(code, f"{_NO_SUCH_TOPIC[code]}: [{topic}]")
             await asyncio.sleep(self._settings.retry_backoff_ms / 1000)

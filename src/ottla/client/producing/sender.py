@@ -1,4 +1,4 @@
-"""Sends the batches of a producer in a background task."""
+"""Sends a producer's batches from a background task."""
 
 import asyncio
 import logging
@@ -27,7 +27,7 @@ _log = logging.getLogger("ottla.client")
 
 
 class Sender:
-    """Sends the requests of a `ProducerCore`, and passes the results to `Deliveries`."""
+    """Sends a `ProducerCore`'s requests, and passes the results to `Deliveries`."""
 
     def __init__(
         self,
@@ -44,18 +44,21 @@ class Sender:
         self._partitioners = partitioners
         self._deliveries = deliveries
         self._transactions = transactions
+
         self._refresh_all_ms = 0
         """The time at which the next metadata refresh for all topics is due."""
         self._alive_until_ms: dict[int, int] = {}
-        """By node, until when records with acks=0 are sent without a check."""
+        """For each node, the time until which acks=0 records can be sent without checking that it is
+        alive."""
         self._changed = asyncio.Event()
         self._flushes = 0
-        """Number of calls that wait in `flush`."""
+        """The number of `flush` calls in progress."""
         self._is_closing = False
+
         self._expiry: asyncio.TimerHandle | None = None
         """The timer that expires batches, even while the sending tasks are blocked.
 
-        Set while batches exist.
+        It is set for as long as there are any batches.
         """
         self._runner: asyncio.Task[None] | None = None
         self._watchers: list[asyncio.Task[None]] = []
@@ -66,7 +69,7 @@ class Sender:
         return self._runner is not None
 
     def check_open(self) -> None:
-        """Raise RuntimeError if the producer is not started, closed, or started in another event loop."""
+        """Raise RuntimeError unless the producer is started, still open, and on this event loop."""
         if self._runner is None:
             raise RuntimeError("The producer is not started. Use `async with Producer(...) as producer:`")
         if self._runner.get_loop() is not asyncio.get_running_loop():
@@ -90,7 +93,7 @@ class Sender:
             self._schedule_expiry(self._settings.delivery_timeout_ms)
 
     async def flush(self) -> None:
-        """Send the batches that exist now, and wait until they are complete."""
+        """Send all current batches, and wait for them to complete."""
         last = self._core.last_batch_number
         self._flushes += 1
         self._changed.set()
@@ -101,7 +104,7 @@ class Sender:
             self._flushes -= 1
 
     async def close(self) -> None:
-        """Stop at once. All unsent records fail."""
+        """Stop immediately, failing any unsent records."""
         self._is_closing = True
         if self._runner is not None:
             tasks = (self._runner, *self._watchers, *self._sends)
@@ -134,12 +137,14 @@ class Sender:
             self._changed.clear()
             try:
                 await self._prepare_requests()
-            except Exception as error:  # noqa: BLE001  # passed to those who wait for the records
+            except Exception as error:  # noqa: BLE001  # passed on to whoever is waiting for the records
                 self._deliveries.complete(self._core.fail_waiting(_as_api_error(error)))
+
             now_ms = self._time_ms()
             self._deliveries.complete(self._core.expire(now_ms))
             if halted := self._core.fail_halted():
                 self._deliveries.complete(halted)
+
             for send in self._core.ready(now_ms, flush=self._flushes > 0):
                 task = asyncio.create_task(self._send(send))
                 self._sends[task] = None
@@ -147,20 +152,23 @@ class Sender:
             await self._until_due(now_ms)
 
     async def _prepare_requests(self) -> None:
-        """Get the producer id, metadata and transaction partitions for the next requests.
+        """Obtain the producer id, metadata and transaction partitions that the next requests need.
 
-        After an error, all unsent records fail.
+        If this raises, all unsent records fail.
         """
         if self._core.needs_identity:
             await self._get_producer_id()
-        if self._time_ms() >= self._refresh_all_ms:  # topics may have more partitions
+
+        if self._time_ms() >= self._refresh_all_ms:  # topics may have gained partitions
             self._refresh_all_ms = self._time_ms() + self._settings.metadata_max_age_ms
             with suppress(CallTimedOut):  # the known partitions still work
                 await self._partitioners.refresh_existing()
+
         if self._core.topics_to_refresh:
             await self._refresh()
+
         while self._transactions is not None and not self._core.is_idle:
-            with suppress(CallTimedOut):  # in an outage, the records wait until their delivery timeout
+            with suppress(CallTimedOut):  # during an outage, records wait until their delivery timeout
                 await self._transactions.renew_expired_id()
                 break
         if self._transactions is not None and (partitions := self._core.partitions_to_add()):
@@ -170,7 +178,7 @@ class Sender:
         request = InitProducerIdRequest(
             transactional_id=None, transaction_timeout_ms=_TRANSACTION_TIMEOUT_NONE
         )
-        call = Call("initProducerId", ANYONE, request, _producer_id)
+        call = Call("initProducerId", ANYONE, request, _read_producer_id)
         try:
             self._core.set_producer_id(*await self._cluster.call(call))
         except CallTimedOut:
@@ -199,13 +207,13 @@ class Sender:
             outcomes = core.handle_response(core.without_expired(send), response, self._time_ms())
         except Disconnected:
             outcomes = core.handle_disconnect(core.without_expired(send), self._time_ms())
-        except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001  # such as a refused password
+        except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001  # e.g. a rejected password
             outcomes = core.handle_error(core.without_expired(send), _as_api_error(error), self._time_ms())
         self._deliveries.complete(outcomes)
         self._changed.set()
 
     async def _exchange(self, send: Send) -> ProduceResponse | None:
-        """Send the request, and return the response, or None with acks=0."""
+        """Send the request and return its response, or None if acks=0."""
         settings = self._settings
         metrics = self._cluster.metrics
         for batch in send.batches:
@@ -215,25 +223,29 @@ class Sender:
             else:
                 compress = partial(batch.compress, settings.codec, settings.compression_level)
                 await asyncio.get_running_loop().run_in_executor(None, compress)
+
         request = self._core.request(send)
         channel = await self._cluster.channel(Node(send.node))
         version = channel.connection.version_of(request)
         if send.version_max is not None:
             version = min(version, send.version_max)
+
         if settings.acks == 0:
             await self._check_alive(send.node, channel)
             channel.send_oneway(request, version=version)
             return None
+
         timeout_s = settings.request_timeout_ms / 1000
         response: ProduceResponse = await channel.request(request, version=version, timeout_s=timeout_s)
         metrics.measure("produce.throttle.time", response.throttle_time_ms)
         return response
 
     async def _check_alive(self, node: int, channel: Channel) -> None:
-        """Wait for a response now and then, or acks=0 would write to a dead host for minutes.
+        """Wait for a response periodically, so that acks=0 doesn't write to a dead host for minutes.
 
-        The response follows all earlier records, which a quota can delay beyond `request_timeout_ms`. Closing
-        the connection would lose them. If the broker is dead, `FailureDetector` ends the wait.
+        The response queues behind all earlier records, which a quota can delay beyond `request_timeout_ms`.
+        Closing the connection at that point would lose them, so we keep waiting. If the broker really is
+        dead, `FailureDetector` ends the wait.
         """
         if self._time_ms() >= self._alive_until_ms.setdefault(node, self._time_ms() + _ALIVE_MS):
             await channel.request(metadata_request([]), timeout_s=self._settings.delivery_timeout_ms / 1000)
@@ -243,7 +255,7 @@ class Sender:
         return int(asyncio.get_running_loop().time() * 1000)
 
 
-def _producer_id(response: InitProducerIdResponse) -> tuple[int, int]:
+def _read_producer_id(response: InitProducerIdResponse) -> tuple[int, int]:
     temporary = (ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.COORDINATOR_NOT_AVAILABLE)
     raise_error(response.error_code, retriable=temporary)
     return response.producer_id, response.producer_epoch

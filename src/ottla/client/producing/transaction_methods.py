@@ -1,4 +1,4 @@
-"""The methods of a producer that begin and end transactions."""
+"""The producer methods that begin and end transactions."""
 
 from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Mapping
@@ -22,7 +22,7 @@ _ABORTED = "Failing batch since transaction was aborted"
 
 
 class TransactionMethods(ABC):
-    """The transactions of a producer with a `transactional_id`. The base class of `Producer`."""
+    """The base class of `Producer`, which provides transactions when `transactional_id` is set."""
 
     _cluster: Cluster
     buffer: RecordBuffer
@@ -51,8 +51,8 @@ class TransactionMethods(ABC):
     async def transaction(self) -> AsyncIterator[None]:
         """Write all records in the `async with` block atomically. An exception aborts the transaction.
 
-        A cancellation, for example from `asyncio.timeout`, can come too late to stop the commit. The commit
-        is then completed before the block raises, and `transaction_state` shows the outcome.
+        A cancellation, for example from `asyncio.timeout`, may arrive too late to stop the commit. In that
+        case the commit completes before the block raises, and `transaction_state` shows the outcome.
 
         Example:
             ```
@@ -75,7 +75,7 @@ class TransactionMethods(ABC):
         self.begin_transaction()
 
     async def _recover_block(self, error: BaseException) -> bool:
-        """End the transaction of a block that has raised `error`. Returns whether to suppress the error."""
+        """End the transaction after its block raised `error`, and return whether to suppress the error."""
         was_committing = self.transaction_state is TransactionState.COMMITTING
         await self._end_transaction()
         is_committed = was_committing and self.transaction_state is TransactionState.COMMITTED
@@ -99,6 +99,7 @@ class TransactionMethods(ABC):
         transactions, calls = self._transactional()
         if transactions.state is TransactionState.COMMITTED:
             return
+
         number = transactions.number
         transactions.start_ending(commit=True)
         self.buffer.revoke_allowance()
@@ -114,6 +115,7 @@ class TransactionMethods(ABC):
         number = transactions.number
         transactions.start_ending(commit=False)
         self.buffer.revoke_allowance()
+
         aborted = ApiError(ErrorCode.TRANSACTION_ABORTABLE, _ABORTED)
         self._deliveries.complete(self._core.fail_waiting(aborted))
         await self.flush()
@@ -134,9 +136,10 @@ class TransactionMethods(ABC):
         await self._transactional()[1].commit_offsets(member, offsets)
 
     async def _end_transaction(self) -> None:
-        """Complete an interrupted commit, or else abort. If that fails, the coordinator ends it later."""
+        """Complete an interrupted commit, or else abort. If that fails, the coordinator will end it later."""
         if self._transactions is None or self._cluster.is_closed:
             return
+
         if self._transactions.state is TransactionState.COMMITTING:
             with suppress(ApiError, CallTimedOut):
                 await self.commit_transaction()

@@ -1,4 +1,4 @@
-"""Calls the transaction coordinator for a producer."""
+"""Makes a producer's calls to the transaction coordinator."""
 
 import asyncio
 from collections.abc import Iterable, Mapping
@@ -16,53 +16,58 @@ from ottla.protocol.ids import ProducerIdAndEpoch, TopicPartition
 from ottla.protocol.wire.primitives import UnsupportedVersion
 
 _IDLE_S: Final = 45
-"""After this time without a transaction, a producer checks that its transactional id has not expired."""
+"""After this long without a transaction, the producer checks that its transactional id hasn't expired."""
 
 
 class TransactionCalls:
-    """The calls of one transactional producer. They raise ApiError and CallTimedOut."""
+    """Makes a transactional producer's coordinator calls, which can raise ApiError or CallTimedOut."""
 
     def __init__(self, cluster: Cluster, core: ProducerCore, transactions: Transactions) -> None:
         self._cluster = cluster
         self._core = core
         self._transactions = transactions
         self._calling = asyncio.Lock()
-        """FIFO lock, so that a transaction ends after its offsets were sent, and only once."""
+        """A FIFO lock that ensures a transaction ends only once, and only after its offsets have been
+        sent."""
         self._known_s = 0.0
-        """When the coordinator last knew the transactional id, by the clock of the event loop."""
+        """The event loop time at which the coordinator was last seen to know the transactional id."""
         self._fenced: ProducerIdAndEpoch | None = None
-        """The own producer id and epoch, if the coordinator had another pair at the last idle check."""
+        """This producer's id and epoch, if the last idle check found that the coordinator had a different
+        pair."""
 
     async def initialize(self) -> None:
-        """Get a producer id. This fences older producers with the same transactional id."""
+        """Obtain a producer id, which fences any older producers with the same transactional id."""
         channel = await self._cluster.channel(ANYONE)
         levels = {
             feature.name: feature.max_version_level
             for feature in channel.connection.api_versions.finalized_features
         }
+
         await self._cluster.call(self._transactions.initialize(levels.get("transaction.version", 0)))
         self._core.set_producer_id(*self._transactions.producer)
         self._known_s = asyncio.get_running_loop().time()
 
     async def watch_for_successor(self) -> None:
-        """While idle, check regularly whether another producer has fenced this one. Runs until cancelled.
+        """While idle, periodically check whether another producer has fenced this one, until cancelled.
 
-        Once the id has expired, the coordinator would let a fenced producer renew it too (KAFKA-18019).
+        We need to know before the id expires, because the coordinator would then let even a fenced producer
+        renew it (KAFKA-18019).
         """
         while True:
             await asyncio.sleep(_IDLE_S)
             if self._may_have_expired():
                 own = self._transactions.producer
-                with suppress(KafkaError, UnsupportedVersion):  # the result of the last check stays valid
+                with suppress(KafkaError, UnsupportedVersion):  # keep the result of the previous check
                     call = describe_transaction(self._transactions.transactional_id)
                     described = await self._cluster.call(call)
                     self._fenced = None if described.producer == own else own
 
     async def renew_expired_id(self) -> None:
-        """Get a new producer id if the transactional id has expired, before a transaction's first request.
+        """Before a transaction's first request, get a new producer id if the transactional id has expired.
 
-        The coordinator forgets an id after `transactional.id.expiration.ms`. The renewal fences no other
-        producer: its request has the old producer id, and is refused if the transactional id is in use again.
+        The coordinator forgets an id after `transactional.id.expiration.ms`. Renewing it can't fence another
+        producer, because the request carries the old producer id and is rejected if the transactional id is
+        in use again.
         """
         if self._may_have_expired():
             async with self._calling:
@@ -79,7 +84,10 @@ class TransactionCalls:
         )
 
     async def _has_expired(self) -> bool:
-        """Ask the coordinator. If it refuses to say, the transaction's own requests report any problem."""
+        """Ask the coordinator whether the transactional id has expired.
+
+        If it won't say, assume not, and let the transaction's own requests report any problem.
+        """
         try:
             await self._cluster.call(describe_transaction(self._transactions.transactional_id))
         except (ApiError, UnsupportedVersion) as error:
@@ -94,7 +102,7 @@ class TransactionCalls:
     async def commit_offsets(
         self, member: ConsumerGroupMetadata, offsets: Mapping[TopicPartition, int | CommittedOffset]
     ) -> None:
-        """Add offsets to the open transaction. If that fails or is cancelled, it can only be aborted."""
+        """Add offsets to the open transaction. If this fails or is cancelled, the transaction must abort."""
         number = self._transactions.check_open()
         try:
             async with self._calling:
@@ -107,13 +115,14 @@ class TransactionCalls:
             raise
 
     async def end(self, number: int, *, commit: bool) -> None:
-        """Commit or abort the transaction `number`, whose records are all written or have failed."""
+        """Commit or abort transaction `number`, once all its records have been written or have failed."""
         transactions = self._transactions
         async with self._calling:
             if number != transactions.number:
                 raise ApiError(ErrorCode.INVALID_TXN_STATE, "Another call already ended the transaction.")
             call = transactions.end(commit=commit)
             assert self._core.is_idle, "a transaction ends after each of its records is written or has failed"
+
             before = transactions.producer
             try:
                 if call is not None:

@@ -1,1 +1,1 @@
-"""What every client needs from its process: background tasks, an orderly close, time and randomness."""
+"""Runtime support for all clients: background tasks, orderly shutdown, timeouts, time and randomness."""

@@ -1,4 +1,4 @@
-"""Tasks that run while a client is open."""
+"""Manages the background tasks that run while a client is open."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -6,7 +6,7 @@ from typing import Any
 
 
 class Background:
-    """Background tasks of one client. If one fails, `on_error` is called with the exception."""
+    """A client's background tasks. If one fails, `on_error` is called with the exception."""
 
     def __init__(self, on_error: Callable[[Exception], None]) -> None:
         self._on_error = on_error
@@ -19,7 +19,7 @@ class Background:
         return task
 
     async def stop(self) -> None:
-        """Cancel all tasks and wait until they have ended."""
+        """Cancel all tasks, and wait for them to finish."""
         tasks = list(self._tasks)
         for task in tasks:
             task.cancel()
@@ -32,6 +32,6 @@ class Background:
 
 
 def ignore_outcome(future: "asyncio.Future[Any]") -> None:
-    """A done callback for a future that may never be awaited. Without it, asyncio logs the future's error."""
+    """Retrieve the error of a future that may never be awaited, so that asyncio doesn't log it."""
     if not future.cancelled():
         future.exception()

@@ -1,4 +1,4 @@
-"""Closes all parts of a client, even if the call is cancelled."""
+"""Closes every part of a client, even if the close itself is cancelled."""
 
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack
@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack
 def closing(*steps: Callable[[], Awaitable[None]]) -> AsyncExitStack:
     """Return a context manager that runs all `steps` in order on exit, even if a step fails or is cancelled.
 
-    A step must release its tasks and connections, whatever happens at its own `await`s.
+    Each step must release its tasks and connections, no matter what happens at its own `await`s.
     """
     stack = AsyncExitStack()
     for step in reversed(steps):

@@ -1,4 +1,4 @@
-"""The wall clock and the random numbers of a client. The simulator replaces them."""
+"""A client's sources of wall-clock time and randomness, which the simulator can replace."""
 
 import time
 from collections.abc import Callable
@@ -14,11 +14,11 @@ class Ports(NamedTuple):
 
     entropy: Entropy
     wall_s: Callable[[], float]
-    """Returns the seconds since 1970."""
+    """Returns the current time in seconds since the Unix epoch."""
 
 
 PORTS: Final[ContextVar[Ports]] = ContextVar("PORTS")
-"""Set in a simulation, for all clients that are created in this context."""
+"""Overrides the ports for all clients created in this context. Simulations set it."""
 
 
 def current_ports() -> Ports:
@@ -26,5 +26,5 @@ def current_ports() -> Ports:
 
 
 def wall_ms() -> int:
-    """Return the milliseconds since 1970."""
+    """Return the current time in milliseconds since the Unix epoch."""
     return int(current_ports().wall_s() * 1000)

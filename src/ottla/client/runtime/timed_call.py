@@ -1,6 +1,6 @@
-"""A call of the application's code that can time out, be cancelled, and hang.
+"""Runs application code that may time out, be cancelled or hang.
 
-Consumers, sinks and Streams make all their calls for records in this way.
+Consumers, sinks and Streams use this for every call that processes records.
 """
 
 import asyncio
@@ -17,21 +17,24 @@ from ottla.client.runtime.timeouts import Timeouts
 
 Result = TypeVar("Result")
 CANCELLING_MS: Final = 1_000
-"""How long a cancelled call may take to end, before it counts as hung."""
+"""How long a cancelled call may take to finish before it counts as hung."""
 _THREAD_CALLS: Final[ContextVar[list[Future[Any]]]] = ContextVar("_THREAD_CALLS")
 
 
 class TimedCall(Generic[Result]):
-    """Runs a call in a task of its own, and gives it up after a timeout.
+    """Runs a call in its own task, and abandons it after a timeout.
 
-    A thread can't be cancelled, and a coroutine can ignore its cancellation. So the result of a call and its
-    end are separate events.
+    A thread can't be cancelled, and a coroutine can ignore cancellation, so a call may have a result long
+    before it actually ends.
     """
 
     def __init__(
         self, work: Callable[[], Awaitable[Result]], timeouts: Timeouts, overdue: Callable[[], Exception]
     ) -> None:
-        """Start `work`, which must run plain functions with `run_in_thread`. `overdue` creates the error."""
+        """Start `work`, which must use `run_in_thread` for any synchronous functions.
+
+        If the call times out, `overdue` is called to create the error.
+        """
         self._loop = asyncio.get_running_loop()
         self._timeouts = timeouts
         self._thread_calls: list[Future[Any]] = []
@@ -47,11 +50,11 @@ class TimedCall(Generic[Result]):
 
     @property
     def is_hung(self) -> bool:
-        """Whether the call goes on, although it was given up."""
+        """Whether the call is still running even though it was abandoned."""
         return not self.has_ended and self._loop.time() >= self._hung_from_s
 
     async def result(self) -> Result:
-        """Return the result. Raises the error of the call, of its timeout, or of `give_up`.
+        """Return the call's result, or raise its error, its timeout error or the error from `give_up`.
 
         A panic becomes a RuntimeError, so that it fails the record like any other error.
         """
@@ -61,6 +64,7 @@ class TimedCall(Generic[Result]):
             self._cancel()
             await asyncio.wait([self.task], timeout=CANCELLING_MS / 1000)
             raise
+
         if error is None:
             return self._returned
         if is_panic(error):
@@ -74,7 +78,7 @@ class TimedCall(Generic[Result]):
             self._cancel()
 
     async def ends_soon(self) -> bool:
-        """Wait until a call that was given up has ended or is hung. Returns whether it has ended."""
+        """Wait until an abandoned call has either ended or hung, and return whether it ended."""
         with suppress(TimeoutError):
             async with asyncio.timeout_at(self._hung_from_s if self._hung_from_s < inf else None):
                 await asyncio.wait([self.task])
@@ -93,7 +97,7 @@ class TimedCall(Generic[Result]):
             self._returned = await work()
         except asyncio.CancelledError:
             self._settle(RuntimeError("A call to application code was cancelled."))
-        except BaseException as error:  # noqa: BLE001  # raised by `result`
+        except BaseException as error:  # noqa: BLE001  # re-raised by `result`
             self._settle(error)
         else:
             self._settle(None)
@@ -110,7 +114,7 @@ class TimedCall(Generic[Result]):
 
 
 class _WatchedThreads(Executor):
-    """Lets the current `TimedCall` see the end of a thread's work, which a cancelled future does not show."""
+    """Lets the current `TimedCall` see when a thread really finishes, which a cancelled future hides."""
 
     def __init__(self, threads: Executor) -> None:
         self._threads = threads
@@ -123,6 +127,6 @@ class _WatchedThreads(Executor):
 
 
 async def run_in_thread(threads: Executor | None, function: Callable[..., Result], *arguments: Any) -> Result:
-    """Call a plain function in a thread. The current `TimedCall` lasts until the function returns."""
+    """Call a synchronous function in a thread. The current `TimedCall` doesn't end until it returns."""
     executor = None if threads is None else _WatchedThreads(threads)
     return await asyncio.get_running_loop().run_in_executor(executor, function, *arguments)

@@ -1,4 +1,4 @@
-"""Many timeouts of the same length, with one timer."""
+"""Runs many timeouts of the same length on a single timer."""
 
 import asyncio
 from collections import OrderedDict
@@ -6,7 +6,8 @@ from collections.abc import Callable, Hashable
 from typing import Final, NamedTuple
 
 _STEPS: Final = 10
-"""A timeout passes in steps. While the process is suspended or its loop is blocked, only one step passes."""
+"""A timeout counts down in steps, so that a suspended process or a blocked event loop only uses up one of
+them."""
 
 
 class _Timeout(NamedTuple):
@@ -16,17 +17,18 @@ class _Timeout(NamedTuple):
 
 
 class Timeouts:
-    """The running timeouts. Nearly all are cancelled, which costs less than cancelling a timer."""
+    """A set of running timeouts. Most get cancelled, which is cheaper than cancelling a real timer."""
 
     def __init__(self, timeout_ms: int) -> None:
         self.timeout_ms = timeout_ms
         self._step_s = timeout_ms / 1000 / _STEPS
         self._running = OrderedDict[Hashable, _Timeout]()
-        """Sorted by the end of the step, because all steps have the same length."""
+        """The running timeouts. Insertion order is also deadline order, because every step has the same
+        length."""
         self._timer: asyncio.TimerHandle | None = None
 
     def start(self, owner: Hashable, on_timeout: Callable[[], None]) -> None:
-        """Call `on_timeout` after the timeout, unless `cancel` is called for `owner` before."""
+        """Call `on_timeout` when the timeout expires, unless `cancel` is called for `owner` first."""
         self._running[owner] = _Timeout(asyncio.get_running_loop().time() + self._step_s, _STEPS, on_timeout)
         if self._timer is None:
             self._set_timer()
@@ -35,7 +37,7 @@ class Timeouts:
         self._running.pop(owner, None)
 
     def close(self) -> None:
-        """Cancel all timeouts, and the timer, which otherwise lasts until the end of its step."""
+        """Cancel all timeouts by stopping the timer, which would otherwise run to the end of its step."""
         if self._timer is not None:
             self._timer.cancel()
 
@@ -50,7 +52,7 @@ class Timeouts:
             self._timer = asyncio.get_running_loop().call_at(due_s, self._count_down, due_s)
 
     def _count_down(self, due_s: float) -> None:
-        now_s = max(due_s, asyncio.get_running_loop().time())  # a timer can be slightly early
+        now_s = max(due_s, asyncio.get_running_loop().time())  # a timer can fire slightly early
         try:
             while self._running and self._first_due_s <= now_s:
                 owner, (_, steps_left, on_timeout) = self._running.popitem(last=False)

@@ -1,1 +1,1 @@
-"""State that a service keeps in a topic."""
+"""Support for services that keep their state in a topic."""

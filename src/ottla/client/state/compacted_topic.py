@@ -1,4 +1,4 @@
-"""Reads a compacted topic that holds the state of a service (`KafkaBasedLog`)."""
+"""Reads a compacted topic that holds a service's state, like Kafka's `KafkaBasedLog`."""
 
 import asyncio
 import logging
@@ -22,10 +22,10 @@ _log = logging.getLogger("ottla.client")
 
 
 class CompactedTopic:
-    """A reader of all committed records of a topic. Its methods can raise KafkaError."""
+    """Reads all of a topic's committed records. Its methods can raise KafkaError."""
 
     def __init__(self, name: str, admin: Admin, client: Mapping[str, Any]) -> None:
-        """`client` has the arguments of the consumer."""
+        """`client` contains the keyword arguments for the consumer."""
         self._name = name
         self._admin = admin
         self._progress = asyncio.Event()
@@ -44,14 +44,14 @@ class CompactedTopic:
         return None
 
     async def ensure_exists(self, create: Callable[[], Awaitable[None]]) -> DescribedTopic:
-        """Call `create` until the brokers know the topic."""
+        """Call `create` repeatedly until the brokers report that the topic exists."""
         while (description := await self.describe()) is None:
             await create()
             await asyncio.sleep(_CREATION_BACKOFF_S)
         return description
 
     async def cleanup_policy(self) -> str | None:
-        """Return the topic's `cleanup.policy`, or None if the client may not see it."""
+        """Return the topic's `cleanup.policy`, or None if the client isn't allowed to see it."""
         with suppress(ApiError):
             [entries] = (await self._admin.describe_configs([self._name])).values()
             return next((entry.value for entry in entries if entry.name == "cleanup.policy"), None)
@@ -73,17 +73,18 @@ class CompactedTopic:
                 await asyncio.wait([reader])
 
     async def read_to_end(self, partition_count: int, *, awaits_transactions: bool) -> None:
-        """Wait for the last stable offsets, or with `awaits_transactions` for the high watermarks."""
+        """Read up to the last stable offsets, or up to the high watermarks if `awaits_transactions`."""
         latest = {TopicPartition(self._name, index): LATEST for index in range(partition_count)}
         ends = await self._admin.find_offsets(latest, read_committed=not awaits_transactions)
         for partition, end in ends.complete().items():
             await self.wait_for(partition.partition, end.offset)
 
     async def wait_for(self, partition: int, end_offset: int) -> None:
-        """Wait until all records before `end_offset` are applied."""
+        """Wait until all records before `end_offset` have been applied."""
         while (self._consumer.position(TopicPartition(self._name, partition)) or 0) < end_offset:
             self._progress.clear()
-            with suppress(TimeoutError):  # transaction markers advance the position without any record
+            # Transaction markers advance the position without delivering a record.
+            with suppress(TimeoutError):
                 async with asyncio.timeout(_POLL_S):
                     await self._progress.wait()
 
@@ -101,6 +102,7 @@ class CompactedTopic:
                 _log.warning("%s can't be read: %s Trying again.", self._name, error)
                 await asyncio.sleep(_ERROR_BACKOFF_S)
                 continue
+
             for record in records:
                 apply(record)
             self._progress.set()

@@ -24,10 +24,10 @@ def describe_acls(wanted: AclFilter) -> Call[list[Acl]]:
         operation=wanted.operation,
         permission_type=wanted.permission_type,
     )
-    return Call("describeAcls", ANYONE, request, _described)
+    return Call("describeAcls", ANYONE, request, _read_acls)
 
 
-def _described(response: DescribeAclsResponse) -> list[Acl]:
+def _read_acls(response: DescribeAclsResponse) -> list[Acl]:
     raise_error(response.error_code, response.error_message)
     return [
         Acl(
@@ -67,10 +67,10 @@ def create_acls(acls: Sequence[Acl]) -> Call[None]:
         )
         for acl in acls
     ]
-    return Call("createAcls", ANYONE, CreateAclsRequest(creations=creations), _created)
+    return Call("createAcls", ANYONE, CreateAclsRequest(creations=creations), _check_created)
 
 
-def _created(response: CreateAclsResponse) -> None:
+def _check_created(response: CreateAclsResponse) -> None:
     for result in response.results:
         raise_error(result.error_code, result.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))
 
@@ -92,10 +92,10 @@ def delete_acls(filters: Sequence[AclFilter]) -> Call[int]:
         )
         for wanted in filters
     ]
-    return Call("deleteAcls", ANYONE, DeleteAclsRequest(filters=requested), _deleted)
+    return Call("deleteAcls", ANYONE, DeleteAclsRequest(filters=requested), _read_deleted_count)
 
 
-def _deleted(response: DeleteAclsResponse) -> int:
+def _read_deleted_count(response: DeleteAclsResponse) -> int:
     for result in response.filter_results:
         raise_error(result.error_code, result.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))
     return sum(len(result.matching_acls) for result in response.filter_results)

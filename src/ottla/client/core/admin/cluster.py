@@ -24,7 +24,7 @@ class DescribedCluster(NamedTuple):
     controller_id: int
     nodes: list[NodeAddress]
     fenced: frozenset[int]
-    """Ids of fenced brokers among `nodes`."""
+    """The ids of the brokers in `nodes` that are fenced."""
 
 
 def describe_cluster(endpoints: int = BROKERS, *, fenced: bool = False) -> Call[DescribedCluster]:
@@ -33,10 +33,10 @@ def describe_cluster(endpoints: int = BROKERS, *, fenced: bool = False) -> Call[
     Java: `Admin.describeCluster`.
     """
     request = DescribeClusterRequest(endpoint_type=endpoints, include_fenced_brokers=fenced)
-    return Call("listNodes", ANYONE, request, _described)
+    return Call("listNodes", ANYONE, request, _read_cluster)
 
 
-def _described(response: DescribeClusterResponse) -> DescribedCluster:
+def _read_cluster(response: DescribeClusterResponse) -> DescribedCluster:
     raise_error(response.error_code, response.error_message)
     nodes = [
         NodeAddress(broker.broker_id, broker.host, broker.port, broker.rack) for broker in response.brokers

@@ -1,4 +1,4 @@
-"""Fetches, commits and deletes the offsets of groups."""
+"""Fetches, commits and deletes a group's offsets."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -24,7 +24,7 @@ from ottla.protocol.wire.messages.offset_fetch_request import (
 from ottla.protocol.wire.messages.offset_fetch_response import OffsetFetchResponse
 
 _BY_NAME_MAX = 9
-"""The last versions of OffsetFetch and OffsetCommit with topic names instead of ids."""
+"""The last version of OffsetFetch and OffsetCommit that identifies topics by name rather than by id."""
 _NO_TOPIC_ID = bytes(16)
 _FETCH_RETRIABLE = COORDINATOR_RETRIABLE | {ErrorCode.UNSTABLE_OFFSET_COMMIT}
 
@@ -61,14 +61,21 @@ def fetch_offsets(
             )
             for topic, indexes in by_topic(partitions).items()
         ]
+
     request = OffsetFetchRequest(
         groups=[OffsetFetchRequestGroup(group_id=group, member_id=None, member_epoch=-1, topics=topics)],
         require_stable=require_stable,
     )
-    return Call("offsetFetch", Coordinator(group), request, partial(_fetched, _names(ids)), _version_max(ids))
+    return Call(
+        "offsetFetch",
+        Coordinator(group),
+        request,
+        partial(_read_fetched_offsets, _names_by_id(ids)),
+        _version_max(ids),
+    )
 
 
-def _names(topic_ids: Mapping[str, bytes]) -> dict[bytes, str]:
+def _names_by_id(topic_ids: Mapping[str, bytes]) -> dict[bytes, str]:
     return {id_: name for name, id_ in topic_ids.items()}
 
 
@@ -76,22 +83,23 @@ def _version_max(topic_ids: Mapping[str, bytes]) -> int | None:
     return None if topic_ids and _NO_TOPIC_ID not in topic_ids.values() else _BY_NAME_MAX
 
 
-def _fetched(
+def _read_fetched_offsets(
     names: Mapping[bytes, str], response: OffsetFetchResponse
 ) -> dict[TopicPartition, CommittedOffset]:
     group = response.groups[0]
     raise_error(group.error_code, retriable=_FETCH_RETRIABLE)
-    found = {}
+
+    offsets = {}
     for topic in group.topics:
         for result in topic.partitions:
             raise_error(result.error_code, retriable=_FETCH_RETRIABLE)
             if result.committed_offset >= 0:
-                found[TopicPartition(topic.name or names[topic.topic_id], result.partition_index)] = (
+                offsets[TopicPartition(topic.name or names[topic.topic_id], result.partition_index)] = (
                     CommittedOffset(
                         result.committed_offset, result.committed_leader_epoch, result.metadata or ""
                     )
                 )
-    return found
+    return offsets
 
 
 def commit_offsets(
@@ -103,10 +111,10 @@ def commit_offsets(
     instance_id: str | None = None,
     topic_ids: Mapping[str, bytes] | None = None,
 ) -> Call[dict[TopicPartition, ErrorCode]]:
-    """Commit offsets as a member, or for a group without members.
+    """Commit offsets as a group member, or on behalf of a group that has no members.
 
-    Returns the error code of each partition. With `topic_ids` by name, the offsets can't apply to recreated
-    topics.
+    Returns an error code for each partition. Passing `topic_ids` (by name) prevents the offsets from being
+    applied to a recreated topic.
     """
     ids = topic_ids or {}
     request = OffsetCommitRequest(
@@ -132,7 +140,7 @@ def commit_offsets(
         ],
     )
     return Call(
-        "offsetCommit", Coordinator(group), request, partial(_committed, _names(ids)), _version_max(ids)
+        "offsetCommit", Coordinator(group), request, partial(_committed, _names_by_id(ids)), _version_max(ids)
     )
 
 
@@ -150,7 +158,7 @@ def _committed(names: Mapping[bytes, str], response: OffsetCommitResponse) -> di
 def delete_offsets(group: str, partitions: Sequence[TopicPartition]) -> Call[dict[TopicPartition, ErrorCode]]:
     """Delete committed offsets.
 
-    Returns the error code of each partition. Raises ApiError for a group-level error.
+    Returns an error code for each partition. Raises ApiError for a group-level error.
     """
     request = offset_delete_request.OffsetDeleteRequest(
         group_id=group,
@@ -165,10 +173,10 @@ def delete_offsets(group: str, partitions: Sequence[TopicPartition]) -> Call[dic
             for topic, indexes in by_topic(partitions).items()
         ],
     )
-    return Call("offsetDelete", Coordinator(group), request, _deleted)
+    return Call("offsetDelete", Coordinator(group), request, _read_delete_errors)
 
 
-def _deleted(response: OffsetDeleteResponse) -> dict[TopicPartition, ErrorCode]:
+def _read_delete_errors(response: OffsetDeleteResponse) -> dict[TopicPartition, ErrorCode]:
     raise_error(response.error_code, retriable=COORDINATOR_RETRIABLE)
     return {
         TopicPartition(topic.name, result.partition_index): error_code(result.error_code)

@@ -1,4 +1,4 @@
-"""Describes and alters configurations of topics, brokers, groups and other resources."""
+"""Describes and alters the configuration of topics, brokers, groups and other resources."""
 
 from collections.abc import Mapping, Sequence
 from enum import IntEnum
@@ -66,7 +66,7 @@ class ConfigEntry(NamedTuple):
 
 
 def node_of(resource: ConfigResource) -> CallTarget:
-    """Return the node to call about a resource. Only a broker itself knows its full configuration."""
+    """Return the node to ask about a resource. Only a broker itself knows its full configuration."""
     if resource.type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER) and resource.name:
         return Node(int(resource.name))
     return ANYONE
@@ -80,7 +80,7 @@ def describe_configs(
     A broker describes only itself and its loggers, so each broker needs a separate call.
     """
     targets = {node_of(resource) for resource in resources}
-    assert len(targets) == 1, "the resources need calls to different nodes"
+    assert len(targets) == 1, "all the resources must be served by the same node"
     request = DescribeConfigsRequest(
         resources=[
             DescribeConfigsResource(
@@ -92,17 +92,17 @@ def describe_configs(
         ],
         include_synonyms=synonyms,
     )
-    return Call("describeConfigs", targets.pop(), request, _described)
+    return Call("describeConfigs", targets.pop(), request, _read_configs)
 
 
-def _described(response: DescribeConfigsResponse) -> dict[ConfigResource, list[ConfigEntry]]:
-    found = {}
+def _read_configs(response: DescribeConfigsResponse) -> dict[ConfigResource, list[ConfigEntry]]:
+    configs = {}
     for result in response.results:
         raise_error(result.error_code, result.error_message)
-        found[ConfigResource(ConfigResourceType(result.resource_type), result.resource_name)] = _entries(
+        configs[ConfigResource(ConfigResourceType(result.resource_type), result.resource_name)] = _entries(
             result
         )
-    return found
+    return configs
 
 
 def _entries(result: DescribeConfigsResult) -> list[ConfigEntry]:
@@ -113,14 +113,17 @@ def _entries(result: DescribeConfigsResult) -> list[ConfigEntry]:
             ConfigSource(entry.config_source),
             entry.is_sensitive,
             entry.read_only,
-            tuple(Synonym(one.name, one.value, ConfigSource(one.source)) for one in entry.synonyms),
+            tuple(
+                Synonym(synonym.name, synonym.value, ConfigSource(synonym.source))
+                for synonym in entry.synonyms
+            ),
         )
         for entry in result.configs
     ]
 
 
 def describe_documentation(resource: ConfigResource) -> Call[dict[str, str]]:
-    """Return the broker's description of each setting of a resource (KIP-569)."""
+    """Return the broker's documentation for each of a resource's settings (KIP-569)."""
     wanted = DescribeConfigsResource(
         resource_type=resource.type, resource_name=resource.name, configuration_keys=None
     )
@@ -139,7 +142,7 @@ _DELETE = 1
 
 
 def alter_configs(resource: ConfigResource, added: Mapping[str, str], deleted: Sequence[str]) -> Call[None]:
-    """Set and delete single configurations of a resource (KIP-339)."""
+    """Set or delete individual settings on a resource (KIP-339)."""
     changes = [AlterableConfig(name=name, config_operation=_DELETE, value="") for name in deleted]
     changes += [
         AlterableConfig(name=name, config_operation=_SET, value=value) for name, value in added.items()
@@ -149,10 +152,10 @@ def alter_configs(resource: ConfigResource, added: Mapping[str, str], deleted: S
             AlterConfigsResource(resource_type=resource.type, resource_name=resource.name, configs=changes)
         ]
     )
-    return Call("incrementalAlterConfigs", node_of(resource), request, _altered)
+    return Call("incrementalAlterConfigs", node_of(resource), request, _check_altered)
 
 
-def _altered(response: IncrementalAlterConfigsResponse) -> None:
+def _check_altered(response: IncrementalAlterConfigsResponse) -> None:
     for result in response.responses:
         raise_error(result.error_code, result.error_message)
 
@@ -163,9 +166,9 @@ def list_config_resources(kind: ConfigResourceType) -> Call[list[str]]:
     Java: `Admin.listConfigResources`.
     """
     request = ListConfigResourcesRequest(resource_types=[kind])
-    return Call("listConfigResources", ANYONE, request, _listed)
+    return Call("listConfigResources", ANYONE, request, _read_resource_names)
 
 
-def _listed(response: ListConfigResourcesResponse) -> list[str]:
+def _read_resource_names(response: ListConfigResourcesResponse) -> list[str]:
     raise_error(response.error_code)
     return [resource.resource_name for resource in response.config_resources]

@@ -46,7 +46,7 @@ class DelegationToken(NamedTuple):
 def create_token(
     renewers: Sequence[Principal] = (), max_lifetime_ms: int = -1, owner: Principal | None = None
 ) -> Call[DelegationToken]:
-    """Create a token for the owner, by default the client itself.
+    """Create a token for `owner`, which defaults to the client's own principal.
 
     If `max_lifetime_ms` is -1, the token gets the longest lifetime that the brokers allow.
 
@@ -95,16 +95,16 @@ def expire_token(hmac: bytes, period_ms: int = -1) -> Call[int]:
 
 
 def describe_tokens(owners: Sequence[Principal] = ()) -> Call[list[DelegationToken]]:
-    """List the tokens of these owners. Default: all tokens that the client may see.
+    """List the tokens that belong to these owners, or by default all tokens visible to the client.
 
     Java: `Admin.describeDelegationToken`.
     """
     wanted = [DescribeDelegationTokenOwner(principal_type=kind, principal_name=name) for kind, name in owners]
     request = DescribeDelegationTokenRequest(owners=wanted or None)
-    return Call("describeDelegationToken", ANYONE, request, _described)
+    return Call("describeDelegationToken", ANYONE, request, _read_tokens)
 
 
-def _described(response: DescribeDelegationTokenResponse) -> list[DelegationToken]:
+def _read_tokens(response: DescribeDelegationTokenResponse) -> list[DelegationToken]:
     raise_error(response.error_code)
     return [_token(token) for token in response.tokens]
 

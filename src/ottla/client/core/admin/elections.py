@@ -1,4 +1,4 @@
-"""Elections of partition leaders (KIP-460)."""
+"""Triggers partition leader elections (KIP-460)."""
 
 from collections.abc import Sequence
 
@@ -28,10 +28,10 @@ def elect_leaders(
         ],
         timeout_ms=timeout_ms,
     )
-    return Call("electLeaders", CONTROLLER, request, _elected)
+    return Call("electLeaders", CONTROLLER, request, _read_election_errors)
 
 
-def _elected(response: ElectLeadersResponse) -> dict[TopicPartition, ApiError | None]:
+def _read_election_errors(response: ElectLeadersResponse) -> dict[TopicPartition, ApiError | None]:
     raise_error(response.error_code, retriable=(ErrorCode.NOT_CONTROLLER,))
     return {
         TopicPartition(topic.topic, result.partition_id): error_of(result.error_code, result.error_message)

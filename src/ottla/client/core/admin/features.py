@@ -1,4 +1,4 @@
-"""Describes and updates the finalized features of a cluster (KIP-584)."""
+"""Describes and updates a cluster's finalized features (KIP-584)."""
 
 from collections.abc import Mapping
 from enum import IntEnum
@@ -28,7 +28,7 @@ class FeatureUpgradeType(IntEnum):
 
 
 class Features(NamedTuple):
-    """The feature level ranges that a node supports, and the finalized levels of its cluster.
+    """The feature levels that a node supports, and the levels that its cluster has finalized.
 
     Java: `FeatureMetadata`.
     """
@@ -41,10 +41,10 @@ class Features(NamedTuple):
 def describe_features(node: int | None = None) -> Call[Features]:
     """Return the features of `node`, or of any node. Java: `Admin.describeFeatures`."""
     request = ApiVersionsRequest(client_software_name=_SOFTWARE[0], client_software_version=_SOFTWARE[1])
-    return Call("describeFeatures", ANYONE if node is None else Node(node), request, _described)
+    return Call("describeFeatures", ANYONE if node is None else Node(node), request, _read_features)
 
 
-def _described(response: ApiVersionsResponse) -> Features:
+def _read_features(response: ApiVersionsResponse) -> Features:
     raise_error(response.error_code)
     return Features(
         {feature.name: (feature.min_version, feature.max_version) for feature in response.supported_features},

@@ -54,7 +54,7 @@ class GroupState(Enum):
 
 
 class LastRebalance(NamedTuple):
-    """The reason and time of a group's last rebalance. `since_ms` is in milliseconds since 1970."""
+    """When and why a group last rebalanced. `since_ms` is in milliseconds since the Unix epoch."""
 
     since_ms: int
     reason: str
@@ -75,7 +75,7 @@ class GroupListing(NamedTuple):
 
 
 class DescribedMember(NamedTuple):
-    """A member. Fields with a default exist only in the new protocol (KIP-848). Java: `MemberDescription`."""
+    """A group member. Fields with defaults need the new protocol (KIP-848). Java: `MemberDescription`."""
 
     id: str
     instance_id: str | None
@@ -110,10 +110,10 @@ def list_groups(
         types_filter=[group_type.value for group_type in types],
         include_last_rebalance=True,
     )
-    return Call("listGroups", Node(node), request, _listed)
+    return Call("listGroups", Node(node), request, _read_listings)
 
 
-def _listed(response: ListGroupsResponse) -> list[GroupListing]:
+def _read_listings(response: ListGroupsResponse) -> list[GroupListing]:
     raise_error(response.error_code, retriable=_LOADING)
     return [
         GroupListing(
@@ -130,16 +130,17 @@ def _listed(response: ListGroupsResponse) -> list[GroupListing]:
 
 
 def describe_consumer_group(group: str) -> Call[DescribedGroup]:
-    """Describe a group of the new protocol. Raises GROUP_ID_NOT_FOUND for a classic group."""
+    """Describe a group that uses the new protocol. Raises GROUP_ID_NOT_FOUND for a classic group."""
     request = ConsumerGroupDescribeRequest(group_ids=[group])
-    return Call("describeConsumerGroups", Coordinator(group), request, _described_consumer_group)
+    return Call("describeConsumerGroups", Coordinator(group), request, _read_consumer_group)
 
 
-def _described_consumer_group(
+def _read_consumer_group(
     response: consumer_group_describe_response.ConsumerGroupDescribeResponse,
 ) -> DescribedGroup:
     group = response.groups[0]
     raise_error(group.error_code, group.error_message, retriable=COORDINATOR_RETRIABLE)
+
     members = tuple(
         DescribedMember(
             member.member_id,
@@ -175,18 +176,19 @@ def _partitions(assignment: consumer_group_describe_response.Assignment) -> tupl
 def describe_classic_group(group: str) -> Call[DescribedGroup]:
     """Describe a classic consumer group, or a group that has only offsets. Raises NotAConsumerGroup."""
     request = DescribeGroupsRequest(groups=[group])
-    return Call("describeConsumerGroups", Coordinator(group), request, _described_classic_group)
+    return Call("describeConsumerGroups", Coordinator(group), request, _read_classic_group)
 
 
 class NotAConsumerGroup(KafkaError):
     """The group uses a different protocol type, such as the one for Connect workers."""
 
 
-def _described_classic_group(response: describe_groups_response.DescribeGroupsResponse) -> DescribedGroup:
+def _read_classic_group(response: describe_groups_response.DescribeGroupsResponse) -> DescribedGroup:
     group = response.groups[0]
     raise_error(group.error_code, group.error_message, retriable=COORDINATOR_RETRIABLE)
     if group.protocol_type not in ("", "consumer"):
         raise NotAConsumerGroup(f"GroupId {group.group_id} is not a consumer group ({group.protocol_type}).")
+
     members = tuple(
         DescribedMember(
             member.member_id,
@@ -203,7 +205,7 @@ def _described_classic_group(response: describe_groups_response.DescribeGroupsRe
 
 
 def remove_members(group: str, members: Iterable[DescribedMember]) -> Call[None]:
-    """Remove members from a classic group. They can join again. Raises ApiError.
+    """Remove members from a classic group. They are free to rejoin. Raises ApiError.
 
     Java: `Admin.removeMembersFromConsumerGroup`.
     """
@@ -217,10 +219,10 @@ def remove_members(group: str, members: Iterable[DescribedMember]) -> Call[None]
         for member in members
     ]
     request = LeaveGroupRequest(group_id=group, members=identities)
-    return Call("leaveGroup", Coordinator(group), request, _removed)
+    return Call("leaveGroup", Coordinator(group), request, _check_removed)
 
 
-def _removed(response: LeaveGroupResponse) -> None:
+def _check_removed(response: LeaveGroupResponse) -> None:
     raise_error(response.error_code, retriable=COORDINATOR_RETRIABLE)
     for member in response.members:
         raise_error(member.error_code)
@@ -229,9 +231,9 @@ def _removed(response: LeaveGroupResponse) -> None:
 def delete_group(group: str) -> Call[None]:
     """Delete an empty group and its offsets. Java: `Admin.deleteConsumerGroups`."""
     return Call(
-        "deleteConsumerGroups", Coordinator(group), DeleteGroupsRequest(groups_names=[group]), _deleted
+        "deleteConsumerGroups", Coordinator(group), DeleteGroupsRequest(groups_names=[group]), _check_deleted
     )
 
 
-def _deleted(response: DeleteGroupsResponse) -> None:
+def _check_deleted(response: DeleteGroupsResponse) -> None:
     raise_error(response.results[0].error_code, retriable=COORDINATOR_RETRIABLE)

@@ -1,4 +1,4 @@
-"""Describes the log directories of a broker (KIP-113)."""
+"""Describes a broker's log directories (KIP-113)."""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -49,21 +49,21 @@ def describe_log_dirs(broker: int, partitions: Iterable[TopicPartition] | None =
             DescribableLogDirTopic(topic=topic, partitions=indexes)
             for topic, indexes in by_topic(partitions).items()
         ]
-    return Call("describeLogDirs", Node(broker), DescribeLogDirsRequest(topics=topics), _described)
+    return Call("describeLogDirs", Node(broker), DescribeLogDirsRequest(topics=topics), _read_log_dirs)
 
 
-def _described(response: DescribeLogDirsResponse) -> list[LogDir]:
+def _read_log_dirs(response: DescribeLogDirsResponse) -> list[LogDir]:
     raise_error(response.error_code)
     return [
         LogDir(
             result.log_dir,
             error_of(result.error_code),
             {
-                TopicPartition(topic.name, one.partition_index): ReplicaInfo(
-                    one.partition_size, one.offset_lag, one.is_future_key
+                TopicPartition(topic.name, replica.partition_index): ReplicaInfo(
+                    replica.partition_size, replica.offset_lag, replica.is_future_key
                 )
                 for topic in result.topics
-                for one in topic.partitions
+                for replica in topic.partitions
             },
             result.total_bytes if result.total_bytes > 0 else None,
             result.usable_bytes if result.total_bytes > 0 else None,

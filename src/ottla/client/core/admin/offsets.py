@@ -20,7 +20,7 @@ MAX_TIMESTAMP = -3
 EARLIEST_LOCAL = -4
 LATEST_TIERED = -5
 EARLIEST_PENDING_UPLOAD = -6
-"""Special timestamps of ListOffsets."""
+"""The special timestamp values that ListOffsets accepts."""
 _CONSUMER = -1
 _DEBUGGING_CONSUMER = -2
 
@@ -46,7 +46,7 @@ def list_offsets(
     includes_history_check: bool = False,
     timeout_ms: int = 0,
 ) -> Call[dict[TopicPartition, FoundOffset]]:
-    """Find the offsets of partitions that `node` leads.
+    """Look up offsets in the partitions that `node` leads.
 
     With `of_any_replica`, `node` may also be a follower, and LATEST is its log end offset.
     """
@@ -68,10 +68,10 @@ def list_offsets(
             for topic, indexes in by_topic(timestamps).items()
         ],
     )
-    return Call("listOffsets", Node(node), request, _found)
+    return Call("listOffsets", Node(node), request, _read_offsets)
 
 
-def _found(response: ListOffsetsResponse) -> dict[TopicPartition, FoundOffset]:
+def _read_offsets(response: ListOffsetsResponse) -> dict[TopicPartition, FoundOffset]:
     return {
         TopicPartition(topic.name, result.partition_index): FoundOffset(
             result.offset, result.timestamp, result.leader_epoch, error_code(result.error_code)

@@ -1,4 +1,4 @@
-"""Requests the operations that a client is authorized to perform (KIP-430)."""
+"""Asks which operations a client is authorized to perform (KIP-430)."""
 
 from collections.abc import Sequence
 
@@ -20,11 +20,11 @@ def topic_permissions(topic: str) -> Call[frozenset[Operation]]:
         allow_auto_topic_creation=False,
         include_topic_authorized_operations=True,
     )
-    return Call("describeTopics", ANYONE, request, _permitted)
+    return Call("describeTopics", ANYONE, request, _read_topic_permissions)
 
 
 def permissions_by_topic(topics: Sequence[str]) -> Call[dict[str, frozenset[Operation]]]:
-    """Like `topic_permissions` for many topics, which need not exist."""
+    """Like `topic_permissions`, but for several topics, which don't have to exist."""
 
     def read(response: MetadataResponse) -> dict[str, frozenset[Operation]]:
         return {
@@ -41,7 +41,7 @@ def permissions_by_topic(topics: Sequence[str]) -> Call[dict[str, frozenset[Oper
 
 
 def hidden_topics(names: Sequence[str]) -> Call[list[str]]:
-    """Return the names that this client may not describe. Brokers do not say whether such a topic exists."""
+    """Return the topics that this client may not describe. Brokers don't reveal whether they exist."""
 
     def read(response: MetadataResponse) -> list[str]:
         refused = ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -53,7 +53,7 @@ def hidden_topics(names: Sequence[str]) -> Call[list[str]]:
     )
 
 
-def _permitted(response: MetadataResponse) -> frozenset[Operation]:
+def _read_topic_permissions(response: MetadataResponse) -> frozenset[Operation]:
     (topic,) = response.topics
     if topic.error_code not in (ErrorCode.NONE, ErrorCode.TOPIC_AUTHORIZATION_FAILED):
         raise ApiError(ErrorCode(topic.error_code))
@@ -79,10 +79,10 @@ def _operations(bits: int) -> frozenset[Operation]:
 
 
 def check_group_permission(group: str) -> Call[None]:
-    """Raise GROUP_AUTHORIZATION_FAILED if this client may not consume with a group.
+    """Raise GROUP_AUTHORIZATION_FAILED if this client isn't allowed to consume as part of `group`.
 
-    The request is a heartbeat without a member, which has no effect. Any broker authorizes it. Looking up
-    the coordinator would create `__consumer_offsets`.
+    The check sends a heartbeat without a member id, which has no side effects. It goes to any broker, because
+    they can all authorize it, and looking up the coordinator would create `__consumer_offsets`.
     """
     request = HeartbeatRequest(group_id=group, generation_id=-1)
     return Call("heartbeat", ANYONE, request, _check_heartbeat)

@@ -21,7 +21,7 @@ _RETRIABLE = (ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
 
 class VoterEndpoint(NamedTuple):
-    """Address of a controller on one listener. Java: `RaftVoterEndpoint`."""
+    """A controller's address on one listener. Java: `RaftVoterEndpoint`."""
 
     listener: str
     host: str
@@ -41,7 +41,7 @@ class DescribedQuorum(NamedTuple):
     voters: Sequence[ReplicaState]
     observers: Sequence[ReplicaState]
     endpoints: Mapping[int, Sequence[VoterEndpoint]]
-    """Endpoints of each voter, by node id."""
+    """Each voter's endpoints, by node id."""
 
 
 def describe_quorum() -> Call[DescribedQuorum]:
@@ -50,10 +50,10 @@ def describe_quorum() -> Call[DescribedQuorum]:
     Java: `Admin.describeMetadataQuorum`.
     """
     topic = TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData(partition_index=0)])
-    return Call("describeMetadataQuorum", ANYONE, DescribeQuorumRequest(topics=[topic]), _described)
+    return Call("describeMetadataQuorum", ANYONE, DescribeQuorumRequest(topics=[topic]), _read_quorum)
 
 
-def _described(response: DescribeQuorumResponse) -> DescribedQuorum:
+def _read_quorum(response: DescribeQuorumResponse) -> DescribedQuorum:
     raise_error(response.error_code, response.error_message, retriable=_RETRIABLE)
     partition = response.topics[0].partitions[0]
     raise_error(partition.error_code, partition.error_message, retriable=_RETRIABLE)
@@ -64,7 +64,9 @@ def _described(response: DescribeQuorumResponse) -> DescribedQuorum:
         partition.current_voters,
         partition.observers,
         {
-            node.node_id: [VoterEndpoint(at.name, at.host, at.port) for at in node.listeners]
+            node.node_id: [
+                VoterEndpoint(listener.name, listener.host, listener.port) for listener in node.listeners
+            ]
             for node in response.nodes
         },
     )
@@ -72,15 +74,19 @@ def _described(response: DescribeQuorumResponse) -> DescribedQuorum:
 
 def add_voter(voter_id: int, directory_id: bytes, endpoints: Sequence[VoterEndpoint]) -> Call[None]:
     """Promote an observer to a voter. Java: `Admin.addRaftVoter`."""
-    # Such a request crashes Apache Kafka's controller.
+    # Check this here, because a blank listener name crashes Apache Kafka's controller.
     if not all(endpoint.listener.strip() for endpoint in endpoints):
         raise ValueError("Each endpoint needs a listener name.")
+
     request = add_messages.AddRaftVoterRequest(
         cluster_id=None,
         timeout_ms=30_000,
         voter_id=voter_id,
         voter_directory_id=directory_id,
-        listeners=[add_messages.Listener(name=at.listener, host=at.host, port=at.port) for at in endpoints],
+        listeners=[
+            add_messages.Listener(name=address.listener, host=address.host, port=address.port)
+            for address in endpoints
+        ],
     )
     return Call("addRaftVoter", CONTROLLER, request, _changed)
 

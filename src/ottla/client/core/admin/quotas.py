@@ -10,7 +10,7 @@ from ottla.protocol.wire.messages.alter_client_quotas_response import AlterClien
 from ottla.protocol.wire.messages.describe_client_quotas_response import DescribeClientQuotasResponse
 
 Entity = tuple[tuple[str, str | None], ...]
-"""Pairs of type (`user`, `client-id`, `ip`) and name.
+"""A quota entity, as pairs of a type (`user`, `client-id` or `ip`) and a name.
 
 A name of None selects the default entity of that type.
 """
@@ -47,10 +47,10 @@ def describe_quotas(
         ],
         strict=strict,
     )
-    return Call("describeClientQuotas", ANYONE, request, _described)
+    return Call("describeClientQuotas", ANYONE, request, _read_quotas)
 
 
-def _described(response: DescribeClientQuotasResponse) -> dict[Entity, dict[str, float]]:
+def _read_quotas(response: DescribeClientQuotasResponse) -> dict[Entity, dict[str, float]]:
     raise_error(response.error_code, response.error_message)
     return {
         tuple((part.entity_type, part.entity_name) for part in entry.entity): {
@@ -81,9 +81,9 @@ def alter_quotas(entity: Entity, changes: Mapping[str, float | None]) -> Call[No
             )
         ]
     )
-    return Call("alterClientQuotas", CONTROLLER, request, _altered)
+    return Call("alterClientQuotas", CONTROLLER, request, _check_altered)
 
 
-def _altered(response: AlterClientQuotasResponse) -> None:
+def _check_altered(response: AlterClientQuotasResponse) -> None:
     for entry in response.entries:
         raise_error(entry.error_code, entry.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))

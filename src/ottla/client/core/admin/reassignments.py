@@ -40,7 +40,7 @@ class Reassignment(NamedTuple):
 def list_reassignments(
     partitions: Sequence[TopicPartition] | None = None,
 ) -> Call[dict[TopicPartition, Reassignment]]:
-    """List current reassignments of `partitions`, or of all partitions.
+    """List the reassignments in progress for `partitions`, or for all partitions.
 
     Java: `Admin.listPartitionReassignments`.
     """
@@ -51,10 +51,10 @@ def list_reassignments(
             for topic, indexes in by_topic(partitions).items()
         ]
     request = list_.ListPartitionReassignmentsRequest(timeout_ms=_TIMEOUT_MS, topics=topics)
-    return Call("listPartitionReassignments", CONTROLLER, request, _listed)
+    return Call("listPartitionReassignments", CONTROLLER, request, _read_reassignments)
 
 
-def _listed(response: ListPartitionReassignmentsResponse) -> dict[TopicPartition, Reassignment]:
+def _read_reassignments(response: ListPartitionReassignmentsResponse) -> dict[TopicPartition, Reassignment]:
     raise_error(response.error_code, response.error_message, retriable=_NOT_CONTROLLER)
     return {
         TopicPartition(topic.name, partition.partition_index): Reassignment(
@@ -76,7 +76,9 @@ def alter_reassignments(
         alter.ReassignableTopic(
             name=topic,
             partitions=[
-                alter.ReassignablePartition(partition_index=index, replicas=_list(targets, topic, index))
+                alter.ReassignablePartition(
+                    partition_index=index, replicas=_target_replicas(targets, topic, index)
+                )
                 for index in indexes
             ],
         )
@@ -102,7 +104,9 @@ def alter_reassignments(
     return Call("alterPartitionReassignments", CONTROLLER, request, read)
 
 
-def _list(targets: Mapping[TopicPartition, Sequence[int] | None], topic: str, index: int) -> list[int] | None:
+def _target_replicas(
+    targets: Mapping[TopicPartition, Sequence[int] | None], topic: str, index: int
+) -> list[int] | None:
     replicas = targets[TopicPartition(topic, index)]
     return None if replicas is None else list(replicas)
 
@@ -115,6 +119,7 @@ def alter_log_dirs(broker: int, directories: Mapping[TopicPartition, str]) -> Ca
     by_path: dict[str, list[TopicPartition]] = {}
     for partition, path in directories.items():
         by_path.setdefault(path, []).append(partition)
+
     request = log_dirs.AlterReplicaLogDirsRequest(
         dirs=[
             log_dirs.AlterReplicaLogDir(
@@ -127,10 +132,10 @@ def alter_log_dirs(broker: int, directories: Mapping[TopicPartition, str]) -> Ca
             for path, partitions in by_path.items()
         ]
     )
-    return Call("alterReplicaLogDirs", Node(broker), request, _moved)
+    return Call("alterReplicaLogDirs", Node(broker), request, _read_move_errors)
 
 
-def _moved(response: AlterReplicaLogDirsResponse) -> Results:
+def _read_move_errors(response: AlterReplicaLogDirsResponse) -> Results:
     return {
         TopicPartition(topic.topic_name, result.partition_index): error_of(result.error_code)
         for topic in response.results

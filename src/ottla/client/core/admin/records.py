@@ -1,4 +1,4 @@
-"""Deletes the oldest records of partitions (KIP-107)."""
+"""Deletes the oldest records in a partition (KIP-107)."""
 
 from collections.abc import Mapping
 from typing import NamedTuple
@@ -18,7 +18,7 @@ _TIMEOUT_MS = 30_000
 
 
 class DeletedRecords(NamedTuple):
-    """The result for a partition. `low_watermark` is the lowest log start offset of its replicas.
+    """The result for one partition. `low_watermark` is the lowest log start offset among its replicas.
 
     Java: `DeletedRecords`.
     """
@@ -30,7 +30,7 @@ class DeletedRecords(NamedTuple):
 def delete_records(
     node: int, offsets: Mapping[TopicPartition, int]
 ) -> Call[dict[TopicPartition, DeletedRecords]]:
-    """Delete the records below each offset, in partitions that `node` leads.
+    """Delete the records before the given offsets, in partitions that `node` leads.
 
     An offset of -1 means the high watermark.
     """
@@ -45,11 +45,14 @@ def delete_records(
         for topic, indexes in by_topic(offsets).items()
     ]
     return Call(
-        "deleteRecords", Node(node), DeleteRecordsRequest(topics=topics, timeout_ms=_TIMEOUT_MS), _deleted
+        "deleteRecords",
+        Node(node),
+        DeleteRecordsRequest(topics=topics, timeout_ms=_TIMEOUT_MS),
+        _read_deleted_records,
     )
 
 
-def _deleted(response: DeleteRecordsResponse) -> dict[TopicPartition, DeletedRecords]:
+def _read_deleted_records(response: DeleteRecordsResponse) -> dict[TopicPartition, DeletedRecords]:
     return {
         TopicPartition(topic.name, result.partition_index): DeletedRecords(
             result.low_watermark, error_code(result.error_code)

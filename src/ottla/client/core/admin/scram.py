@@ -23,11 +23,11 @@ from ottla.protocol.wire.messages.describe_user_scram_credentials_response impor
 )
 
 MECHANISMS = {"SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2}
-"""Numbers of the mechanisms in requests and responses."""
+"""The numeric code for each mechanism in requests and responses."""
 
 
 class Credential(NamedTuple):
-    """A new credential."""
+    """A SCRAM credential to add to a user."""
 
     mechanism: str
     iterations: int
@@ -38,7 +38,7 @@ class Credential(NamedTuple):
 def salted_credential(mechanism: str, password: str, random: bytes, iterations: int) -> Credential:
     """Return a credential for `password` (RFC 5802 §3). Raises ApiError if the password is empty.
 
-    The salt is made from `random`, which has at least 17 bytes.
+    The salt is derived from `random`, which must be at least 17 bytes long.
     """
     if not password:
         raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "Password must not be empty")
@@ -53,25 +53,30 @@ def describe_credentials(users: Sequence[str] = ()) -> Call[dict[str, dict[str, 
     Java: `Admin.describeUserScramCredentials`.
     """
     request = DescribeUserScramCredentialsRequest(users=[UserName(name=user) for user in users])
-    return Call("describeUserScramCredentials", ANYONE, request, _described)
+    return Call("describeUserScramCredentials", ANYONE, request, _read_credentials)
 
 
-def _described(response: DescribeUserScramCredentialsResponse) -> dict[str, dict[str, int] | ErrorCode]:
+def _read_credentials(
+    response: DescribeUserScramCredentialsResponse,
+) -> dict[str, dict[str, int] | ErrorCode]:
     raise_error(response.error_code, response.error_message)
+
     names = {number: name for name, number in MECHANISMS.items()}
-    found: dict[str, dict[str, int] | ErrorCode] = {}
+    credentials: dict[str, dict[str, int] | ErrorCode] = {}
     for result in response.results:
         code = error_code(result.error_code)
         if code is ErrorCode.NONE:
             infos = result.credential_infos
-            found[result.user] = {names.get(info.mechanism, "UNKNOWN"): info.iterations for info in infos}
+            credentials[result.user] = {
+                names.get(info.mechanism, "UNKNOWN"): info.iterations for info in infos
+            }
         elif code is not ErrorCode.RESOURCE_NOT_FOUND:
-            found[result.user] = code
-    return found
+            credentials[result.user] = code
+    return credentials
 
 
 def alter_credentials(user: str, added: Sequence[Credential], deleted: Sequence[str]) -> Call[None]:
-    """Add credentials to `user`, and delete those of the mechanisms in `deleted`."""
+    """Add credentials for `user`, and delete the user's credentials for the mechanisms in `deleted`."""
     request = AlterUserScramCredentialsRequest(
         deletions=[
             ScramCredentialDeletion(name=user, mechanism=MECHANISMS[mechanism]) for mechanism in deleted
@@ -87,9 +92,9 @@ def alter_credentials(user: str, added: Sequence[Credential], deleted: Sequence[
             for credential in added
         ],
     )
-    return Call("alterUserScramCredentials", CONTROLLER, request, _altered)
+    return Call("alterUserScramCredentials", CONTROLLER, request, _check_altered)
 
 
-def _altered(response: AlterUserScramCredentialsResponse) -> None:
+def _check_altered(response: AlterUserScramCredentialsResponse) -> None:
     for result in response.results:
         raise_error(result.error_code, result.error_message, retriable=(ErrorCode.NOT_CONTROLLER,))

@@ -43,7 +43,7 @@ class ShareMember(NamedTuple):
 
 
 class DescribedShareGroup(NamedTuple):
-    """A share group with its members. Java: `ShareGroupDescription`."""
+    """A share group and its members. Java: `ShareGroupDescription`."""
 
     id: str
     state: GroupState
@@ -61,7 +61,7 @@ class ShareOffset(NamedTuple):
     start_offset: int
     leader_epoch: int | None
     lag: int | None
-    """Number of records that the group has not completed."""
+    """The number of records that the group hasn't finished processing."""
 
 
 def describe_share_group(group: str) -> Call[DescribedShareGroup]:
@@ -70,12 +70,13 @@ def describe_share_group(group: str) -> Call[DescribedShareGroup]:
     Java: `Admin.describeShareGroups`.
     """
     request = ShareGroupDescribeRequest(group_ids=[group])
-    return Call("describeShareGroups", Coordinator(group), request, _described)
+    return Call("describeShareGroups", Coordinator(group), request, _read_share_group)
 
 
-def _described(response: ShareGroupDescribeResponse) -> DescribedShareGroup:
+def _read_share_group(response: ShareGroupDescribeResponse) -> DescribedShareGroup:
     (group,) = response.groups
     raise_error(group.error_code, group.error_message, retriable=COORDINATOR_RETRIABLE)
+
     members = [
         ShareMember(
             member.member_id,
@@ -95,7 +96,7 @@ def _described(response: ShareGroupDescribeResponse) -> DescribedShareGroup:
 
 
 def fetch_share_offsets(group: str) -> Call[dict[TopicPartition, ShareOffset | None]]:
-    """Fetch the offsets of all partitions. A partition maps to None if the group has not read it yet.
+    """Fetch the group's offsets for all partitions. Partitions that it hasn't read yet map to None.
 
     Java: `Admin.listShareGroupOffsets`.
     """
@@ -110,19 +111,21 @@ def _offsets(response: DescribeShareGroupOffsetsResponse) -> dict[TopicPartition
     return {
         TopicPartition(topic.topic_name, result.partition_index): None
         if result.start_offset < 0
-        else ShareOffset(result.start_offset, _known(result.leader_epoch), _known(result.lag))
+        else ShareOffset(
+            result.start_offset, _none_if_negative(result.leader_epoch), _none_if_negative(result.lag)
+        )
         for topic in group.topics
         for result in topic.partitions
         if result.error_code == ErrorCode.NONE
     }
 
 
-def _known(value: int) -> int | None:
+def _none_if_negative(value: int) -> int | None:
     return None if value < 0 else value
 
 
 def alter_share_offsets(group: str, offsets: Mapping[TopicPartition, int]) -> Call[None]:
-    """Set the start offsets of partitions. Raises ApiError, such as NON_EMPTY_GROUP.
+    """Set the group's start offsets for these partitions. Raises ApiError, such as NON_EMPTY_GROUP.
 
     Java: `Admin.alterShareGroupOffsets`.
     """
@@ -139,10 +142,10 @@ def alter_share_offsets(group: str, offsets: Mapping[TopicPartition, int]) -> Ca
         for topic, indexes in by_topic(offsets).items()
     ]
     request = AlterShareGroupOffsetsRequest(group_id=group, topics=topics)
-    return Call("alterShareGroupOffsets", Coordinator(group), request, _altered)
+    return Call("alterShareGroupOffsets", Coordinator(group), request, _check_altered)
 
 
-def _altered(response: AlterShareGroupOffsetsResponse) -> None:
+def _check_altered(response: AlterShareGroupOffsetsResponse) -> None:
     raise_error(response.error_code, response.error_message, retriable=_RETRIABLE)
     for topic in response.responses:
         for result in topic.partitions:
@@ -150,7 +153,7 @@ def _altered(response: AlterShareGroupOffsetsResponse) -> None:
 
 
 def delete_share_offsets(group: str, topics: Collection[str]) -> Call[dict[str, ApiError | None]]:
-    """Delete the offsets of topics.
+    """Delete the group's offsets for these topics.
 
     Returns the error for each topic. Raises ApiError for a group-level error.
 
@@ -158,10 +161,10 @@ def delete_share_offsets(group: str, topics: Collection[str]) -> Call[dict[str, 
     """
     named = [DeleteShareGroupOffsetsRequestTopic(topic_name=topic) for topic in topics]
     request = DeleteShareGroupOffsetsRequest(group_id=group, topics=named)
-    return Call("deleteShareGroupOffsets", Coordinator(group), request, _deleted)
+    return Call("deleteShareGroupOffsets", Coordinator(group), request, _read_delete_errors)
 
 
-def _deleted(response: DeleteShareGroupOffsetsResponse) -> dict[str, ApiError | None]:
+def _read_delete_errors(response: DeleteShareGroupOffsetsResponse) -> dict[str, ApiError | None]:
     raise_error(response.error_code, response.error_message, retriable=_RETRIABLE)
     return {
         result.topic_name: ApiError(ErrorCode(result.error_code), result.error_message)

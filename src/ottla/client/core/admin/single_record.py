@@ -1,4 +1,4 @@
-"""Reads one record without a consumer."""
+"""Reads a single record without creating a consumer."""
 
 from ottla.client.core.call import Call, Node, raise_error
 from ottla.client.core.consumer.fetched import FetchedPartition
@@ -10,25 +10,25 @@ from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequ
 from ottla.protocol.wire.messages.fetch_response import FetchResponse
 
 _BYTES_MAX = 65536
-"""Fetch size. It leaves room for transaction markers before the record."""
+"""The fetch size, which leaves room for any transaction markers that precede the record."""
 _HEADERS_MAX = 2**19
 """The maximum number of headers to decode at once.
 
 Without a limit, a small compressed batch could expand to 30 million headers.
 """
 _BY_NAME_MAX = 12
-"""The last version of Fetch with topic names instead of ids."""
+"""The last version of Fetch that identifies topics by name rather than by id."""
 
 
 def record_at(
     node: int, partition: TopicPartition, offset: int, *, read_committed: bool = False
 ) -> Call[tuple[RawRecord | None, int]]:
-    """Return the first record at or after `offset`, and the offset up to which it has read.
+    """Return the first record at or after `offset`, and the offset that the read reached.
 
-    The record is None if the response has none.
+    The record is None if the response didn't contain one. A response covers at most one segment, so there may
+    still be later records.
 
-    A response covers at most one segment, so more records can follow. `node` must lead the partition. Raises
-    KafkaError, also for damaged data.
+    `node` must be the partition's leader. Raises KafkaError if the fetch fails or the data is corrupt.
     """
     wanted = FetchPartition(
         partition=partition.partition, fetch_offset=offset, partition_max_bytes=_BYTES_MAX
@@ -43,6 +43,7 @@ def record_at(
         raise_error(response.error_code)
         data = response.responses[0].partitions[0]
         raise_error(data.error_code)
+
         fetched = FetchedPartition(
             partition, data, offset, read_committed=read_committed, check_crcs=True, headers_max=_HEADERS_MAX
         )

@@ -1,4 +1,4 @@
-"""Calls for the groups of Kafka Streams applications (KIP-1071)."""
+"""Admin calls for streams groups, which Kafka Streams applications use (KIP-1071)."""
 
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
@@ -17,7 +17,7 @@ from ottla.protocol.wire.messages.streams_group_describe_response import (
 )
 
 _SESSION_TIMEOUT_MS: Final = 45_000
-"""The default session timeout of Kafka's consumers, chosen because brokers accept it."""
+"""The default session timeout for Kafka's consumers, chosen because brokers are known to accept it."""
 Tasks = Mapping[str, Sequence[int]]
 """Partitions by subtopology id."""
 
@@ -40,7 +40,7 @@ class StreamsMember(NamedTuple):
     host: str
     is_classic: bool
     endpoint: tuple[str, int] | None
-    """Host and port at which the member serves interactive queries."""
+    """The host and port on which the member serves interactive queries."""
     tasks: MemberTasks
     target: MemberTasks
     lags: Mapping[tuple[str, int], int]
@@ -60,7 +60,7 @@ class DescribedSubtopology(NamedTuple):
 
 
 class DescribedStreamsGroup(NamedTuple):
-    """A streams group with its members. Java: `StreamsGroupDescription`."""
+    """A streams group and its members. Java: `StreamsGroupDescription`."""
 
     id: str
     state: GroupState
@@ -72,23 +72,24 @@ class DescribedStreamsGroup(NamedTuple):
     members: Sequence[StreamsMember]
     description_status: DescriptionStatus
     description: TopologyDescription | None
-    """The steps of the application. None unless the status is AVAILABLE."""
+    """The application's processing steps, or None unless the status is AVAILABLE."""
 
 
 def describe_streams_group(group: str, *, with_description: bool = False) -> Call[DescribedStreamsGroup]:
     """Describe a streams group. Raises ApiError, such as GROUP_ID_NOT_FOUND.
 
-    Brokers before Apache Kafka 4.4 can't describe the topology. Asking them for it raises KafkaError.
+    Brokers older than Apache Kafka 4.4 can't describe the topology, so asking them to raises KafkaError.
 
     Java: `Admin.describeStreamsGroups`.
     """
     request = StreamsGroupDescribeRequest(group_ids=[group], include_topology_description=with_description)
-    return Call("describeStreamsGroups", Coordinator(group), request, _described)
+    return Call("describeStreamsGroups", Coordinator(group), request, _read_streams_group)
 
 
-def _described(response: StreamsGroupDescribeResponse) -> DescribedStreamsGroup:
+def _read_streams_group(response: StreamsGroupDescribeResponse) -> DescribedStreamsGroup:
     (group,) = response.groups
     raise_error(group.error_code, group.error_message, retriable=COORDINATOR_RETRIABLE)
+
     topology = group.topology
     return DescribedStreamsGroup(
         group.group_id,
@@ -143,11 +144,11 @@ def _tasks(assignment: streams_group_describe_response.Assignment) -> MemberTask
 
 
 def forget_topology(group: str) -> Call[bool]:
-    """Make the coordinator forget the topology of a group, and keep its committed offsets.
+    """Make the coordinator forget a group's topology, while keeping its committed offsets.
 
-    Returns False, without an effect, if the group has members. Brokers can't replace a topology. But when a
-    classic consumer asks for a member id (KIP-394), they convert an empty group to a classic one without a
-    topology, in one atomic step. The next member with tasks converts it back.
+    Returns False, and changes nothing, if the group has members. Brokers have no way to replace a topology.
+    However, when a classic consumer asks for a member id (KIP-394), they atomically convert an empty group
+    into a classic group, which has no topology. The next Streams member to join converts it back.
     """
     request = JoinGroupRequest(
         group_id=group,
@@ -157,10 +158,10 @@ def forget_topology(group: str) -> Call[bool]:
         protocols=[JoinGroupRequestProtocol(name="range", metadata=b"")],
         reason="the topology of the application has changed",
     )
-    return Call("forgetTopology", Coordinator(group), request, _forgotten)
+    return Call("forgetTopology", Coordinator(group), request, _read_was_forgotten)
 
 
-def _forgotten(response: JoinGroupResponse) -> bool:
+def _read_was_forgotten(response: JoinGroupResponse) -> bool:
     code = error_code(response.error_code)
     if code is not ErrorCode.MEMBER_ID_REQUIRED and code is not ErrorCode.INCONSISTENT_GROUP_PROTOCOL:
         raise_error(code, retriable=COORDINATOR_RETRIABLE)

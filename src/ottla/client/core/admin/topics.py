@@ -30,7 +30,7 @@ CLUSTER_DEFAULT = -1
 
 
 class TopicListing(NamedTuple):
-    """A topic in the list of all topics. Java: `TopicListing`."""
+    """One entry in a topic listing. Java: `TopicListing`."""
 
     name: str
     id: bytes
@@ -52,7 +52,7 @@ class DescribedPartition(NamedTuple):
 
 
 class DescribedTopic(NamedTuple):
-    """A topic with its partitions. Java: `TopicDescription`."""
+    """A topic and its partitions. Java: `TopicDescription`."""
 
     name: str
     id: bytes
@@ -61,7 +61,7 @@ class DescribedTopic(NamedTuple):
 
 @dataclass(slots=True)
 class TopicPage:
-    """One page of a topic description. `cursor` is the start of the next page, or None."""
+    """One page of topic descriptions. `cursor` is where the next page starts, or None on the last page."""
 
     topics: list[DescribedTopic]
     cursor: tuple[str, int] | None
@@ -77,10 +77,12 @@ def list_topics() -> Call[list[TopicListing]]:
         names = [topic.name for topic in await admin.list_topics() if not topic.internal]
         ```
     """
-    return Call("listTopics", ANYONE, MetadataRequest(topics=None, allow_auto_topic_creation=False), _listed)
+    return Call(
+        "listTopics", ANYONE, MetadataRequest(topics=None, allow_auto_topic_creation=False), _read_listings
+    )
 
 
-def _listed(response: MetadataResponse) -> list[TopicListing]:
+def _read_listings(response: MetadataResponse) -> list[TopicListing]:
     return [
         TopicListing(topic.name, topic.topic_id, topic.is_internal)
         for topic in response.topics
@@ -97,9 +99,9 @@ def create_topic(
     *,
     validate_only: bool = False,
 ) -> Call[None]:
-    """Create a topic, or only check that the cluster would.
+    """Create a topic or, with `validate_only`, just check that it could be created.
 
-    `assignment` has the replicas of each partition, and replaces `partitions` and `replication_factor`.
+    `assignment` maps each partition to its replicas, and overrides `partitions` and `replication_factor`.
     """
     topic = CreatableTopic(
         name=name,
@@ -112,23 +114,23 @@ def create_topic(
         configs=[CreatableTopicConfig(name=key, value=value) for key, value in (configs or {}).items()],
     )
     request = CreateTopicsRequest(topics=[topic], timeout_ms=_CHANGE_TIMEOUT_MS, validate_only=validate_only)
-    return Call("createTopics", CONTROLLER, request, _created)
+    return Call("createTopics", CONTROLLER, request, _check_created)
 
 
-def _created(response: CreateTopicsResponse) -> None:
+def _check_created(response: CreateTopicsResponse) -> None:
     for topic in response.topics:
         raise_error(topic.error_code, topic.error_message, retriable=_NOT_CONTROLLER)
 
 
 def delete_topics(names: Sequence[str]) -> Call[None]:
-    """Delete topics. Raises the first error."""
+    """Delete topics. If any deletion fails, the first error is raised."""
     request = DeleteTopicsRequest(
         topics=[DeleteTopicState(name=name) for name in names], timeout_ms=_CHANGE_TIMEOUT_MS
     )
-    return Call("deleteTopics", CONTROLLER, request, _deleted)
+    return Call("deleteTopics", CONTROLLER, request, _check_deleted)
 
 
-def _deleted(response: DeleteTopicsResponse) -> None:
+def _check_deleted(response: DeleteTopicsResponse) -> None:
     for topic in response.responses:
         raise_error(topic.error_code, topic.error_message, retriable=_NOT_CONTROLLER)
 
@@ -136,9 +138,10 @@ def _deleted(response: DeleteTopicsResponse) -> None:
 def create_partitions(
     counts: Mapping[str, int], replicas: Mapping[str, Sequence[Sequence[int]]] | None = None
 ) -> Call[None]:
-    """Increase the number of partitions of topics to `counts`.
+    """Increase each topic's partition count to the value in `counts`.
 
-    `replicas` may have the broker ids of each new partition by topic. The first id is the preferred leader.
+    `replicas` optionally lists the broker ids for each new partition, by topic. The first id is the preferred
+    leader.
     """
     chosen = replicas or {}
     topics = [
@@ -155,10 +158,10 @@ def create_partitions(
         for name, count in counts.items()
     ]
     request = create_partitions_request.CreatePartitionsRequest(topics=topics, timeout_ms=_CHANGE_TIMEOUT_MS)
-    return Call("createPartitions", CONTROLLER, request, _grown)
+    return Call("createPartitions", CONTROLLER, request, _check_partitions_created)
 
 
-def _grown(response: CreatePartitionsResponse) -> None:
+def _check_partitions_created(response: CreatePartitionsResponse) -> None:
     for topic in response.results:
         raise_error(topic.error_code, topic.error_message, retriable=_NOT_CONTROLLER)
 
@@ -166,23 +169,24 @@ def _grown(response: CreatePartitionsResponse) -> None:
 def describe_topics(
     names: Sequence[str], limit: int, cursor: tuple[str, int] | None = None
 ) -> Call[TopicPage]:
-    """Describe topics from `cursor` on, with at most `limit` partitions per page (KIP-966)."""
+    """Describe topics starting at `cursor`, with at most `limit` partitions per page (KIP-966)."""
     request = describe_topic_partitions_request.DescribeTopicPartitionsRequest(
         topics=[describe_topic_partitions_request.TopicRequest(name=name) for name in sorted(names)],
         response_partition_limit=limit,
         cursor=cursor
         and describe_topic_partitions_request.Cursor(topic_name=cursor[0], partition_index=cursor[1]),
     )
-    return Call("describeTopicPartitions", ANYONE, request, _described)
+    return Call("describeTopicPartitions", ANYONE, request, _read_topic_page)
 
 
-def _described(
+def _read_topic_page(
     response: describe_topic_partitions_response.DescribeTopicPartitionsResponse,
 ) -> TopicPage:
     topics = []
     for topic in response.topics:
         raise_error(topic.error_code)
         assert topic.name is not None, "only topics with errors have no name"
+
         partitions = [
             DescribedPartition(
                 partition.partition_index,
@@ -197,6 +201,7 @@ def _described(
             for partition in topic.partitions
         ]
         topics.append(DescribedTopic(topic.name, topic.topic_id, partitions))
+
     next_ = response.next_cursor
     return TopicPage(topics, None if next_ is None else (next_.topic_name, next_.partition_index))
 
@@ -210,14 +215,15 @@ def describe_topic_ids(ids: Sequence[bytes]) -> Call[list[DescribedTopic]]:
         topics=[MetadataRequestTopic(name=None, topic_id=topic_id) for topic_id in ids],
         allow_auto_topic_creation=False,
     )
-    return Call("describeTopicsWithIds", ANYONE, request, _described_by_id)
+    return Call("describeTopicsWithIds", ANYONE, request, _read_topics_by_id)
 
 
-def _described_by_id(response: MetadataResponse) -> list[DescribedTopic]:
+def _read_topics_by_id(response: MetadataResponse) -> list[DescribedTopic]:
     topics = []
     for topic in response.topics:
         if topic.error_code:
             raise ApiError(error_code(topic.error_code))
+
         partitions = [
             DescribedPartition(
                 partition.partition_index,
@@ -229,6 +235,7 @@ def _described_by_id(response: MetadataResponse) -> list[DescribedTopic]:
             )
             for partition in topic.partitions
         ]
+
         assert topic.name is not None, "existing topics have names"
         topics.append(DescribedTopic(topic.name, topic.topic_id, partitions))
     return topics

@@ -23,7 +23,7 @@ from ottla.protocol.wire.messages.write_txn_markers_request import (
 from ottla.protocol.wire.messages.write_txn_markers_response import WriteTxnMarkersResponse
 
 TRANSACTION = 1
-"""The key type of transactional ids in FindCoordinator."""
+"""The FindCoordinator key type for transactional ids."""
 _WHY_NOT_DESCRIBED = {
     ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED: "due to authorization failure",
     ErrorCode.TRANSACTIONAL_ID_NOT_FOUND: "because the ID could not be found",
@@ -41,7 +41,7 @@ class TransactionListing(NamedTuple):
 
 
 class DescribedTransaction(NamedTuple):
-    """The current or last transaction of a transactional id. Java: `TransactionDescription`."""
+    """A transactional id's current or most recent transaction. Java: `TransactionDescription`."""
 
     transactional_id: str
     producer: ProducerIdAndEpoch
@@ -61,7 +61,7 @@ class ActiveProducer(NamedTuple):
     last_sequence: int
     last_timestamp: int
     transaction_start: int | None
-    """The first offset of the producer's open transaction."""
+    """The first offset in the producer's open transaction, if it has one."""
 
 
 def list_transactions(
@@ -90,13 +90,14 @@ def list_transactions(
 
 
 def describe_transaction(transactional_id: str) -> Call[DescribedTransaction]:
-    """Describe the current or last transaction of a transactional id. Java: `Admin.describeTransactions`."""
+    """Describe a transactional id's current or last transaction. Java: `Admin.describeTransactions`."""
 
     def read(response: DescribeTransactionsResponse) -> DescribedTransaction:
         [state] = response.transaction_states
         reason = _WHY_NOT_DESCRIBED.get(error_code(state.error_code), "due to unexpected error")
         text = f"DescribeTransactions request for transactionalId `{transactional_id}` failed {reason}"
         raise_error(state.error_code, text, retriable=COORDINATOR_RETRIABLE)
+
         return DescribedTransaction(
             transactional_id,
             ProducerIdAndEpoch(state.producer_id, state.producer_epoch),
@@ -117,7 +118,7 @@ def describe_transaction(transactional_id: str) -> Call[DescribedTransaction]:
 def describe_producers(
     node: int, partitions: Iterable[TopicPartition]
 ) -> Call[Mapping[TopicPartition, Sequence[ActiveProducer] | ApiError]]:
-    """Return the producers that replicas on `node` know."""
+    """Return the active producers that are known to the replicas on `node`."""
 
     def read(
         response: DescribeProducersResponse,
@@ -152,7 +153,7 @@ def describe_producers(
 def abort_transaction(
     leader: int, partition: TopicPartition, producer: ProducerIdAndEpoch, coordinator_epoch: int
 ) -> Call[None]:
-    """Abort the open transaction of `producer` in one partition, bypassing the coordinator.
+    """Abort `producer`'s open transaction in one partition, bypassing the coordinator.
 
     Java: `Admin.abortTransaction`.
     """
@@ -173,7 +174,7 @@ def abort_transaction(
 
 
 def fence_producer(transactional_id: str) -> Call[ProducerIdAndEpoch]:
-    """Abort the open transaction of a transactional id, and fence its producer.
+    """Abort a transactional id's open transaction, and fence its producer.
 
     Java: `Admin.fenceProducers`.
     """

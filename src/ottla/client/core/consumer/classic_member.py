@@ -1,7 +1,7 @@
-"""A member of a classic consumer group, without I/O.
+"""The state machine for a member of a classic consumer group. It performs no I/O.
 
-The caller sends the requests of `next_request` to the group's coordinator, one at a time, and passes the
-responses to `handle_response`. Both return events, such as new assignments.
+The caller sends each request from `next_request` to the group coordinator, one at a time, and passes the
+response to `handle_response`, which returns events such as a new assignment.
 """
 
 from collections.abc import Iterable, Mapping
@@ -54,19 +54,20 @@ _MEMBERSHIP_LOST = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.ILLEGAL_GEN
 class _State(Enum):
     UNJOINED = auto()
     LEADING = auto()
-    """Joined as leader. The assignment is not computed yet."""
+    """Joined as the leader, but the assignment hasn't been computed yet."""
     JOINED = auto()
     STABLE = auto()
 
 
 class ClassicMember:
-    """State of the member. All times are monotonic milliseconds."""
+    """A classic group member's protocol state. All times are in milliseconds on a monotonic clock."""
 
     def __init__(self, settings: ConsumerSettings, topics: Iterable[str]) -> None:
         assert settings.group_id is not None, "only consumers with a group id are members"
         self._settings = settings
         self.group_id = settings.group_id
         self._topics = tuple(sorted(topics))
+
         self._state = _State.UNJOINED
         self.member_id = ""
         self.generation = NO_GENERATION
@@ -78,7 +79,7 @@ class ClassicMember:
         self._heartbeat_ms = 0
         self._not_before_ms = 0
         self._owned_before: tuple[TopicPartition, ...] = ()
-        """Partitions before an eager rebalance, for the `sticky` assignor."""
+        """The partitions that were owned before an eager rebalance, which the `sticky` assignor needs."""
 
     @property
     def is_stable(self) -> bool:
@@ -88,12 +89,12 @@ class ClassicMember:
     def _cooperates(self) -> bool:
         """Whether all configured assignors are cooperative.
 
-        Otherwise partitions are revoked before each join.
+        If not, all partitions are revoked before each join.
         """
         return all(name in COOPERATIVE for name in self._settings.assignors)
 
     def subscribe(self, topics: Iterable[str]) -> list[MemberEvent]:
-        """Change the subscribed topics. The member rejoins if they are different."""
+        """Set the subscribed topics, and rejoin the group if they have changed."""
         wanted = tuple(sorted(topics))
         if wanted == self._topics:
             return []
@@ -101,7 +102,7 @@ class ClassicMember:
         return self._rejoin()
 
     def partitions_changed(self, partitions: Mapping[str, int]) -> list[MemberEvent]:
-        """Called with partition counts by topic. The group's leader rejoins if they have changed."""
+        """Report the partition count of each topic. The group leader rejoins if any have changed."""
         known = self._led_partitions
         if known is None or not self.is_stable:
             return []
@@ -123,7 +124,7 @@ class ClassicMember:
                 return None
 
     def heartbeat(self) -> HeartbeatRequest:
-        """Return a heartbeat that keeps the membership, even while the application delays a rebalance."""
+        """Return a heartbeat that keeps the membership alive while the application delays a rebalance."""
         return HeartbeatRequest(
             group_id=self.group_id,
             generation_id=self.generation,
@@ -132,7 +133,7 @@ class ClassicMember:
         )
 
     def next_deadline(self) -> int | None:
-        """Return when `next_request` will return a request, if nothing else happens before."""
+        """Return when `next_request` will next have a request, unless something else happens first."""
         if self._state is _State.LEADING:
             return None
         return max(self._not_before_ms, self._heartbeat_ms if self.is_stable else 0)
@@ -140,9 +141,9 @@ class ClassicMember:
     def handle_response(self, request: Message, response: Any, now_ms: int) -> list[MemberEvent]:
         """Handle a response. Raises ApiError for fatal errors."""
         if isinstance(request, JoinGroupRequest):
-            return self._joined(response, now_ms)
+            return self._handle_join(response, now_ms)
         if isinstance(request, SyncGroupRequest):
-            return self._synced(response, now_ms)
+            return self._handle_sync(response, now_ms)
         assert isinstance(request, HeartbeatRequest), "there are no other requests"
         self._heartbeat_ms = now_ms + self._settings.heartbeat_ms
         return self._handle_error(error_code(response.error_code), now_ms)
@@ -157,9 +158,9 @@ class ClassicMember:
     def assign(self, partitions: Mapping[str, int]) -> None:
         """Compute the assignment as the group's leader.
 
-        `partitions` has the partition count of each topic.
+        `partitions` maps each topic to its partition count.
         """
-        assert self._state is _State.LEADING, "only a leader assigns"
+        assert self._state is _State.LEADING, "only the group leader assigns partitions"
         self._led_partitions = dict(partitions)
         assignment = ASSIGNORS[self._protocol](self._members, partitions)
         self._assignments = {
@@ -170,12 +171,13 @@ class ClassicMember:
     def leave(self, reason: str = "the consumer is being closed") -> Message | None:
         """Return the LeaveGroup request.
 
-        Returns None for a static member, which stays until its session expires (KIP-345).
+        Returns None for a static member, which remains in the group until its session expires (KIP-345).
         """
         self._state = _State.UNJOINED
         self.owned = ()
         if not self.member_id or self._settings.group_instance_id is not None:
             return None
+
         identity = MemberIdentity(member_id=self.member_id, group_instance_id=None, reason=reason)
         self.member_id = ""
         self.generation = NO_GENERATION
@@ -184,11 +186,12 @@ class ClassicMember:
     # --- joining ---------------------------------------------------------------------------------
 
     def _rejoin(self) -> list[MemberEvent]:
-        """Start a new join. With eager assignors, revoke all partitions before."""
+        """Start rejoining the group. With an eager assignor, all partitions are revoked first."""
         self._state = _State.UNJOINED
         self._led_partitions = None
         if self._cooperates or not self.owned:
             return []
+
         self._owned_before = self.owned
         self.owned = ()
         return [Revoked(self._owned_before)]
@@ -217,13 +220,14 @@ class ClassicMember:
             self._topics, self.owned, self.generation, self._settings.client_rack or None, user_data
         )
 
-    def _joined(self, response: JoinGroupResponse, now_ms: int) -> list[MemberEvent]:
+    def _handle_join(self, response: JoinGroupResponse, now_ms: int) -> list[MemberEvent]:
         code = error_code(response.error_code)
         if code is ErrorCode.MEMBER_ID_REQUIRED:
             self.member_id = response.member_id
             return []
         if code is not ErrorCode.NONE:
             return self._handle_error(code, now_ms)
+
         self.member_id = response.member_id
         self.generation = response.generation_id
         self._protocol = response.protocol_name or ""
@@ -231,6 +235,7 @@ class ClassicMember:
         if response.leader != response.member_id or response.skip_assignment:
             self._state = _State.JOINED
             return []
+
         self._members = [
             Member(member.member_id, decode_subscription(member.metadata), member.group_instance_id)
             for member in response.members
@@ -253,26 +258,29 @@ class ClassicMember:
             ],
         )
 
-    def _synced(self, response: SyncGroupResponse, now_ms: int) -> list[MemberEvent]:
+    def _handle_sync(self, response: SyncGroupResponse, now_ms: int) -> list[MemberEvent]:
         code = error_code(response.error_code)
         if code is not ErrorCode.NONE:
             self._state = _State.UNJOINED
             return self._handle_error(code, now_ms)
+
         assigned = tuple(sorted(decode_assignment(response.assignment)))
         if any(partition.topic not in self._topics for partition in assigned):
-            # A static member that restarts gets its old assignment, even if it reads other topics now.
+            # A restarted static member receives its old assignment, even if its subscription has changed.
             self._state = _State.UNJOINED
             self._pause(now_ms)
             return []
+
         self._state = _State.STABLE
         self._heartbeat_ms = now_ms + self._settings.heartbeat_ms
         before = self.owned
         self.owned = assigned
         self._owned_before = ()
+
         events: list[MemberEvent] = []
         given_up = tuple(topic_partition for topic_partition in before if topic_partition not in assigned)
         if given_up:
-            # The next join reports that these partitions are free, so that other members can get them.
+            # Rejoin to report that these partitions are free, so that they can go to other members.
             events.append(Revoked(given_up))
             self._state = _State.UNJOINED
         added = tuple(topic_partition for topic_partition in assigned if topic_partition not in before)

@@ -1,8 +1,8 @@
-"""A member of a consumer group, without I/O (KIP-848).
+"""The state machine for a member of a consumer group (KIP-848). It performs no I/O.
 
-The coordinator assigns the partitions, and sends them in the responses to heartbeats. The member stops
-reading revoked partitions, and confirms the assignment with its next heartbeat. `ClassicMember` has the same
-methods.
+The coordinator assigns the partitions, and sends the assignment in its heartbeat responses. The member stops
+reading any revoked partitions, and then confirms the assignment in its next heartbeat. `ClassicMember` offers
+the same interface.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -30,11 +30,12 @@ _COORDINATOR_LOST = frozenset(
 )
 _MEMBERSHIP_LOST = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
 _NOT_OFFERED = (ErrorCode.UNSUPPORTED_VERSION, ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_ASSIGNOR)
-"""The brokers lack the protocol, can't upgrade the group, or lack the assignor `range`."""
+"""Errors that mean the brokers don't support the protocol, can't upgrade the group, or lack the `range`
+assignor."""
 
 
 class ConsumerMember:
-    """State of the member. All times are monotonic milliseconds."""
+    """A consumer group member's protocol state. All times are in milliseconds on a monotonic clock."""
 
     def __init__(
         self,
@@ -49,6 +50,7 @@ class ConsumerMember:
         self.group_id = settings.group_id
         self._topic_id = topic_id
         self._topic_name = topic_name
+
         self.member_id = member_id
         self.generation = JOINING
         """The member epoch."""
@@ -56,10 +58,12 @@ class ConsumerMember:
         self._topics: tuple[str, ...] = ()
         self._target: Mapping[bytes, list[int]] | None = None
         """The target assignment by topic id, or None once `owned` matches it."""
+
         self._sends_all = True
-        """Whether the next heartbeat contains the subscription, because the coordinator may not know it."""
+        """Whether the next heartbeat must include the subscription, because the coordinator may not know
+        it."""
         self._confirms = False
-        """Whether the next heartbeat contains the owned partitions, because they have changed."""
+        """Whether the next heartbeat must include the owned partitions, because they have changed."""
         self._heartbeat_ms = self._not_before_ms = 0
         self._is_starting = True
         """Whether the member has yet to join for the first time.
@@ -68,34 +72,34 @@ class ConsumerMember:
         """
         self._replacement: LeaveGroupRequest | None = None
         self._spare_epoch: int | None = None
-        """An epoch in which the group has no partitions for this member."""
+        """An epoch in which the group is known to have no partitions for this member."""
 
     @property
     def is_stable(self) -> bool:
-        """Whether the member has its partitions, or knows that it gets none."""
+        """Whether the member has its partitions, or knows that it won't be assigned any."""
         return self._target is None and (bool(self.owned) or self._spare_epoch == self.generation)
 
     @property
     def needs_description(self) -> bool:
-        """Whether to describe the group: heartbeats do not tell if another member holds back partitions."""
+        """Whether to describe the group, since heartbeats don't show if partitions are still to come."""
         return self.generation != JOINING and not self.owned and self._spare_epoch != self.generation
 
     def mark_spare(self) -> None:
-        """Called when the description of the group shows that no partition is on its way to this member."""
+        """Note that, according to the group's description, this member won't receive any partitions."""
         self._spare_epoch = self.generation
 
     @property
     def needs_metadata(self) -> bool:
-        """Whether the assignment has a topic id that the metadata lacks, as for a recreated topic."""
+        """Whether the assignment includes a topic id missing from the metadata, as with a recreated topic."""
         return self._target is not None and None in map(self._topic_name, self._target)
 
     @property
     def _is_needed(self) -> bool:
-        """Whether to send heartbeats. A member whose pattern matches no topic does not join, but stays."""
+        """Whether to send heartbeats. With no matching topics, a member doesn't join but won't leave."""
         return bool(self._topics) or self.generation != JOINING
 
     def classic_member_after(self, code: ErrorCode) -> ClassicMember | None:
-        """Return the member that replaces this one after a fatal error, if the classic protocol may work."""
+        """Return a classic member to fall back to after a fatal error, or None if that wouldn't help."""
         settings = self._settings
         is_wrong_name = code is ErrorCode.UNSUPPORTED_ASSIGNOR and settings.group_remote_assignor is not None
         if settings.group_protocol is None and code in _NOT_OFFERED and not (is_wrong_name or self.owned):
@@ -103,7 +107,7 @@ class ConsumerMember:
         return None
 
     def subscribe(self, topics: Iterable[str]) -> list[MemberEvent]:
-        """Set the topics. Called after each metadata refresh, because new topics may have been assigned."""
+        """Set the subscribed topics. Call this after each metadata refresh, to resolve new assignments."""
         wanted = tuple(sorted(topics))
         if wanted != self._topics:
             self._topics = wanted
@@ -111,7 +115,7 @@ class ConsumerMember:
         return self._reconcile()
 
     def partitions_changed(self, partitions: Mapping[str, int]) -> list[MemberEvent]:
-        """Do nothing: the coordinator notices new partitions."""
+        """Do nothing, because the coordinator detects new partitions itself."""
         return []
 
     def assign(self, partitions: Mapping[str, int]) -> None:
@@ -124,6 +128,7 @@ class ConsumerMember:
             return None
         if self._replacement is not None:
             return self._replacement
+
         request = self.heartbeat()
         if self._sends_all:
             request.instance_id = self._settings.group_instance_id
@@ -134,6 +139,7 @@ class ConsumerMember:
             request.server_assignor = self._settings.group_remote_assignor or (
                 "range" if joins_topics else None
             )
+
         if self._sends_all or self._confirms:
             request.topic_partitions = [
                 requests.TopicPartitions(topic_id=self._topic_id(topic), partitions=partitions)
@@ -142,7 +148,7 @@ class ConsumerMember:
         return request
 
     def heartbeat(self) -> ConsumerGroupHeartbeatRequest:
-        """Return a heartbeat that keeps the membership, even while the application delays a rebalance."""
+        """Return a heartbeat that keeps the membership alive while the application delays a rebalance."""
         return ConsumerGroupHeartbeatRequest(
             group_id=self.group_id,
             member_id=self.member_id,
@@ -151,7 +157,7 @@ class ConsumerMember:
         )
 
     def next_deadline(self) -> int | None:
-        """Return when `next_request` will return a request, if nothing else happens before."""
+        """Return when `next_request` will next have a request, unless something else happens first."""
         return max(self._not_before_ms, self._heartbeat_ms) if self._is_needed else None
 
     def handle_response(
@@ -162,10 +168,11 @@ class ConsumerMember:
         if request is self._replacement:
             if code in _COORDINATOR_LOST:
                 return self.handle_disconnect(now_ms)
-            self._replacement = None  # if it has failed, the next heartbeat gets the fatal error
+            self._replacement = None  # if it failed, the next heartbeat will get the fatal error
             return []
         if code is not ErrorCode.NONE:
             return self._handle_error(code, response.error_message, now_ms)
+
         self._is_starting = False
         assert isinstance(request, ConsumerGroupHeartbeatRequest), "there are no other requests"
         self._sends_all = self._sends_all and request.subscribed_topic_names is None
@@ -173,6 +180,7 @@ class ConsumerMember:
         self.member_id = response.member_id or self.member_id
         self.generation = response.member_epoch
         self._heartbeat_ms = now_ms + response.heartbeat_interval_ms
+
         if response.assignment is not None:
             self._target = {
                 topic.topic_id: topic.partitions for topic in response.assignment.topic_partitions
@@ -180,7 +188,7 @@ class ConsumerMember:
         return self._reconcile()
 
     def handle_delayed(self, response: ConsumerGroupHeartbeatResponse) -> None:
-        """Handle the response to `heartbeat` during a rebalance. A new assignment is applied afterwards."""
+        """Handle a `heartbeat` response during a rebalance, deferring any new assignment until afterwards."""
         if not response.error_code:
             self.generation = response.member_epoch
             if response.assignment is not None:
@@ -195,7 +203,7 @@ class ConsumerMember:
         return [CoordinatorLost()]
 
     def leave(self, reason: str = "") -> Message | None:
-        """Return the heartbeat that leaves the group."""
+        """Return the final heartbeat, which leaves the group."""
         request = self.heartbeat()
         request.member_epoch = LEAVING if self._settings.group_instance_id is None else LEAVING_FOR_RESTART
         self.owned = ()
@@ -205,9 +213,10 @@ class ConsumerMember:
         return request
 
     def _reconcile(self) -> list[MemberEvent]:
-        """Change the owned partitions to the assigned ones, as soon as the names of all topics are known."""
+        """Adopt the target assignment, as soon as the names of all its topics are known."""
         if self._target is None:
             return []
+
         names = {id_: self._topic_name(id_) for id_ in self._target}
         target = {
             TopicPartition(name, partition)
@@ -217,12 +226,13 @@ class ConsumerMember:
         }
         if None in names.values():
             return []
-        gone = tuple(partition for partition in self.owned if partition not in target)
+
+        revoked = tuple(partition for partition in self.owned if partition not in target)
         added = tuple(sorted(target.difference(self.owned)))
         self.owned = tuple(sorted(target))
         self._target = None
         self._confirms = True
-        return [*([Revoked(gone)] if gone else []), *([Assigned(added)] if added else [])]
+        return [*([Revoked(revoked)] if revoked else []), *([Assigned(added)] if added else [])]
 
     def _handle_error(self, code: ErrorCode, message: str | None, now_ms: int) -> list[MemberEvent]:
         if code in _COORDINATOR_LOST:
@@ -233,10 +243,12 @@ class ConsumerMember:
             self._replacement = LeaveGroupRequest(group_id=self.group_id, members=[previous])
             self._is_starting = False
             return []
-        # Without this member, the group may have been deleted, or have become a classic group again.
+
+        # While this member was out, the group may have been deleted or converted back to a classic group.
         is_group_gone = code is ErrorCode.GROUP_ID_NOT_FOUND and self.generation != JOINING
         if code not in _MEMBERSHIP_LOST and not is_group_gone:
             raise ApiError(code, message)
+
         lost = self.owned
         self.owned = ()
         self.generation = JOINING

@@ -1,4 +1,4 @@
-"""Decodes the records of a batch for an application."""
+"""Decodes a record batch into the records that the application receives."""
 
 from collections.abc import Iterator
 from functools import partial
@@ -12,7 +12,7 @@ from ottla.protocol.records.record_spans import RecordSpan, count_headers, read_
 from ottla.protocol.records.records import in_lists
 
 _RECORD: Final[Any] = ConsumerRecord
-"""A faster alias: compiled code looks up an imported name at each use, but not a `Final` name."""
+"""A faster alias. Compiled code looks up an imported name on every use, but not a `Final` one."""
 _NEW_TUPLE: Final[Any] = tuple.__new__
 """Creates a record in half the time that `ConsumerRecord(…)` takes."""
 
@@ -20,10 +20,10 @@ _NEW_TUPLE: Final[Any] = tuple.__new__
 def decoded(
     data: bytes, header: BatchHeader, partition: TopicPartition, headers_max: int | None = None
 ) -> Iterator[list[RawRecord]]:
-    """Yield the records in `data`, the uncompressed records of a batch. Raises InvalidRecord.
+    """Yield the records in `data`, a batch's uncompressed payload. Raises InvalidRecord.
 
-    `headers_max` limits the number of record headers in each yielded list. A header of 2 bytes takes 64 bytes
-    in memory.
+    `headers_max` limits the number of record headers in each yielded list, because a 2-byte header takes up
+    64 bytes in memory.
     """
     read = partial(_records, data, header, partition, headers_max)
     return in_lists(read, header.record_count, len(data))
@@ -32,9 +32,10 @@ def decoded(
 def _records(
     data: bytes, header: BatchHeader, source: TopicPartition, headers_max: int | None, at: int, count: int
 ) -> tuple[list[Any], int]:
-    """Return `count` records from position `at` on, and the position after them."""
+    """Return `count` records starting at position `at`, and the position that follows them."""
     if headers_max is not None and count_headers(data, read_spans(data, at, count)) > headers_max:
         raise InvalidRecord("The records have too many headers")
+
     topic, partition = source
     base_offset = header.base_offset
     base_timestamp = header.base_timestamp
@@ -42,9 +43,10 @@ def _records(
     timestamp_type = header.timestamp_type
     has_own_timestamps = timestamp_type != LOG_APPEND_TIME
     timestamp: Any = base_timestamp if has_own_timestamps else header.max_timestamp
-    delta = 0  # records of the same millisecond share one object for their timestamp
+    delta = 0  # records from the same millisecond share one timestamp object
+
     span = RecordSpan(data, at)
-    found = []
+    records = []
     for _ in range(count):
         span.move_to(data, at)
         at = span.end
@@ -65,5 +67,5 @@ def _records(
             1,
             False,
         )
-        found.append(_NEW_TUPLE(_RECORD, fields))
-    return found, at
+        records.append(_NEW_TUPLE(_RECORD, fields))
+    return records, at

@@ -1,4 +1,4 @@
-"""A consumer's state of one partition."""
+"""The state that a consumer keeps for each partition."""
 
 from dataclasses import dataclass
 
@@ -10,34 +10,35 @@ NO_TOPIC_ID = bytes(16)
 
 @dataclass(slots=True)
 class FetchPosition:
-    """Where the next fetch of a partition starts, and whether it may start now."""
+    """Where the next fetch from a partition starts, and whether it can be sent now."""
 
     offset: int | None = None
-    """Offset of the next fetch. None if it must be found by timestamp first."""
+    """The next offset to fetch, or None if it first has to be looked up by timestamp."""
     leader_epoch: int = -1
-    """Epoch of the record before `offset`, or -1 if unknown."""
+    """The leader epoch of the record before `offset`, or -1 if unknown."""
     reset_to: int | None = None
-    """The timestamp by which to look up the offset. None means that `auto.offset.reset` applies."""
+    """The timestamp to look up the offset by, or None to apply `auto.offset.reset`."""
     reset_from: int | None = None
-    """The offset that `auto.offset.reset` replaces, because it is out of range or its topic is deleted."""
+    """The offset that `auto.offset.reset` is replacing, because it is out of range or its topic was
+    deleted."""
     is_in_flight: bool = False
     """Whether a fetch is in flight."""
     unread: FetchedPartition | None = None
-    """Fetched data that is not decoded completely."""
+    """Fetched data that hasn't been fully decoded yet."""
     not_before_ms: int = 0
     is_paused: bool = False
     nearest_replica: int | None = None
-    """Node that the leader recommends for reading (KIP-392)."""
+    """The preferred read replica that the leader recommended (KIP-392)."""
     end_offset: int | None = None
-    """Offset after the last record that this consumer could read at the last fetch."""
+    """The offset just after the last record that was readable by this consumer, as of the last fetch."""
     high_watermark: int = 0
-    """The end of the log at the last fetch. An open transaction keeps `end_offset` below it."""
+    """The high watermark as of the last fetch. An open transaction keeps `end_offset` below it."""
     is_readable: bool = False
-    """Whether the last fetch has succeeded."""
+    """Whether the last fetch succeeded."""
     topic_id: bytes = NO_TOPIC_ID
-    """Id of the topic that `offset` belongs to."""
+    """The id of the topic that `offset` refers to."""
     is_unknown_to_node: bool = False
-    """Whether the last fetch has failed with UNKNOWN_TOPIC_ID."""
+    """Whether the last fetch failed with UNKNOWN_TOPIC_ID."""
     failure: KafkaError | None = None
     """The error to raise until the application seeks, if `auto.offset.reset` is `none`."""
 

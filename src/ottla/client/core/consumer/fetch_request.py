@@ -1,4 +1,4 @@
-"""Builds the Fetch requests of a consumer."""
+"""Builds a consumer's Fetch requests."""
 
 from collections.abc import Mapping
 

@@ -1,4 +1,4 @@
-"""The partitions that a node remembers between two fetches of a consumer (KIP-227).
+"""Incremental fetch sessions, in which a node remembers a consumer's partitions (KIP-227).
 
 After the first request, requests and responses contain only what has changed.
 """
@@ -11,18 +11,18 @@ from ottla.protocol.ids import TopicPartition
 _NO_SESSION = 0
 _OPEN = 0
 _CLOSE = -1
-"""Session epochs of the first and the last request."""
+"""The session epochs that open and close a session."""
 _EPOCH_MAX = 2**31 - 1
 
 
 class Position(NamedTuple):
-    """Where to fetch a partition."""
+    """The position from which to fetch a partition."""
 
     offset: int
     leader_epoch: int
-    """The newest epoch that the consumer knows."""
+    """The newest leader epoch that the consumer knows of."""
     last_fetched_epoch: int = -1
-    """Epoch of the record before `offset`. The node compares it with its log (KIP-320, KIP-595)."""
+    """The epoch of the record before `offset`, which the node checks against its log (KIP-320, KIP-595)."""
 
 
 class FetchSession:
@@ -39,7 +39,7 @@ class FetchSession:
     def update(
         self, wanted: Mapping[TopicPartition, Position]
     ) -> tuple[list[TopicPartition], list[TopicPartition]]:
-        """Fetch exactly `wanted`. Returns the partitions to send, and those that the node shall forget."""
+        """Set the partitions to `wanted`. Returns those to send, and those the node should forget."""
         changed = [
             partition for partition, position in wanted.items() if self._known.get(partition) != position
         ]
@@ -48,7 +48,7 @@ class FetchSession:
         return changed, forgotten
 
     def succeeded(self, session_id: int) -> None:
-        """Called with the session id of a response without an error.
+        """Advance the session after a successful response that carried `session_id`.
 
         The node may have declined to create a session.
         """
@@ -64,7 +64,7 @@ class FetchSession:
         self._known.clear()
 
     def close(self) -> bool:
-        """End the session. Returns whether a session existed, in which case a closing request is due."""
+        """Close the session, and return whether one was open and so needs a closing request."""
         was_open = self.epoch not in (_OPEN, _CLOSE)
         self.epoch = _CLOSE
         return was_open

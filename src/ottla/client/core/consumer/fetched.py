@@ -1,4 +1,4 @@
-"""Reads the records of a fetch response, without control records and aborted transactions."""
+"""Reads the records in a fetch response, skipping control records and aborted transactions."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -16,7 +16,8 @@ _JOINED_RECORDS_MAX: Final = 200
 _JOINED_BYTES_MAX: Final = 64 * 1024
 
 _Part = tuple[BatchHeader, list[RawRecord], int, bool]
-"""Some records, with their last batch's header, its uncompressed size, and whether it ends the response."""
+"""A list of records, with the last batch's header, its uncompressed size, and whether it is the last in the
+response."""
 
 
 class FetchedPartition:
@@ -41,7 +42,7 @@ class FetchedPartition:
         self.position = position
         self.leader_epoch = leader_epoch
         self.is_decoded = False
-        """Whether all records were returned."""
+        """Whether every record has been returned."""
         reader = _Reader(data, read_committed=read_committed, check_crcs=check_crcs)
         self._parts = _join_small_batches(reader.parts(partition, headers_max))
 
@@ -50,34 +51,35 @@ class FetchedPartition:
 
         Raises CorruptBatch, InvalidRecord.
         """
-        for header, found, _, is_last_batch in self._parts:
-            end = found[-1].offset + 1 if found else header.last_offset + 1
+        for header, part_records, _, is_last_batch in self._parts:
+            end = part_records[-1].offset + 1 if part_records else header.last_offset + 1
             if end <= self.position:
                 continue
+
             start = self.position
             self.position = end
             self.leader_epoch = header.leader_epoch
-            if found:
+            if part_records:
                 self.is_decoded = is_last_batch and end > header.last_offset
                 return (
-                    found
-                    if found[0].offset >= start
-                    else [record for record in found if record.offset >= start]
+                    part_records
+                    if part_records[0].offset >= start
+                    else [record for record in part_records if record.offset >= start]
                 )
         self.is_decoded = True
         return []
 
 
 def _join_small_batches(parts: Iterator[_Part]) -> Iterator[_Part]:
-    """Join consecutive parts, because each list has a fixed cost, and live producers write tiny batches.
+    """Merge consecutive parts, because each list has a fixed cost and live producers write tiny batches.
 
-    A list always has ascending offsets. No checksum covers a batch's offset, and if a damaged one ended a
-    list, the whole list would seem to lie before the position.
+    The offsets in a list always ascend. A batch's base offset isn't covered by its checksum, and if a corrupt
+    one ended a list, the whole list would appear to come before the position.
     """
     joined: list[RawRecord] = []
     joined_bytes = 0
     newest: _Part | None = None  # the last part in `joined`
-    trailing: _Part | None = None  # a later part without records, which only advances the position
+    trailing: _Part | None = None  # a later part with no records, which only advances the position
 
     def flush() -> Iterator[_Part]:
         nonlocal joined, joined_bytes, newest, trailing
@@ -106,17 +108,18 @@ def _join_small_batches(parts: Iterator[_Part]) -> Iterator[_Part]:
             newest = part
             trailing = None
             if len(joined) >= _JOINED_RECORDS_MAX or joined_bytes >= _JOINED_BYTES_MAX:
-                yield from flush()  # at once, so that a large batch isn't decoded ahead
+                yield from flush()  # flush now, so that a large batch isn't decoded too far ahead
     except Exception:
-        yield from flush()  # the records before a damaged batch are still good
+        yield from flush()  # the records before a corrupt batch are still good
         raise
     yield from flush()
 
 
 class _Reader:
-    """Reads the batches of a `FetchedPartition`.
+    """Reads the record batches on behalf of a `FetchedPartition`.
 
-    It has no reference to its owner, because a cycle would keep megabytes alive until a garbage collection.
+    It doesn't refer back to its owner, because a cycle would keep megabytes alive until the next garbage
+    collection.
     """
 
     def __init__(self, data: PartitionData, *, read_committed: bool, check_crcs: bool) -> None:
@@ -130,7 +133,7 @@ class _Reader:
         self._aborting: set[int] = set()
 
     def parts(self, partition: TopicPartition, headers_max: int | None) -> Iterator[_Part]:
-        """Yield the records of each batch in lists of a few hundred. An empty list ends each batch."""
+        """Yield each batch's records in lists of a few hundred, followed by an empty list."""
         for at, header in batches(self._buffer):
             if self._check_crcs:
                 validate(self._buffer, at, header)
@@ -148,6 +151,7 @@ class _Reader:
                 self._aborting.add(self._aborted.pop()[1])
             if header.is_control and self._is_abort_marker(at, header):
                 self._aborting.discard(header.producer_id)
+
         if header.is_control:
             return True
         return header.is_transactional and header.producer_id in self._aborting

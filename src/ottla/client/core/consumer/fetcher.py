@@ -1,4 +1,4 @@
-"""A consumer's positions and its fetch requests, without I/O."""
+"""Tracks a consumer's positions and builds its fetch requests, without performing any I/O."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -69,7 +69,7 @@ class LogTruncation(OffsetOutOfRange):
 
 @dataclass(frozen=True, slots=True)
 class Fetch:
-    """A fetch request to a node, with the offset of each partition."""
+    """A fetch request for one node, along with the offset requested for each partition."""
 
     node: int
     request: FetchRequest
@@ -77,27 +77,30 @@ class Fetch:
 
 
 class Fetcher:
-    """Creates fetch requests for the assigned partitions, at most one at a time for each node."""
+    """Creates fetch requests for the assigned partitions, with at most one in flight per node."""
 
     def __init__(self, settings: ConsumerSettings, view: ClusterView) -> None:
         self._settings = settings
         self._view = view
         self.read_committed = settings.read_committed
         self.has_group_start = False
-        """Whether the group has committed where `latest` began. All records without an offset are newer."""
+        """Whether the group has committed its starting point for `latest`. If so, a partition with no offset
+        holds only newer records."""
+
         self._positions: dict[TopicPartition, FetchPosition] = {}
         self._busy_nodes: set[int] = set()
-        """Nodes that have not responded to a fetch yet."""
+        """Nodes that have a fetch in flight."""
         self._sessions: dict[int, FetchSession] = {}
         """Fetch sessions by node id."""
         self._deleted_topic_ids: set[bytes] = set()
-        """Ids of deleted topics, which a node with stale metadata may still report."""
+        """The ids of deleted topics, which a node with stale metadata may still report."""
+
         self.needs_metadata = False
-        """Whether the metadata must be refreshed. The caller resets it."""
+        """Whether the metadata needs refreshing. The caller is responsible for clearing this flag."""
         self.truncated: dict[TopicPartition, EpochEndOffset] = {}
         """The truncation point of each partition whose log was truncated below the fetch position.
 
-        The caller removes the entries, and seeks.
+        The caller must remove each entry and seek accordingly.
         """
 
     @property
@@ -106,7 +109,7 @@ class Fetcher:
 
     @property
     def failure(self) -> KafkaError | None:
-        """The error of a partition that can't be read before a seek, or None."""
+        """The error for a partition that can't be read until the application seeks, or None."""
         if self._settings.auto_offset_reset != "none":
             return None
         failures = (position.failure for position in self._positions.values() if not position.is_paused)
@@ -114,7 +117,7 @@ class Fetcher:
 
     @property
     def obstacle(self) -> str:
-        """Why a partition can't be read now, or "". Any thread may read it."""
+        """The reason that a partition can't be read right now, or "". Safe to read from any thread."""
         for partition, position in self._positions.copy().items():
             if position.is_paused or (position.is_readable and position.offset is not None):
                 continue
@@ -126,7 +129,7 @@ class Fetcher:
         return ""
 
     def held_up(self) -> list[tuple[TopicPartition, int]]:
-        """Return the partitions that are read up to an open transaction, each with the offset of that."""
+        """Return each partition that is blocked by an open transaction, with that transaction's offset."""
         return [
             (partition, end)
             for partition, position in self._positions.copy().items()
@@ -135,7 +138,7 @@ class Fetcher:
         ]
 
     def assign(self, partitions: Iterable[TopicPartition]) -> None:
-        """Read exactly these partitions. New ones have no position yet."""
+        """Replace the assignment with these partitions. New ones start without a position."""
         wanted = set(partitions)
         for partition in [partition for partition in self._positions if partition not in wanted]:
             del self._positions[partition]
@@ -150,11 +153,11 @@ class Fetcher:
         self._move(partition, FetchPosition(offset, leader_epoch))
 
     def bind_to_topic(self, partition: TopicPartition, topic_id: bytes) -> None:
-        """Note that the position of `partition` belongs to the topic with this id."""
+        """Record that the position in `partition` refers to the topic with this id."""
         self._positions[partition].topic_id = topic_id
 
     def topic_id(self, partition: TopicPartition) -> bytes:
-        """Return the id of the topic that the position of `partition` belongs to.
+        """Return the id of the topic that the position in `partition` refers to.
 
         Returns the zero UUID if the id is unknown.
         """
@@ -162,7 +165,7 @@ class Fetcher:
         return NO_TOPIC_ID if position is None else position.topic_id
 
     def seek_to_time(self, partition: TopicPartition, timestamp: int) -> None:
-        """Seek to the first record with this timestamp or a later one, or to EARLIEST or LATEST."""
+        """Seek to the first record at or after this timestamp, or to EARLIEST or LATEST."""
         self._move(partition, FetchPosition(reset_to=timestamp))
 
     def _move(self, partition: TopicPartition, position: FetchPosition) -> None:
@@ -177,7 +180,7 @@ class Fetcher:
         self._positions[partition] = position
 
     def read_only_committed(self) -> None:
-        """Switch to `read_committed`. Records that were fetched and not decoded are fetched again."""
+        """Switch to `read_committed`, refetching any records that haven't been decoded yet."""
         if not self.read_committed:
             self.read_committed = True
             for partition in self.partitions:
@@ -185,7 +188,7 @@ class Fetcher:
                     self.seek(partition, offset, self._positions[partition].leader_epoch)
 
     def pause(self, partition: TopicPartition, *, is_paused: bool) -> None:
-        """Stop or continue fetching. Raises KeyError."""
+        """Pause or resume fetching. Raises KeyError if the partition isn't assigned."""
         self._positions[partition].is_paused = is_paused
 
     def is_paused(self, partition: TopicPartition) -> bool:
@@ -193,27 +196,28 @@ class Fetcher:
         return position is not None and position.is_paused
 
     def next_offset(self, partition: TopicPartition) -> int | None:
-        """Return the offset to continue at, or None if it must be looked up."""
+        """Return the next offset to fetch, or None if it has to be looked up."""
         position = self._positions.get(partition)
         return None if position is None else position.offset
 
     def has_position(self, partition: TopicPartition) -> bool:
-        """Return whether the partition has an offset, or a timestamp to find its offset with."""
+        """Return whether the partition has an offset, or a timestamp to look one up by."""
         position = self._positions.get(partition)
         return position is not None and (position.offset is not None or position.reset_to is not None)
 
     def end_offset(self, partition: TopicPartition) -> int | None:
-        """Return the end of the partition at the last fetch, or None if unknown."""
+        """Return the partition's end offset as of the last fetch, or None if it is unknown."""
         position = self._positions.get(partition)
         return None if position is None else position.end_offset
 
     def reset_recreated(self) -> list[TopicPartition]:
-        """Forget the positions in topics that were deleted and created again. Returns their partitions."""
+        """Reset the positions in topics that were deleted and recreated, and return those partitions."""
         recreated = []
         for partition, position in self._positions.items():
             topic_id = self._view.topic_id(partition.topic)
             if topic_id in (position.topic_id, NO_TOPIC_ID) or topic_id in self._deleted_topic_ids:
                 continue
+
             if position.topic_id == NO_TOPIC_ID:
                 position.topic_id = topic_id
             else:
@@ -231,15 +235,15 @@ class Fetcher:
         return [partition for partition, position in self._positions.items() if position.is_unknown_to_node]
 
     def may_be_deleted(self, partition: TopicPartition) -> bool:
-        """Return whether a node no longer knows the topic that the position of `partition` belongs to."""
+        """Return whether a node no longer knows the topic that this partition's position refers to."""
         position = self._positions.get(partition)
         if position is None or position.topic_id == NO_TOPIC_ID:
             return False
         return position.is_unknown_to_node or position.topic_id != self._view.topic_id(partition.topic)
 
     def positions_to_look_up(self, now_ms: int, wall_ms: int) -> dict[TopicPartition, int]:
-        """Return partitions whose offsets must be looked up, with timestamps."""
-        found = {}
+        """Return the partitions that need an offset lookup, each with the timestamp to look up."""
+        timestamps = {}
         for partition, position in self._positions.items():
             if position.offset is None and position.not_before_ms <= now_ms:
                 timestamp = position.reset_to
@@ -249,26 +253,27 @@ class Fetcher:
                     text = f"Undefined offset with no reset policy for partitions: [{partition}]"
                     position.failure = NoOffsetForPartition(text)
                 else:
-                    found[partition] = timestamp
-        return found
+                    timestamps[partition] = timestamp
+        return timestamps
 
     def is_looking_for(self, partition: TopicPartition, timestamp: int) -> bool:
-        """Return whether a look-up of `timestamp` is still wanted: no seek has replaced it."""
+        """Return whether the lookup for `timestamp` is still needed, which it isn't after a seek."""
         position = self._positions.get(partition)
         return position is not None and position.offset is None and position.reset_to in (None, timestamp)
 
     def replaced_offset(self, partition: TopicPartition) -> int | None:
-        """Return the invalid offset that the look-up for `partition` replaces, if there is one."""
+        """Return the invalid offset that this partition's lookup is replacing, if any."""
         return self._positions[partition].reset_from
 
     def set_looked_up(self, partition: TopicPartition, offset: int | None, now_ms: int) -> bool:
-        """Set the offset that was found. If `offset` is None, retry the lookup after a back-off.
+        """Apply the result of an offset lookup. If `offset` is None, retry after a back-off.
 
-        Returns False if the partition was revoked or has got another offset meanwhile.
+        Returns False if the partition has been revoked or given another offset in the meantime.
         """
         position = self._positions.get(partition)
         if position is None or position.offset is not None:
             return False
+
         if offset is None:
             position.not_before_ms = now_ms + self._settings.retry_backoff_ms
         else:
@@ -282,6 +287,7 @@ class Fetcher:
         for partition, position in self._positions.items():
             if not position.may_fetch or position.offset is None or position.not_before_ms > now_ms:
                 continue
+
             node = self._view.leader(partition)
             position.not_before_ms = 0
             if node != NO_LEADER and position.nearest_replica is not None:
@@ -303,7 +309,7 @@ class Fetcher:
         return min(times, default=None)
 
     def handle_response(self, fetch: Fetch, response: FetchResponse, now_ms: int) -> list[FetchedPartition]:
-        """Handle a response. Returns the data of partitions that were not revoked or moved meanwhile.
+        """Handle a response, and return the data for partitions whose position is still valid.
 
         Raises ApiError.
         """
@@ -315,24 +321,27 @@ class Fetcher:
             if code in _SESSION_LOST:
                 return []
             raise ApiError(code)
+
         session.succeeded(response.session_id)
         for partition in fetch.offsets.keys() & self._positions.keys():
-            self._positions[partition].is_readable = True  # the response leaves out unchanged partitions
+            self._positions[partition].is_readable = True  # the response omits unchanged partitions
+
         fetched = []
         for topic in response.responses:
             name = topic.topic or self._view.name_of(topic.topic_id)
-            if name is None:  # the node would report this deleted topic for as long as the session lasts
+            # A deleted topic, which the node would keep reporting for the rest of the session.
+            if name is None:
                 session.reset()
                 continue
             for data in topic.partitions:
                 partition = TopicPartition(name, data.partition_index)
-                found = self._take(partition, data, fetch, now_ms)
-                if found is not None:
-                    fetched.append(found)
+                partition_data = self._take(partition, data, fetch, now_ms)
+                if partition_data is not None:
+                    fetched.append(partition_data)
         return fetched
 
     def handle_disconnect(self, fetch: Fetch, now_ms: int) -> None:
-        """Handle a failed request: retry at the leader after a pause, with new metadata."""
+        """Handle a failed request by refreshing the metadata and retrying on the leader after a pause."""
         self._finish(fetch)
         self._sessions[fetch.node].reset()
         self.needs_metadata = True
@@ -340,21 +349,21 @@ class Fetcher:
             self._retry_later(partition, now_ms)
 
     def is_current(self, fetched: FetchedPartition) -> bool:
-        """Return whether the data is still valid: no revocation and no seek since the fetch."""
+        """Return whether the data is still valid, meaning no revocation or seek since it was fetched."""
         position = self._positions.get(fetched.partition)
         return position is not None and position.unread is fetched
 
     def mark_decoded(self, fetched: FetchedPartition) -> None:
-        """Called after all records of `fetched` were decoded, to allow the next fetch."""
+        """Called once all the records in `fetched` have been decoded, to allow the next fetch."""
         position = self._positions.get(fetched.partition)
         if position is not None and position.unread is fetched:
-            assert (position.offset or 0) <= fetched.position, "a position moves back only by a seek"
+            assert (position.offset or 0) <= fetched.position, "only a seek can move a position backwards"
             position.offset = fetched.position
             position.unread = None
             position.leader_epoch = fetched.leader_epoch
 
     def last_fetches(self) -> list[Fetch]:
-        """Return requests that end the sessions of all nodes."""
+        """Return the requests that close the session on each node."""
         ended = [(node, session) for node, session in self._sessions.items() if session.close()]
         return [Fetch(node, self._request(session, {}), {}) for node, session in ended]
 
@@ -364,19 +373,22 @@ class Fetcher:
         for partition in offsets:
             assert self._positions[partition].may_fetch, "a partition is fetched once from each position"
             self._positions[partition].is_in_flight = True
+
         session = self._sessions.setdefault(node, FetchSession())
         unread = [partition for partition in offsets if self._positions[partition].end_offset is None]
         if any(partition in session for partition in unread):
-            session.reset()  # within a session, the node sends the end of a partition only when it changes
+            session.reset()  # within a session, the node only sends an end offset when it changes
+
         wanted = {partition: self._wanted(partition, offset) for partition, offset in offsets.items()}
         request = self._request(session, wanted)
-        if unread:  # the consumer is ready only after the response
+        if unread:  # don't wait for data: the consumer isn't ready until this response arrives
             request.max_wait_ms = 0
         return Fetch(node, request, offsets)
 
     def _wanted(self, partition: TopicPartition, offset: int) -> Position:
-        # With the newest epoch, a node without current metadata returns a retriable error instead of
-        # OFFSET_OUT_OF_RANGE. A log can be truncated only by a later leader than that of the last record.
+        # Send the newest epoch, so that a node with stale metadata returns a retriable error instead of
+        # OFFSET_OUT_OF_RANGE. Only check for truncation if the leader has changed since the last record,
+        # because only a later leader can truncate the log.
         fetched = self._positions[partition].leader_epoch
         current = self._view.leader_epoch(partition)
         return Position(offset, max(fetched, current), fetched if fetched < current else -1)
@@ -398,12 +410,14 @@ class Fetcher:
         asked = fetch.offsets.get(partition)
         if position is None or asked is None:
             return None
+
         code = error_code(data.error_code)
         position.is_unknown_to_node = code is ErrorCode.UNKNOWN_TOPIC_ID
         position.is_readable = code is ErrorCode.NONE
         if code is ErrorCode.NONE:
             position.high_watermark = data.high_watermark
             position.end_offset = data.last_stable_offset if self.read_committed else data.high_watermark
+
         if position.offset != asked or position.unread is not None:
             return None
         if code is not ErrorCode.NONE:
@@ -412,10 +426,12 @@ class Fetcher:
         if data.diverging_epoch is not None and data.diverging_epoch.end_offset >= 0:
             self._handle_divergence(partition, position, asked, data.diverging_epoch)
             return None
+
         if data.preferred_read_replica != _NO_REPLICA:
             position.nearest_replica = data.preferred_read_replica
         if not data.records or position.is_paused:
             return None
+
         position.unread = FetchedPartition(
             partition,
             data,
@@ -429,9 +445,9 @@ class Fetcher:
     def _handle_divergence(
         self, partition: TopicPartition, position: FetchPosition, offset: int, end: EpochEndOffset
     ) -> None:
-        """Handle log divergence: from `end` on, the node's log differs from the records fetched earlier."""
+        """Handle a node whose log differs, starting at `end`, from the records fetched earlier."""
         if position.nearest_replica is not None:
-            position.nearest_replica = None  # it may just be behind, so ask the leader
+            position.nearest_replica = None  # the replica may just be lagging, so ask the leader
         elif end.end_offset >= offset:
             position.leader_epoch = end.epoch
         elif self._settings.reset_to(0) is None:
@@ -445,9 +461,9 @@ class Fetcher:
     def _handle_error(
         self, partition: TopicPartition, position: FetchPosition, code: ErrorCode, now_ms: int
     ) -> None:
-        """Handle the error code of one partition. Raises ApiError if it is fatal."""
+        """Handle a partition-level error. Raises ApiError if it is fatal."""
         if position.nearest_replica is not None:
-            position.nearest_replica = None  # ask the leader
+            position.nearest_replica = None  # fall back to the leader
         elif code is ErrorCode.OFFSET_OUT_OF_RANGE:
             if self._settings.reset_to(0) is None:
                 text = f"Fetch position {position.offset} is out of range for partition {partition}"

@@ -1,4 +1,4 @@
-"""Events of a group member, for both group protocols. The caller must handle them in order."""
+"""The events that a group member emits under either protocol. Callers must handle them in order."""
 
 from typing import NamedTuple
 
@@ -12,7 +12,7 @@ class Revoked(NamedTuple):
 
 
 class Assigned(NamedTuple):
-    """The member got these partitions, in addition to those that it has."""
+    """The member was assigned these partitions, in addition to any that it already has."""
 
     partitions: tuple[TopicPartition, ...]
 
@@ -24,13 +24,13 @@ class Lost(NamedTuple):
 
 
 class AssignmentDue(NamedTuple):
-    """This member leads a classic group: call `assign` with the partition counts of these topics."""
+    """This member leads a classic group, so the caller must `assign` these topics' partitions."""
 
     topics: tuple[str, ...]
 
 
 class CoordinatorLost(NamedTuple):
-    """The coordinator has moved or is unreachable: find it again."""
+    """The coordinator has moved or is unreachable, so the caller must look it up again."""
 
 
 MemberEvent = Revoked | Assigned | Lost | AssignmentDue | CoordinatorLost

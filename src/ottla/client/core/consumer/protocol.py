@@ -1,7 +1,7 @@
-"""Subscriptions and assignments of consumer groups, as encoded by Kafka's `ConsumerProtocol`.
+"""Encodes consumer group subscriptions and assignments in Kafka's `ConsumerProtocol` format.
 
-The data begins with a version number. A version that this client does not know is decoded as the latest one
-that it knows.
+The data starts with a version number. Versions newer than this client knows are decoded as the latest known
+version.
 """
 
 from collections.abc import Iterable
@@ -39,13 +39,14 @@ def encode_subscription(subscription: Subscription) -> bytes:
         generation_id=subscription.generation,
         rack_id=subscription.rack,
     )
+
     out = bytearray(_VERSION.pack(_LATEST))
     message.write(out, _LATEST)
     return bytes(out)
 
 
 def decode_subscription(data: bytes) -> Subscription:
-    """Decode the subscription of a group member. Raises ProtocolError."""
+    """Decode a group member's subscription. Raises ProtocolError."""
     source, version = _open(data)
     message = subscription_messages.ConsumerProtocolSubscription.read(source, version)
     owned = tuple(
@@ -64,6 +65,7 @@ def encode_assignment(partitions: Iterable[TopicPartition], user_data: bytes | N
         ],
         user_data=user_data,
     )
+
     out = bytearray(_VERSION.pack(_LATEST))
     message.write(out, _LATEST)
     return bytes(out)
@@ -73,6 +75,7 @@ def decode_assignment(data: bytes) -> list[TopicPartition]:
     """Return the assigned partitions. Empty `data` is an empty assignment. Raises ProtocolError."""
     if not data:
         return []
+
     source, version = _open(data)
     message = assignment_messages.ConsumerProtocolAssignment.read(source, version)
     return [
@@ -83,7 +86,7 @@ def decode_assignment(data: bytes) -> list[TopicPartition]:
 
 
 def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
-    """Group partition numbers by topic, in the given order."""
+    """Group partition numbers by topic, preserving their order."""
     topics: dict[str, list[int]] = {}
     for partition in partitions:
         topics.setdefault(partition.topic, []).append(partition.partition)

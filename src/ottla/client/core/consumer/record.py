@@ -1,4 +1,4 @@
-"""A record as the application gets it."""
+"""The record type that consumers return to the application."""
 
 from typing import Generic, NamedTuple, TypeVar
 
@@ -11,7 +11,7 @@ Value = TypeVar("Value")
 class ConsumerRecord(NamedTuple, Generic[Key, Value]):
     """A consumed record, with its topic, partition and offset.
 
-    `timestamp` is in milliseconds since 1970.
+    `timestamp` is in milliseconds since the Unix epoch.
 
     Java: `ConsumerRecord`.
 
@@ -33,7 +33,8 @@ class ConsumerRecord(NamedTuple, Generic[Key, Value]):
     """0 if the producer set the timestamp, 1 if the broker did."""
     leader_epoch: int = -1
     delivery_count: int | None = None
-    """How many times a share group has delivered the record, including this delivery. Otherwise None."""
+    """How many times a share group has delivered the record, including this time. None outside share
+    groups."""
     attempt: int = 1
     """The current attempt number for this record. Retries during an outage don't count.
 
@@ -46,7 +47,7 @@ class ConsumerRecord(NamedTuple, Generic[Key, Value]):
     def header(self, name: str, default: str | None = None) -> str | None:
         """Return the last header with this name as a string, or `default` if it is missing or null.
 
-        Bytes that are not UTF-8 become U+FFFD. `headers` contains the original bytes.
+        Bytes that aren't valid UTF-8 are replaced with U+FFFD. Use `headers` to get the original bytes.
         """
         value = dict(self.headers).get(name)
         return default if value is None else value.decode(errors="replace")

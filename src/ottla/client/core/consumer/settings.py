@@ -1,4 +1,4 @@
-"""Settings of a consumer."""
+"""Consumer settings."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -11,31 +11,32 @@ from ottla.client.core.settings import ClientSettings, check_choice
 
 EARLIEST = -2
 LATEST = -1
-"""Special timestamps of ListOffsets: the start and the end of the log."""
+"""The special ListOffsets timestamps for the start and the end of the log."""
 _RESETS = {"earliest": EARLIEST, "latest": LATEST, "none": None}
 
 
 @dataclass(frozen=True, kw_only=True, eq=False, repr=False)
 class ConsumerSettings(ClientSettings):
-    """Settings of a consumer, in addition to those of every client."""
+    """The settings that a consumer accepts, in addition to the common client settings."""
 
     group_id: str | None = None
-    """Name of the consumer group. Its consumers share the partitions, and the brokers store its offsets.
+    """The name of the consumer group. Consumers in a group divide the partitions between them, and the
+    brokers store the group's offsets.
 
     Without a group, a consumer reads all partitions and doesn't commit offsets.
     """
     group_instance_id: str | None = None
-    """Makes this consumer a static member, with a name that is unique in the group.
+    """A name, unique within the group, that makes this consumer a static member.
 
-    If it restarts within the session timeout, it gets its partitions back without a rebalance. A new consumer
-    fences a running consumer with the same name, with either `group_protocol`.
+    A static member that restarts within the session timeout gets its partitions back without a rebalance.
+    Under either `group_protocol`, a new consumer fences any running consumer with the same name.
     """
     auto_offset_reset: Literal["earliest", "latest", "none"] | timedelta = "earliest"
-    """Where to start reading a partition without a valid committed offset.
+    """Where to start reading a partition that has no valid committed offset.
 
-    `earliest` starts at the first record. `none` raises an error. `timedelta(hours=1)` starts with the
-    records from the last hour. `latest` reads only new records: a group without offsets commits its topics'
-    end offsets before it joins, and never skips a record after that. Java's default is `latest`.
+    `earliest` starts at the first record, `none` raises an error, and `timedelta(hours=1)` starts with the
+    records from the last hour. `latest` reads only new records: a group that has no offsets commits its
+    topics' end offsets before joining, and never skips a record after that. Java's default is `latest`.
     """
     enable_auto_commit: bool = True
     """Commit processed offsets periodically, before rebalances, and when the consumer closes."""
@@ -44,7 +45,7 @@ class ConsumerSettings(ClientSettings):
     group_protocol: Literal["classic", "consumer"] | None = None
     """Who assigns the partitions: a group member (`classic`) or the brokers (`consumer`, KIP-848).
 
-    With `consumer`, only the partitions that move wait for a rebalance. It is the default, unless the brokers
+    With `consumer`, a rebalance only pauses the partitions that move. It is the default unless the brokers
     don't support it, they can't upgrade the group, or you set `partition_assignment_strategy`,
     `session_timeout_ms` or `heartbeat_interval_ms`. Java's default is `classic`.
     """
@@ -58,7 +59,8 @@ class ConsumerSettings(ClientSettings):
     """Assignors that this consumer supports, in order of preference: `range`, `roundrobin`, `sticky` and
     `cooperative-sticky`.
 
-    A classic group uses one that all its consumers support. Default: `range` and `cooperative-sticky`.
+    A classic group uses an assignor that all of its consumers support. Default: `range` and
+    `cooperative-sticky`.
     """
     session_timeout_ms: int | None = None
     """How long a classic group waits for a heartbeat before removing a consumer. Default: 45,000.
@@ -66,7 +68,8 @@ class ConsumerSettings(ClientSettings):
     With the `consumer` protocol, the brokers set both this timeout and the heartbeat interval.
     """
     heartbeat_interval_ms: int | None = None
-    """How often to send heartbeats to a classic group, at most a third of its timeout. Default: 3,000."""
+    """How often to send heartbeats in a classic group. Keep it to at most a third of the session timeout.
+    Default: 3,000."""
     max_poll_interval_ms: int = 300_000
     """The time limit for processing the records from one poll.
 
@@ -75,23 +78,27 @@ class ConsumerSettings(ClientSettings):
     stall_timeout_ms: int = STALL_TIMEOUT_MS
     """The consumer is reported as not ready if it has pending records but finishes none for this long."""
     application_server: str | None = None
-    """Address at which the consumer serves `/ready`, `/health` and `/metrics`, such as `localhost:8080`."""
+    """The address on which the consumer serves `/ready`, `/health` and `/metrics`, such as
+    `localhost:8080`."""
     max_poll_records: int = 500
     """The maximum number of records that `poll` returns, unless you pass `max_records`."""
     isolation_level: Literal["read_uncommitted", "read_committed"] = "read_committed"
-    """`read_committed` skips aborted records, and waits for open transactions, unlike Java's default."""
+    """`read_committed` skips aborted records and waits for open transactions to finish. Java's default is
+    `read_uncommitted`."""
     fetch_min_bytes: int = 1
     """The minimum size of a fetch response. The broker waits up to `fetch_max_wait_ms` for this much data."""
     fetch_max_wait_ms: int = 500
     """How long the broker may wait for `fetch_min_bytes`."""
     fetch_max_bytes: int = 52_428_800
-    """Maximum size of a response in bytes. Only a single larger batch may exceed it."""
+    """The maximum size of a fetch response in bytes. It is only exceeded if a single batch is larger."""
     max_partition_fetch_bytes: int = 1_048_576
-    """Maximum bytes from one partition in a response. Only a single larger batch may exceed it."""
+    """The maximum bytes per partition in a fetch response. It is only exceeded if a single batch is
+    larger."""
     check_crcs: bool = True
     """Verify the checksum of each batch."""
     client_rack: str = ""
-    """Rack or zone of this client, like `broker.rack`. Brokers can then let it read from a nearby replica."""
+    """This client's rack or zone, as in `broker.rack`. It lets the brokers direct the client to a nearby
+    replica."""
     allow_auto_create_topics: bool = True
     """Create missing topics, if `auto.create.topics.enable` is set on the brokers."""
 
@@ -103,6 +110,7 @@ class ConsumerSettings(ClientSettings):
             raise ValueError("stall_timeout_ms must be at least 1.")
         if self.max_poll_records < 1:
             raise ValueError(f"max_poll_records must be at least 1, not {self.max_poll_records}.")
+
         if self.group_protocol is not None:
             check_choice("group_protocol", self.group_protocol, ("classic", "consumer"))
         elif self.group_remote_assignor is not None and self.first_protocol == "classic":
@@ -110,12 +118,13 @@ class ConsumerSettings(ClientSettings):
                 "group_remote_assignor can't be combined with partition_assignment_strategy, "
                 "session_timeout_ms or heartbeat_interval_ms, which choose the classic group protocol."
             )
+
         check_choice("isolation_level", self.isolation_level, ("read_uncommitted", "read_committed"))
         for name in self.assignors:
             check_choice("partition_assignment_strategy", name, tuple(ASSIGNORS))
 
     def reset_to(self, wall_ms: int) -> int | None:
-        """Return `auto_offset_reset` as a timestamp of ListOffsets, or None for `none`."""
+        """Convert `auto_offset_reset` to a ListOffsets timestamp, or return None for `none`."""
         if isinstance(self.auto_offset_reset, timedelta):
             return wall_ms - self.auto_offset_reset // timedelta(milliseconds=1)
         return _RESETS[self.auto_offset_reset]

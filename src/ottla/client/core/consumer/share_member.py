@@ -1,6 +1,7 @@
-"""A member of a share group, without I/O (KIP-932).
+"""The state machine for a member of a share group (KIP-932). It performs no I/O.
 
-Several members can read the same partition, so a new assignment takes effect at once, without a revocation.
+Several members can read the same partition, so a new assignment takes effect immediately, with no revocation
+step.
 """
 
 from collections.abc import Iterable
@@ -16,7 +17,7 @@ _MEMBERSHIP_LOST = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMB
 
 
 class ShareMember:
-    """Sends heartbeats, and learns from the responses which partitions to read."""
+    """Builds heartbeats, and learns from the responses which partitions to read."""
 
     def __init__(self, group_id: str, member_id: str, rack: str) -> None:
         self.group_id = group_id
@@ -29,7 +30,7 @@ class ShareMember:
         self.heartbeat_interval_ms = 0
 
     def subscribe(self, topics: Iterable[str]) -> bool:
-        """Set the topics. Returns whether they have changed, so that a heartbeat is due."""
+        """Set the topics, and return whether they changed (in which case a heartbeat is due)."""
         wanted = tuple(sorted(topics))
         changed = wanted != self._topics
         self._topics = wanted
@@ -46,7 +47,7 @@ class ShareMember:
         )
 
     def leave(self) -> ShareGroupHeartbeatRequest:
-        """Return the heartbeat that leaves the group."""
+        """Return the final heartbeat, which leaves the group."""
         return ShareGroupHeartbeatRequest(
             group_id=self.group_id, member_id=self.member_id, member_epoch=LEAVING
         )
@@ -63,6 +64,7 @@ class ShareMember:
             return True
         if code is not ErrorCode.NONE:
             raise ApiError(code, response.error_message)
+
         self._epoch = response.member_epoch
         self._sends_topics = False
         self.heartbeat_interval_ms = response.heartbeat_interval_ms

@@ -1,4 +1,4 @@
-"""A share consumer's session with one node: fetched partitions and acknowledgements (KIP-932)."""
+"""A share consumer's session with one node, covering its fetches and acknowledgements (KIP-932)."""
 
 from bisect import bisect_right
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -19,7 +19,7 @@ from ottla.protocol.wire.messages.share_fetch_response import AcquiredRecords, P
 
 _OPEN = 0
 _CLOSE = -1
-"""Session epochs of the first and the last request."""
+"""The session epochs that open and close a session."""
 _EPOCH_MAX = 2**31 - 1
 _ACQUIRE_MODES = {"batch_optimized": 0, "record_limit": 1}
 
@@ -35,7 +35,7 @@ class Acknowledgement(IntEnum):
         ```
     """
 
-    GAP = 0  # Internal, so it has no docstring: the client sends it for offsets that hold no record.
+    GAP = 0  # Undocumented because it is internal: the client sends it for offsets with no record.
     ACCEPT = 1
     """The record was processed."""
     RELEASE = 2
@@ -51,7 +51,7 @@ Acknowledgements = Mapping[TopicIdPartition, Mapping[int, Acknowledgement]]
 
 
 class ShareSession:
-    """The partitions that the node knows from earlier requests, and unsent acknowledgements."""
+    """Tracks the partitions that the node knows from earlier requests, and any unsent acknowledgements."""
 
     def __init__(self, settings: ShareConsumerSettings, member_id: str, warn: Callable[[str], None]) -> None:
         """`warn` is called with a message for each corrupt batch."""
@@ -62,7 +62,8 @@ class ShareSession:
         self._partitions: set[TopicIdPartition] = set()
         self._acknowledgements: dict[TopicIdPartition, dict[int, Acknowledgement]] = {}
         self._gaps: dict[TopicIdPartition, list[range]] = {}
-        """Unsent acknowledgements of offsets without a record. A range can have billions of offsets."""
+        """Unsent acknowledgements for offsets that hold no record, stored as ranges because there can be
+        billions."""
         self._sent: Acknowledgements = {}
 
     @property
@@ -72,14 +73,14 @@ class ShareSession:
 
     @property
     def has_renewals(self) -> bool:
-        """Whether an unsent acknowledgement is a lock renewal.
+        """Whether any unsent acknowledgement is a lock renewal.
 
         A request that also fetches records can't carry a renewal.
         """
         return _renews(self._acknowledgements)
 
     def will_finish(self, partition: TopicIdPartition, offset: int) -> bool:
-        """Return whether an unsent acknowledgement ends the delivery of this record."""
+        """Return whether an unsent acknowledgement will complete this record's delivery."""
         return self._acknowledgements.get(partition, {}).get(offset) not in (None, Acknowledgement.RENEW)
 
     def acknowledge(self, partition: TopicIdPartition, offset: int, kind: Acknowledgement) -> None:
@@ -87,12 +88,13 @@ class ShareSession:
         self._acknowledgements.setdefault(partition, {})[offset] = kind
 
     def fetch(self, wanted: set[TopicIdPartition]) -> ShareFetchRequest:
-        """Return a request for records of exactly these partitions."""
+        """Return a request that fetches records from exactly these partitions."""
         settings = self._settings
-        given = self._take_acknowledgements() if self._epoch != _OPEN else {}
-        new = wanted - self._partitions
-        gone = self._partitions - wanted
+        acknowledgements = self._take_acknowledgements() if self._epoch != _OPEN else {}
+        added = wanted - self._partitions
+        removed = self._partitions - wanted
         self._partitions = set(wanted)
+
         return ShareFetchRequest(
             group_id=self._settings.group_id,
             member_id=self._member_id,
@@ -113,19 +115,19 @@ class ShareSession:
                                 share_fetch_request.AcknowledgementBatch(
                                     first_offset=first, last_offset=last, acknowledge_types=[kind]
                                 )
-                                for first, last, kind in given.get(partition, [])
+                                for first, last, kind in acknowledgements.get(partition, [])
                             ],
                         )
                         for partition in partitions
                     ],
                 )
-                for topic_id, partitions in _by_topic(new | given.keys())
+                for topic_id, partitions in _by_topic(added | acknowledgements.keys())
             ],
             forgotten_topics_data=[
                 ForgottenTopic(
                     topic_id=topic_id, partitions=[partition.partition for partition in partitions]
                 )
-                for topic_id, partitions in _by_topic(gone)
+                for topic_id, partitions in _by_topic(removed)
             ],
         )
 
@@ -135,9 +137,10 @@ class ShareSession:
         Returns None if no session is open. The acknowledgements then count as failed, because a broker
         accepts them only within a session.
         """
-        given = self._take_acknowledgements()
+        acknowledgements = self._take_acknowledgements()
         if self._epoch == _OPEN:
             return None
+
         return ShareAcknowledgeRequest(
             group_id=self._settings.group_id,
             member_id=self._member_id,
@@ -153,18 +156,18 @@ class ShareSession:
                                 share_acknowledge_request.AcknowledgementBatch(
                                     first_offset=first, last_offset=last, acknowledge_types=[kind]
                                 )
-                                for first, last, kind in given[partition]
+                                for first, last, kind in acknowledgements[partition]
                             ],
                         )
                         for partition in partitions
                     ],
                 )
-                for topic_id, partitions in _by_topic(given)
+                for topic_id, partitions in _by_topic(acknowledgements)
             ],
         )
 
     def succeeded(self) -> None:
-        """Called after each response without an error."""
+        """Advance the session epoch after a successful response."""
         self._epoch = 1 if self._epoch == _EPOCH_MAX else self._epoch + 1
 
     def reset(self) -> None:
@@ -175,54 +178,59 @@ class ShareSession:
     def acquired(
         self, partition: TopicPartition, id_: TopicIdPartition, data: PartitionData
     ) -> list[RawRecord]:
-        """Return the records that this consumer may process. Acknowledges offsets without a record.
+        """Return the records that this consumer acquired, and acknowledge offsets that hold no record.
 
-        Damaged batches are neither returned nor acknowledged. So the broker delivers them again after their
-        locks expire. By then, the partition may have a new leader with an intact copy.
+        Corrupt batches are neither returned nor acknowledged, so the broker redelivers them once their locks
+        expire. By then, the partition may have a new leader with an intact copy.
         """
         spans = sorted(data.acquired_records, key=_first_offset)
-        found = []
+        acquired_records = []
         taken: list[range] = []
+
         for at, header in batches(data.records):
             if header.is_control:
                 continue
             try:
                 validate(data.records, at, header)
                 records = [*chain(*decoded(record_bytes(data.records, at, header), header, partition))]
-            except (CorruptBatch, InvalidRecord, UnsupportedCompression) as damage:
-                self._warn(f"{partition} has a damaged batch at offset {header.base_offset}: {damage}")
+            except (CorruptBatch, InvalidRecord, UnsupportedCompression) as error:
+                self._warn(f"{partition} has a damaged batch at offset {header.base_offset}: {error}")
                 taken.append(range(header.base_offset, header.last_offset + 1))
                 continue
+
             for record in records:
                 position = bisect_right(spans, record.offset, key=_first_offset) - 1
                 if position >= 0 and record.offset <= spans[position].last_offset:
                     count = spans[position].delivery_count
-                    found.append(record._replace(delivery_count=count, attempt=count))
+                    acquired_records.append(record._replace(delivery_count=count, attempt=count))
                     taken.append(range(record.offset, record.offset + 1))
+
         if gaps := _without([range(span.first_offset, span.last_offset + 1) for span in spans], taken):
             self._gaps[id_] = gaps
-        return found
+        return acquired_records
 
     def take_sent(self) -> Acknowledgements:
-        """Return the acknowledgements of the last request, after its response or failure."""
+        """Remove and return the last request's acknowledgements, once it has succeeded or failed."""
         sent = self._sent
         self._sent = {}
         return sent
 
     def _take_acknowledgements(self) -> dict[TopicIdPartition, list[tuple[int, int, int]]]:
-        """Return the unsent acknowledgements of each partition in order: first offset, last offset, kind."""
-        given = {partition: _ranges(kinds) for partition, kinds in self._acknowledgements.items()}
+        """Take each partition's unsent acknowledgements, as sorted (first, last, kind) ranges."""
+        by_partition = {partition: _ranges(kinds) for partition, kinds in self._acknowledgements.items()}
         for partition, gaps in self._gaps.items():
-            ranges = given.get(partition, [])
-            # The application may acknowledge an earlier delivery of a record that compaction has removed.
-            left = _without(gaps, [range(first, last + 1) for first, last, _ in ranges])
-            given[partition] = sorted(
-                [*ranges, *((gap.start, gap.stop - 1, Acknowledgement.GAP) for gap in left)]
+            ranges = by_partition.get(partition, [])
+            # The application may acknowledge an earlier delivery of a record that compaction has since
+            # removed, so don't report that offset as a gap too.
+            remaining = _without(gaps, [range(first, last + 1) for first, last, _ in ranges])
+            by_partition[partition] = sorted(
+                [*ranges, *((gap.start, gap.stop - 1, Acknowledgement.GAP) for gap in remaining)]
             )
+
         self._sent = self._acknowledgements
         self._acknowledgements = {}
         self._gaps = {}
-        return given
+        return by_partition
 
 
 def _first_offset(span: AcquiredRecords) -> int:
@@ -230,19 +238,19 @@ def _first_offset(span: AcquiredRecords) -> int:
 
 
 def _without(ranges: Sequence[range], removed: Sequence[range]) -> list[range]:
-    """Return the parts of `ranges` that are not in `removed`. Both are in the order of offsets."""
-    left = []
-    at = 0
+    """Return the parts of `ranges` that aren't in `removed`. Both must be sorted by offset."""
+    remaining = []
+    index = 0
     for offsets in ranges:
         start = offsets.start
-        while at < len(removed) and removed[at].start < offsets.stop:
-            left.append(range(start, removed[at].start))
-            start = max(start, removed[at].stop)
+        while index < len(removed) and removed[index].start < offsets.stop:
+            remaining.append(range(start, removed[index].start))
+            start = max(start, removed[index].stop)
             if start > offsets.stop:
-                break  # it also covers a part of the next range
-            at += 1
-        left.append(range(start, offsets.stop))
-    return [offsets for offsets in left if offsets]
+                break  # this removed range extends into the next one
+            index += 1
+        remaining.append(range(start, offsets.stop))
+    return [offsets for offsets in remaining if offsets]
 
 
 def _by_topic(partitions: Iterable[TopicIdPartition]) -> list[tuple[bytes, list[TopicIdPartition]]]:
@@ -252,15 +260,15 @@ def _by_topic(partitions: Iterable[TopicIdPartition]) -> list[tuple[bytes, list[
 
 
 def _ranges(kinds: Mapping[int, Acknowledgement]) -> list[tuple[int, int, int]]:
-    """Combine consecutive offsets of the same kind: first offset, last offset, kind."""
-    found: list[tuple[int, int, int]] = []
+    """Merge consecutive offsets of the same kind into (first offset, last offset, kind) ranges."""
+    ranges: list[tuple[int, int, int]] = []
     for offset, kind in sorted(kinds.items()):
-        if found and found[-1][1:] == (offset - 1, kind):
-            found[-1] = (found[-1][0], offset, kind)
+        if ranges and ranges[-1][1:] == (offset - 1, kind):
+            ranges[-1] = (ranges[-1][0], offset, kind)
         else:
-            found.append((offset, offset, kind))
-    return found
+            ranges.append((offset, offset, kind))
+    return ranges
 
 
-def _renews(given: Acknowledgements) -> bool:
-    return any(Acknowledgement.RENEW in kinds.values() for kinds in given.values())
+def _renews(acknowledgements: Acknowledgements) -> bool:
+    return any(Acknowledgement.RENEW in kinds.values() for kinds in acknowledgements.values())

@@ -1,4 +1,4 @@
-"""Appends a record to a batch at once, if it need not wait for anything."""
+"""The producer's fast path, which appends a record immediately if it has nothing to wait for."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, final
@@ -9,19 +9,19 @@ from ottla.client.core.producer.partitioner import Partitioner
 from ottla.protocol.records.records import Header
 
 _USUAL_TIMESTAMPS_END: Final = 2**61
-"""Compiled code compares numbers up to this size without creating objects."""
+"""Compiled code can compare numbers up to this size without allocating objects."""
 _RECORD_OVERHEAD: Final = 34
-"""An upper bound for a record's encoding overhead, including the lengths of key, value and headers."""
+"""An upper bound on a record's encoding overhead, including the key, value and header length fields."""
 _HEADERS_EXPECTED: Final = (
     "headers must be a list of (name, value) pairs or a dict, such as {'source': 'ward'}."
 )
 Headers = Sequence[tuple[str, bytes | str | None]] | Mapping[str, bytes | str | None]
-"""Headers as the application passes them."""
+"""The forms in which an application can pass headers."""
 
 
 @final
 class Appender:
-    """The fast path for appending. `RecordBuffer` sets its attributes, and handles all other records."""
+    """The fast path for appending. `RecordBuffer` configures it, and handles any records it declines."""
 
     def __init__(
         self,
@@ -29,17 +29,17 @@ class Appender:
         waiting: dict[str, Any],
         add_batch: Callable[[PartitionQueue], Batch],
     ) -> None:
-        """`waiting` has the topics with earlier records that still wait to be appended."""
+        """`waiting` contains the topics that still have earlier records waiting to be appended."""
         self._partitioners = partitioners
         self._waiting = waiting
         self._add_batch = add_batch
         self.bytes_left = 0
-        """Bytes that may still be appended.
+        """The number of bytes that may still be appended.
 
-        This never exceeds the size limits, so `append` need not check them.
+        This never exceeds the size limits, so `append` doesn't need to check them.
         """
         self.wall_ms = 0
-        """The timestamp for records without one."""
+        """The timestamp to use for records that don't specify one."""
 
     def append(
         self,
@@ -50,9 +50,10 @@ class Appender:
         partition: object,
         timestamp_ms: object,
     ) -> Batch | None:
-        """Add a record to a batch. Returns None if it must wait, or if an argument needs the full checks."""
+        """Add a record to a batch. Returns None if it has to wait, or needs full argument validation."""
         if not isinstance(topic, str) or topic in self._waiting:
             return None
+
         key = as_bytes(key)
         value = as_bytes(value)
         headers = as_headers(headers)
@@ -62,16 +63,19 @@ class Appender:
             timestamp = timestamp_ms
         else:
             return None
+
         size = buffered_size(key, value, headers)
         partitioner = self._partitioners.get(topic)
         if size > self.bytes_left or partitioner is None:
             return None
+
         if partition is None:
             queue = partitioner.partition(key, size)
         elif isinstance(partition, int) and 0 <= partition < len(partitioner.partitions):
             queue = partitioner.partitions[partition]
         else:
             return None
+
         self.bytes_left -= size
         batch = queue.open if size <= queue.open.room else self._add_batch(queue)
         batch.append(timestamp, key, value, headers, size)
@@ -95,7 +99,7 @@ class Appender:
 
 
 def as_bytes(data: Any) -> bytes | None:
-    """Return the result of a serde as bytes that can't change. Raises TypeError."""
+    """Convert a serde's result to immutable bytes. Raises TypeError."""
     if data is None or isinstance(data, bytes):
         return data
     if isinstance(data, bytearray | memoryview) or _is_array_of_bytes(data):
@@ -104,7 +108,7 @@ def as_bytes(data: Any) -> bytes | None:
 
 
 def _is_array_of_bytes(data: Any) -> bool:
-    """Return True for buffers such as those of Arrow, but not for NumPy's numbers, which are buffers too."""
+    """Return True for byte buffers such as Arrow's, but not NumPy numbers, which are buffers too."""
     try:
         view = memoryview(data)
     except (TypeError, ValueError):
@@ -113,10 +117,10 @@ def _is_array_of_bytes(data: Any) -> bool:
 
 
 def as_headers(headers: object) -> Sequence[Header]:
-    """Return a copy of the headers, with a tuple for each. Raises TypeError."""
+    """Copy the headers into a sequence of (name, value) tuples. Raises TypeError."""
     if not headers:
         return ()
-    if isinstance(headers, list | tuple):  # an iterator would be empty after a check
+    if isinstance(headers, list | tuple):  # reject iterators, which validation would exhaust
         return [_as_header(header) for header in headers]
     if isinstance(headers, Mapping):
         return [_as_header(header) for header in headers.items()]
@@ -124,7 +128,7 @@ def as_headers(headers: object) -> Sequence[Header]:
 
 
 def _as_header(header: object) -> Header:
-    if isinstance(header, tuple | Sequence) and len(header) == 2:  # the test for a tuple is faster
+    if isinstance(header, tuple | Sequence) and len(header) == 2:  # checking for tuple first is faster
         name = header[0]
         content = header[1]
         if isinstance(name, str) and (content is None or isinstance(content, bytes)):
@@ -135,7 +139,7 @@ def _as_header(header: object) -> Header:
 
 
 def buffered_size(key: bytes | None, value: bytes | None, headers: Sequence[Header]) -> int:
-    """Return the bytes that a record occupies in the buffer: a quick upper bound of `record_size`."""
+    """Return the buffer space that a record takes up, as a cheap upper bound on `record_size`."""
     if headers:
         return record_size(key, value, headers)
     return _RECORD_OVERHEAD + (0 if key is None else len(key)) + (0 if value is None else len(value))

@@ -20,14 +20,16 @@ from ottla.protocol.records.record_encoding import put_record
 from ottla.protocol.records.records import Header, records
 
 EncodedRecord = tuple[str, int | None, bytes | None, bytes | None, int, Sequence[Header]]
-"""See `Producer.enqueue_all`. A plain tuple, because a NamedTuple takes several times as long to create."""
+"""See `Producer.enqueue_all`. This is a plain tuple because a NamedTuple takes several times as long to
+create."""
 _RECORD_OVERHEAD_MAX: Final = 21
-"""Upper bound for a record's fields besides its content (`DefaultRecord.MAX_RECORD_OVERHEAD`)."""
+"""An upper bound on the size of a record's fields, excluding its content
+(`DefaultRecord.MAX_RECORD_OVERHEAD`)."""
 
 
 @dataclass(slots=True)
 class ProducerIdentity:
-    """Producer id and epoch, with the next sequence number of each partition."""
+    """A producer id and epoch, along with the next sequence number for each partition."""
 
     id: int
     epoch: int
@@ -36,49 +38,53 @@ class ProducerIdentity:
 
 @final
 class Batch:
-    """Encoded records for one partition. Times are monotonic milliseconds.
+    """Encoded records for one partition. Times are in milliseconds on a monotonic clock.
 
-    A record is encoded when it is appended, so the batch keeps no object for it. A record whose result the
-    caller needs has a ticket: any object by which the caller recognizes the record.
+    Records are encoded as they are appended, so the batch doesn't keep an object for each one. If the caller
+    needs a record's result, it attaches a ticket, which can be any object that identifies the record.
     """
 
     def __init__(self, partition: TopicPartition, created_ms: int, size_max: int) -> None:
-        """`size_max` is the most bytes that the batch may have."""
+        """`size_max` is the batch's maximum size in bytes."""
         self.partition = partition
         self.created_ms = created_ms
         self._size_max = size_max
         self.room = size_max - HEADER_SIZE
-        """Lower bound of the bytes that can still be added. Negative after a single large record."""
+        """A lower bound on the bytes that can still be added. It is negative if the batch holds one oversized
+        record."""
         self.number = 0
         """The batch's serial number within the producer. Both halves of a split batch keep this number."""
         self.count = 0
-        """Number of records."""
+        """The number of records in the batch."""
         self.tickets: list[tuple[int, Hashable]] = []
-        """Tickets, each with the position of its record in the batch."""
+        """The tickets, each paired with its record's index in the batch."""
         self.awaited = False
-        """Whether the application waits for the result of a record, so that the batch is due at once."""
+        """Whether the application is waiting for a record's result, in which case the batch is due
+        immediately."""
+
         self.attempts = 0
         self.not_before_ms = 0
         self.sequence = -1
-        """Sequence number of the first record, which is the same in all attempts.
+        """The first record's sequence number, which stays the same across retries.
 
         It is -1 before the first attempt.
         """
         self.identity: ProducerIdentity | None = None
+
         self._records = bytearray()
         self._compressed: Any = None
         self._base_timestamp = self._max_timestamp = 0
 
     @property
     def size(self) -> int:
-        """Upper bound of the uncompressed size in bytes."""
+        """An upper bound on the uncompressed size in bytes."""
         return self._size_max - self.room
 
     def append(
         self, timestamp: int, key: bytes | None, value: bytes | None, headers: Sequence[Header], size: int
     ) -> None:
         """Encode a record of at most `size` bytes. `timestamp` is wall-clock time in milliseconds."""
-        assert not self.attempts, "a batch that was sent does not grow"
+        assert not self.attempts, "a batch can't grow once it has been sent"
         index = self.count
         if not index:
             self._base_timestamp = self._max_timestamp = timestamp
@@ -89,7 +95,7 @@ class Batch:
         self.room -= size
 
     def compress(self, codec: Codec, level: int | None) -> None:
-        """Compress the records, once for all attempts. This may run in another thread."""
+        """Compress the records once, for reuse by every attempt. This may run in another thread."""
         if self._compressed is None:
             self._compressed = compress(codec, self._records, level)
 
@@ -99,16 +105,18 @@ class Batch:
         return assemble(self._header(codec | (TRANSACTIONAL_FLAG if transactional else 0)), self._compressed)
 
     def split(self) -> "tuple[Batch, Batch]":
-        """Split the batch in two, after the broker refused it as too large."""
+        """Split the batch in two, after the broker has rejected it as too large."""
         assert self.count > 1, "both halves have records"
         first, second = (Batch(self.partition, self.created_ms, self._size_max) for _ in range(2))
         first.number = second.number = self.number
         middle = self.count // 2
+
         header = self._header(Codec.NONE)
         for record in records(assemble(header, self._records), 0, header):
             half = first if record.offset < middle else second
             size = record_size(record.key, record.value, record.headers)
             half.append(record.timestamp, record.key, record.value, record.headers, size)
+
         for index, ticket in self.tickets:
             if index < middle:
                 first.tickets.append((index, ticket))
@@ -120,7 +128,7 @@ class Batch:
         identity = self.identity
         return BatchHeader(
             base_offset=0,
-            length=HEADER_SIZE + len(self._records) - LOG_OVERHEAD,  # of the uncompressed batch
+            length=HEADER_SIZE + len(self._records) - LOG_OVERHEAD,  # the uncompressed length
             leader_epoch=-1,
             magic=MAGIC,
             crc=0,
@@ -136,7 +144,7 @@ class Batch:
 
 
 def record_size(key: bytes | None, value: bytes | None, headers: Sequence[Header]) -> int:
-    """Return an upper bound of the record's size in bytes (`DefaultRecord.recordSizeUpperBound`)."""
+    """Return an upper bound on a record's size in bytes (`DefaultRecord.recordSizeUpperBound`)."""
     size = _RECORD_OVERHEAD_MAX
     size += 1 if key is None else len(key) + _varint_size(len(key))
     size += 1 if value is None else len(value) + _varint_size(len(value))

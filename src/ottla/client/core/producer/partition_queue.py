@@ -1,4 +1,4 @@
-"""The unwritten batches of one partition."""
+"""The queue of batches that are waiting to be written to one partition."""
 
 from collections import deque
 from typing import Final
@@ -11,13 +11,13 @@ NO_BATCH: Final = Batch(TopicPartition("", -1), 0, 0)
 
 
 class PartitionQueue:
-    """Batches in order. Only the first one can be in flight, and only the last one can grow."""
+    """One partition's batches, in order. Only the first can be in flight, and only the last can grow."""
 
     def __init__(self, partition: TopicPartition) -> None:
         self.partition = partition
         self.batches: deque[Batch] = deque()
         self.open = NO_BATCH
-        """The batch to which records are appended. If it has no room, a new one is needed."""
+        """The batch that records are being appended to. A new one is needed once it is full."""
         self.in_flight = False
 
     def add_batch(self, now_ms: int, size_max: int) -> Batch:
@@ -27,7 +27,7 @@ class PartitionQueue:
         return self.open
 
     def mark_first_sent(self) -> None:
-        """Called when the first batch is sent. No records are added to it any more."""
+        """Mark the first batch as in flight, which stops any more records from being added to it."""
         assert not self.in_flight, "a partition has one batch in flight"
         self.in_flight = True
         self.batches[0].attempts += 1
@@ -40,6 +40,6 @@ class PartitionQueue:
             self.open = NO_BATCH
 
     def split_first(self) -> None:
-        """Replace the first batch by two halves."""
+        """Replace the first batch with its two halves."""
         assert self.open is not self.batches[0], "the open batch is never replaced"
         self.batches.extendleft(reversed(self.batches.popleft().split()))

@@ -1,4 +1,4 @@
-"""Chooses partitions: by key, or a sticky one for records without a key (KIP-794)."""
+"""Chooses partitions by key, or uses a sticky partition for records without a key (KIP-794)."""
 
 from collections.abc import Callable, Sequence
 from typing import Generic, TypeVar
@@ -9,7 +9,7 @@ Partition = TypeVar("Partition")
 
 
 class Partitioner(Generic[Partition]):
-    """Assigns the records of one topic to its partitions.
+    """Assigns a topic's records to its partitions.
 
     Records without a key go to the same partition until they fill about one batch.
     """
@@ -27,7 +27,7 @@ class Partitioner(Generic[Partition]):
         self._batch_bytes = max(batch_bytes, 1)
         self._sticky = partitions[0]
         self._sticky_bytes = 0
-        """Bytes to add to the sticky partition before another one is chosen."""
+        """How many more bytes go to the sticky partition before a new one is chosen."""
 
     def partition(self, key: bytes | None, size: int) -> Partition:
         """Choose the partition for a record of `size` bytes."""

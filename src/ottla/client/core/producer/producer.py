@@ -1,8 +1,8 @@
-"""The producer without I/O: collects records in batches, creates requests and handles responses.
+"""The producer's I/O-free core, which batches records, builds requests and handles responses.
 
-Each partition has at most one batch in flight, so that retries never change the order. While it is in flight,
-the next batch grows: the more there is to write, and the slower the connection, the larger are the batches.
-Batches of an idempotent producer keep their sequence numbers in all attempts (KIP-98).
+Each partition has at most one batch in flight, so retries can never reorder records. Meanwhile the next batch
+keeps growing, which means that batches get larger as the load rises or the connection slows. An idempotent
+producer's batches keep their sequence numbers across retries (KIP-98).
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -48,7 +48,7 @@ _EPOCH_MAX = 0x7FFF
 
 
 class Written(NamedTuple):
-    """A batch was written. `base_offset` is -1 if the broker did not return it (acks=0 or a duplicate)."""
+    """A batch was written. `base_offset` is -1 if the broker didn't return one (acks=0 or a duplicate)."""
 
     batch: Batch
     base_offset: int
@@ -66,18 +66,19 @@ Outcome = Written | Failed
 
 @dataclass(frozen=True, slots=True)
 class Send:
-    """Batches for one request to a node."""
+    """The batches to send to a node in a single request."""
 
     node: int
     batches: tuple[Batch, ...]
     topic_ids: Mapping[str, bytes]
-    """Topic ids by name at the time of the request. The metadata may change before the response arrives."""
+    """The topic ids at the time of the request, by name, since the metadata may change before the response
+    arrives."""
     version_max: int | None = None
-    """The highest version of Produce to use."""
+    """The highest Produce version to use."""
 
 
 class ProducerCore:
-    """Batches that are being collected or sent. All `now_ms` are monotonic times."""
+    """Manages the batches that are being filled or sent. `now_ms` is always a monotonic time."""
 
     def __init__(
         self,
@@ -90,19 +91,21 @@ class ProducerCore:
         self._view = view
         self._transactions = transactions
         self._entropy = entropy
+
         self._all_queues: dict[TopicPartition, PartitionQueue] = {}
         self._queues: dict[TopicPartition, PartitionQueue] = {}
-        """Queues that have batches."""
+        """The queues that currently contain batches."""
         self._identity: ProducerIdentity | None = None
         self._batch_size_max: dict[str, int] = {}
-        """Sizes that the brokers accept, by topic, learned from batches that they refused as too large."""
+        """The batch size limit for each topic, as learned from batches that the brokers rejected as too
+        large."""
         self._refusals: dict[TopicPartition, tuple[int, str]] = {}
-        """The time and the text of the last error response for each partition, to explain a timeout."""
+        """The time and message of each partition's last error response, used to explain a timeout."""
         self._halted: dict[TopicPartition, ApiError] = {}
-        """The partitions that get no more records, each with the error for its batches."""
+        """Partitions that accept no more records, each with the error to fail its batches with."""
         self.last_batch_number = 0
         self.topics_to_refresh: set[str] = set()
-        """Topics whose metadata must be refreshed. The caller clears the set."""
+        """Topics whose metadata needs refreshing. The caller is responsible for clearing the set."""
 
     @property
     def is_idle(self) -> bool:
@@ -110,7 +113,7 @@ class ProducerCore:
 
     @property
     def buffered_bytes(self) -> int:
-        """Size of all records that are not written yet."""
+        """The total size of the records that haven't been written yet."""
         return sum(batch.size for queue in self._queues.values() for batch in queue.batches)
 
     @property
@@ -120,13 +123,13 @@ class ProducerCore:
         return self._settings.is_idempotent and is_due
 
     def is_complete_up_to(self, batch_number: int) -> bool:
-        """Return whether this batch and all earlier ones are written or have failed."""
+        """Return whether this batch and all earlier ones have been written or have failed."""
         return all(queue.batches[0].number > batch_number for queue in self._queues.values())
 
     def set_producer_id(self, producer_id: int, epoch: int) -> None:
         """Set the producer id and epoch from the InitProducerId response."""
         is_sending = self._transactions is not None and self._transactions.is_started and not self.is_idle
-        assert not is_sending, "all batches of a transaction have one epoch"
+        assert not is_sending, "all batches in a transaction must have the same epoch"
         self._identity = ProducerIdentity(producer_id, epoch)
 
     def partitions_to_add(self) -> set[TopicPartition]:
@@ -136,9 +139,9 @@ class ProducerCore:
         return {partition for partition in self._queues if not self._transactions.may_send(partition)}
 
     def queue(self, partition: TopicPartition) -> PartitionQueue:
-        """Return the queue of a partition, which is the same object until `forget` is called.
+        """Return a partition's queue, which stays the same object until `forget` is called.
 
-        Append records to its open batch. If that has no room, call `add_batch` first.
+        Append records to the queue's open batch, calling `add_batch` first if that batch is full.
         """
         queue = self._all_queues.get(partition)
         if queue is None:
@@ -146,10 +149,10 @@ class ProducerCore:
         return queue
 
     def forget(self, queues: Sequence[PartitionQueue]) -> None:
-        """Release the empty queues of a deleted topic.
+        """Release a deleted topic's empty queues.
 
-        The sequence numbers stay. Stale metadata can report an existing topic as deleted, and the leader
-        would then drop a batch with a reused number as a duplicate.
+        The sequence numbers are kept, because stale metadata can report an existing topic as deleted. If a
+        number were then reused, the leader would drop the batch as a duplicate.
         """
         for queue in queues:
             assert not queue.batches, "only empty queues are released"
@@ -158,30 +161,33 @@ class ProducerCore:
 
     def add_batch(self, queue: PartitionQueue, now_ms: int) -> Batch:
         """Add an open batch. It may grow beyond `batch.size` only if the queue has a batch in flight."""
-        # Another thread may have chosen `queue` before `forget`. A partition must not have two queues.
+        # Another thread may have chosen `queue` before `forget` ran, and a partition must never have two
+        # queues.
         queue = self._all_queues.setdefault(queue.partition, queue)
         size_max = self._settings.batch_size
         if queue.in_flight:
             size_max = self._batch_size_max.get(queue.partition.topic, self._settings.max_request_size)
+
         self._queues[queue.partition] = queue
         batch = queue.add_batch(now_ms, size_max)
         batch.number = self.last_batch_number = self.last_batch_number + 1
         return batch
 
     def ready(self, now_ms: int, *, flush: bool = False) -> list[Send]:
-        """Return the requests to send now, whose batches are in flight from then on.
+        """Return the requests to send now, and mark their batches as in flight.
 
-        The requests contain the batches that are full, awaited or older than `linger.ms`, or all batches with
-        `flush`.
+        A batch is sent if it is full, awaited or older than `linger.ms`. With `flush`, every batch is due.
         """
         if self.needs_identity:
             return []
+
         by_node: dict[int, list[PartitionQueue]] = {}
         for partition, queue in self._queues.items():
             if queue.in_flight or not self._is_due(queue, now_ms, flush=flush):
                 continue
             if self._transactions is not None and not self._transactions.may_send(partition):
                 continue
+
             leader = self._view.leader(partition)
             if leader == NO_LEADER:
                 self.topics_to_refresh.add(partition.topic)
@@ -191,7 +197,7 @@ class ProducerCore:
         return [self._send(node, part) for node, queues in by_node.items() for part in self._divide(queues)]
 
     def request(self, send: Send) -> ProduceRequest:
-        """Encode the request for `send`. Its batches must be compressed."""
+        """Encode the request for `send`, whose batches must already be compressed."""
         settings = self._settings
         transactions = self._transactions
         topics: dict[str, list[PartitionProduceData]] = {}
@@ -200,6 +206,7 @@ class ProducerCore:
             topics.setdefault(batch.partition.topic, []).append(
                 PartitionProduceData(index=batch.partition.partition, records=data)
             )
+
         return ProduceRequest(
             transactional_id=None if transactions is None else transactions.transactional_id,
             acks=settings.required_acks,
@@ -221,15 +228,17 @@ class ProducerCore:
         return min(times, default=None)
 
     def handle_response(self, send: Send, response: ProduceResponse | None, now_ms: int) -> list[Outcome]:
-        """Handle a response, or None for a request with acks=0. Returns the results of its batches."""
+        """Handle a response (None if acks=0), and return the outcomes of its batches."""
         if response is None:
             return [self._written(batch, -1) for batch in send.batches]
+
         names = {id_: name for name, id_ in send.topic_ids.items()}
         results = {
             TopicPartition(topic.name or names.get(topic.topic_id, ""), result.index): result
             for topic in response.responses
             for result in topic.partition_responses
         }
+
         missing = PartitionProduceResponse(error_code=ErrorCode.UNKNOWN_SERVER_ERROR)
         return [
             outcome
@@ -238,12 +247,12 @@ class ProducerCore:
         ]
 
     def handle_disconnect(self, send: Send, now_ms: int) -> list[Outcome]:
-        """Handle a disconnection before the response. The records may have been written."""
+        """Handle a connection that was lost before the response. The records may have been written."""
         self.topics_to_refresh.update(batch.partition.topic for batch in send.batches)
         return [
             outcome
             for batch in send.batches
-            for outcome in self._failed_attempt(batch, ErrorCode.NETWORK_EXCEPTION, None, now_ms)
+            for outcome in self._retry_or_fail(batch, ErrorCode.NETWORK_EXCEPTION, None, now_ms)
         ]
 
     def handle_error(self, send: Send, error: ApiError, now_ms: int) -> list[Outcome]:
@@ -251,16 +260,17 @@ class ProducerCore:
         return [
             outcome
             for batch in send.batches
-            for outcome in self._failed_attempt(batch, error.code, error.message, now_ms)
+            for outcome in self._retry_or_fail(batch, error.code, error.message, now_ms)
         ]
 
     def expire(self, now_ms: int) -> list[Outcome]:
-        """Fail the records that are older than `delivery.timeout.ms`, also those in flight."""
+        """Fail all records older than `delivery.timeout.ms`, including any that are in flight."""
         outcomes: list[Outcome] = []
         timeout = self._settings.delivery_timeout_ms
         for queue in list(self._queues.values()):
             while queue.batches and queue.batches[0].created_ms + timeout <= now_ms:
                 batch = queue.batches[0]
+
                 message = (
                     f"Expiring {batch.count} record(s) for {batch.partition}:"
                     f"{now_ms - batch.created_ms} ms has passed since batch creation"
@@ -282,7 +292,7 @@ class ProducerCore:
         return replace(send, batches=batches)
 
     def fail_all(self, error: ApiError) -> list[Outcome]:
-        """Fail all records, also those in flight."""
+        """Fail all records, including any that are in flight."""
         batches = [batch for queue in self._queues.values() for batch in queue.batches]
         return [self._fail(batch, error.code, str(error)) for batch in batches]
 
@@ -297,11 +307,11 @@ class ProducerCore:
         return [Failed(batch, error) for batch in waiting]
 
     def halt(self, failure: Failed) -> None:
-        """Send nothing more to the partition of a failed batch, so that no record overtakes that batch."""
+        """Stop sending to a failed batch's partition, so that no later record overtakes that batch."""
         self._halted.setdefault(failure.batch.partition, failure.error)
 
     def fail_halted(self) -> list[Outcome]:
-        """Fail the records of halted partitions. Call it before `ready`."""
+        """Fail any records that are queued for halted partitions. Call this before `ready`."""
         outcomes: list[Outcome] = []
         for partition, error in self._halted.items():
             queue = self.queue(partition)
@@ -324,7 +334,7 @@ class ProducerCore:
         return max(batch.created_ms + self._settings.linger_ms, batch.not_before_ms)
 
     def _divide(self, queues: list[PartitionQueue]) -> Iterator[list[PartitionQueue]]:
-        """Divide the first batches of these queues into requests of at most `max.request.size`."""
+        """Split these queues' first batches into requests no larger than `max.request.size`."""
         part: list[PartitionQueue] = []
         size = 0
         for queue in queues:
@@ -341,6 +351,7 @@ class ProducerCore:
         for queue in queues:
             self._set_sequence(queue.batches[0])
             queue.mark_first_sent()
+
         batches = tuple(queue.batches[0] for queue in queues)
         topic_ids = {batch.partition.topic: self._view.topic_id(batch.partition.topic) for batch in batches}
         if self._transactions is None:
@@ -349,7 +360,7 @@ class ProducerCore:
         return Send(node, batches, topic_ids, self._transactions.produce_version_max)
 
     def _set_sequence(self, batch: Batch) -> None:
-        """Set the sequence number before the first attempt. Retries keep it, even after a new producer id."""
+        """Assign a sequence number for the first attempt. Retries keep it, even under a new producer id."""
         if self._identity is None or batch.identity is not None:
             return
         batch.identity = self._identity
@@ -366,8 +377,9 @@ class ProducerCore:
         if code is ErrorCode.MESSAGE_TOO_LARGE and batch.count > 1:
             self._split(batch)
             return []
+
         self._refusals[batch.partition] = now_ms, f"{code.name}: {result.error_message or code.text}"
-        return self._failed_attempt(batch, code, result.error_message, now_ms)
+        return self._retry_or_fail(batch, code, result.error_message, now_ms)
 
     def _written(self, batch: Batch, base_offset: int) -> Outcome:
         if batch.identity is not None:
@@ -378,11 +390,12 @@ class ProducerCore:
         self._remove_first(batch)
         return Written(batch, base_offset)
 
-    def _failed_attempt(
+    def _retry_or_fail(
         self, batch: Batch, code: ErrorCode, message: str | None, now_ms: int
     ) -> list[Outcome]:
         if code in _STALE_METADATA:
             self.topics_to_refresh.add(batch.partition.topic)
+
         settings = self._settings
         lost = settings.is_idempotent and self._transactions is None and code in _IDENTITY_LOST
         in_time = batch.created_ms + settings.delivery_timeout_ms > now_ms
@@ -394,6 +407,7 @@ class ProducerCore:
             batch.not_before_ms = now_ms + backoff.delay_ms(batch.attempts, self._entropy)
             self._queues[batch.partition].in_flight = False
             return []
+
         return [self._fail(batch, code, code.text if message is None else message)]
 
     def _fail(self, batch: Batch, code: ErrorCode, message: str) -> Outcome:
@@ -406,11 +420,11 @@ class ProducerCore:
         if self._transactions is not None:
             self._transactions.failure = ApiError(error.code, f"{batch.partition}: {error}")
         elif batch.attempts:
-            # It is unknown whether the broker wrote this batch, so its sequence numbers cannot be reused.
+            # The broker may or may not have written this batch, so its sequence numbers can't be reused.
             self._retire(batch.identity)
 
     def _retire(self, identity: ProducerIdentity | None) -> None:
-        """Increment the producer epoch, so that the broker refuses an abandoned request that arrives late."""
+        """Bump the producer epoch, so that the broker rejects an abandoned request that arrives late."""
         if identity is not None and identity is self._identity:
             has_next = identity.epoch < _EPOCH_MAX
             self._identity = ProducerIdentity(identity.id, identity.epoch + 1) if has_next else None

@@ -1,4 +1,4 @@
-"""Settings of a producer."""
+"""Producer settings."""
 
 from dataclasses import dataclass
 from typing import Literal
@@ -11,7 +11,7 @@ Compression = Literal["none", "gzip", "snappy", "lz4", "zstd"]
 
 @dataclass(frozen=True, kw_only=True, eq=False, repr=False)
 class ProducerSettings(ClientSettings):
-    """Settings of a producer, in addition to those of every client."""
+    """The settings that a producer accepts, in addition to the common client settings."""
 
     acks: Literal["all", -1, 0, 1] = "all"
     """Which replicas must have a record before it counts as written.
@@ -20,12 +20,13 @@ class ProducerSettings(ClientSettings):
     wait for a response, so it can't detect lost records.
     """
     enable_idempotence: bool | None = None
-    """Write each record once and in order, despite retries. Needs `acks="all"` and `retries` above 0.
+    """Write each record exactly once and in order, even after retries. Requires `acks="all"` and `retries`
+    above 0.
 
     Enabled by default if those two settings allow it.
     """
     linger_ms: int = 5
-    """How long an incomplete batch waits for more records.
+    """How long a partly filled batch waits for more records before it is sent.
 
     A batch that contains a record from `send` is sent immediately.
     """
@@ -35,11 +36,12 @@ class ProducerSettings(ClientSettings):
     A batch can grow beyond this size while the partition's previous batch is in flight.
     """
     buffer_memory: int = 33_554_432
-    """Maximum size in bytes of all unwritten records. `enqueue` and `send` wait while the buffer is full."""
+    """The maximum total size of unwritten records, in bytes. `enqueue` and `send` wait while the buffer is
+    full."""
     max_block_ms: int = 60_000
     """How long `enqueue` and `send` may wait for buffer space, or for topic metadata."""
     max_request_size: int = 1_048_576
-    """Maximum size of a request in bytes. It also limits the size of a record."""
+    """The maximum size of a request in bytes, which also limits the size of a single record."""
     compression_type: Compression = "none"
     """The compression codec for batches. Larger batches compress better."""
     compression_gzip_level: int = -1
@@ -57,13 +59,15 @@ class ProducerSettings(ClientSettings):
     retries: int = 2_147_483_647
     """How many times to retry a failed batch. Usually `delivery_timeout_ms` expires first."""
     transactional_id: str | None = None
-    """Enables transactions. The name must be unique.
+    """A unique name for this producer. Setting it enables transactions.
 
-    When a producer starts, it fences older ones with the same name, and aborts their open transaction."""
+    When a producer starts, it fences any older producer with the same name, and aborts that producer's open
+    transaction.
+    """
     transaction_timeout_ms: int = 60_000
     """The coordinator aborts transactions that stay open for longer than this."""
     enable_tracing: bool = False
-    """Create an OpenTelemetry span for each record, and put its context into the record's headers."""
+    """Create an OpenTelemetry span for each record, and propagate its context in the record's headers."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -90,6 +94,6 @@ class ProducerSettings(ClientSettings):
 
     @property
     def compression_level(self) -> int | None:
-        """Level of the chosen codec, or None if it has no levels."""
+        """The compression level for the chosen codec, or None if the codec doesn't have levels."""
         level: int | None = getattr(self, f"compression_{self.compression_type}_level", None)
         return level

@@ -1,4 +1,4 @@
-"""The state of a transactional producer and its requests, without I/O (KIP-98, KIP-890)."""
+"""The I/O-free state machine for a transactional producer (KIP-98, KIP-890)."""
 
 from collections.abc import Iterable, Mapping
 from enum import Enum
@@ -29,19 +29,20 @@ from ottla.protocol.wire.messages.txn_offset_commit_request import (
 from ottla.protocol.wire.messages.txn_offset_commit_response import TxnOffsetCommitResponse
 
 _TRANSACTION: Final = 1
-"""The key type of transactional ids in FindCoordinator."""
+"""The FindCoordinator key type for transactional ids."""
 _RETRIABLE: Final = (*COORDINATOR_RETRIABLE, ErrorCode.CONCURRENT_TRANSACTIONS)
 _END_TXN_MAX = 4
 _TXN_OFFSET_COMMIT_MAX = 4
 _PRODUCE_MAX = 11
 _ADD_PARTITIONS_MAX = 3
-"""The highest versions to use if `transaction.version` is below 2. AddPartitionsToTxn is only used then."""
+"""The highest versions to use if `transaction.version` is below 2, which is the only case that needs
+AddPartitionsToTxn."""
 
 
 class ConsumerGroupMetadata(NamedTuple):
-    """A member of a consumer group, whose offsets a producer commits in a transaction.
+    """Identifies the consumer group member whose offsets a producer commits in a transaction.
 
-    `group_id` alone is enough. The other fields prevent a consumer that has lost its membership from
+    Only `group_id` is required. The other fields prevent a consumer that has lost its membership from
     committing.
 
     Java: `ConsumerGroupMetadata`.
@@ -97,10 +98,10 @@ def check_open(state: TransactionState) -> None:
 
 
 class Transactions:
-    """The current transaction of a producer. A call that the state does not allow raises ApiError.
+    """Tracks a producer's current transaction. Calls that its state doesn't allow raise ApiError.
 
-    Only an open transaction accepts records and offsets. A commit or abort that was interrupted keeps its
-    state, and can be repeated. Once a commit's EndTxn request may have been sent, an abort is refused,
+    Only an open transaction accepts records and offsets. An interrupted commit or abort stays in its current
+    state, and can be retried. Once a commit's EndTxn request may have been sent, an abort is rejected,
     because the commit may have succeeded.
     """
 
@@ -111,25 +112,27 @@ class Transactions:
         self.producer = NO_PRODUCER
         self.state = _State.UNINITIALIZED
         self.number = 0
-        """Number of transactions that have begun."""
+        """The number of transactions begun so far."""
         self._error: ApiError | None = None
-        """The error of a failed call in this transaction. If it is set, only an abort is possible."""
+        """The error from a failed call in this transaction. Once it is set, the transaction can only be
+        aborted."""
         self.failure: ApiError | None = None
-        """The error of a record that was not written. The transaction can then only be aborted."""
+        """The error from a record that wasn't written. Once it is set, the transaction can only be
+        aborted."""
         self._partitions: set[TopicPartition] = set()
         """Partitions that were added to the transaction."""
         self._is_started = False
-        """Whether the coordinator may know of the transaction."""
+        """Whether the coordinator might know about the transaction."""
         self._transaction_version = 0
 
     @property
     def produce_version_max(self) -> int | None:
-        """The highest version of Produce to use, or None for any."""
+        """The highest Produce version to use, or None if there is no limit."""
         return None if self._adds_implicitly else _PRODUCE_MAX
 
     @property
     def _adds_implicitly(self) -> bool:
-        """Whether brokers add a partition to the transaction when they get its first records (KIP-890)."""
+        """Whether brokers add a partition to the transaction on receiving its first records (KIP-890)."""
         return self._transaction_version >= TV_2
 
     @property
@@ -138,9 +141,9 @@ class Transactions:
         return self.failure is not None and self.state is _State.ABORTING and not self._adds_implicitly
 
     def initialize(self, transaction_version: int) -> Call[None]:
-        """Get an epoch that fences older producers with the same id, and abort their transaction.
+        """Obtain an epoch that fences older producers with the same id, and aborts their transaction.
 
-        `transaction_version` is the level of the cluster's feature.
+        `transaction_version` is the cluster's `transaction.version` feature level.
         """
         self._transaction_version = transaction_version
 
@@ -160,7 +163,7 @@ class Transactions:
         return Call("initProducerId", self._coordinator, request, read)
 
     def begin(self) -> None:
-        """Begin a transaction. The coordinator learns of it when the first partition is added."""
+        """Begin a transaction. The coordinator only learns about it when the first partition is added."""
         self._require("begin a transaction", *_BETWEEN_TRANSACTIONS)
         assert not self._is_started, "the coordinator has ended the previous transaction"
         self.state = _State.OPEN
@@ -170,7 +173,7 @@ class Transactions:
 
     @property
     def is_started(self) -> bool:
-        """Whether a request of the current transaction may have been sent."""
+        """Whether any request for the current transaction may have been sent."""
         return self._is_started
 
     @property
@@ -178,9 +181,9 @@ class Transactions:
         return self.state in _MAY_ABORT
 
     def check_open(self, number: int | None = None) -> int:
-        """Return the number of the open transaction. Raises ApiError if there is none, or it is not `number`.
+        """Return the open transaction's number, or raise ApiError if none is open or it isn't `number`.
 
-        A call that waits checks again afterwards, so that its record never joins a later transaction.
+        A caller that waits must check again afterwards, so that its record never joins a later transaction.
         """
         if number is not None and number != self.number:
             raise ApiError(
@@ -190,12 +193,12 @@ class Transactions:
         return self.number
 
     def prevent_commit(self, number: int, error: ApiError) -> None:
-        """Called when records or offsets could not be added to the transaction `number`."""
+        """Called when records or offsets couldn't be added to transaction `number`."""
         if number == self.number and self.state in (_State.OPEN, _State.FLUSHING):
             self._error = self._error or error
 
     def start_ending(self, *, commit: bool) -> None:
-        """Accept no more records. Call `end` when all earlier ones are written or have failed."""
+        """Stop accepting records. Call `end` once all earlier ones have been written or have failed."""
         if not commit:
             self._require("abort", *_MAY_ABORT)
             self.state = _State.ABORTING
@@ -204,7 +207,7 @@ class Transactions:
             self.state = _State.FLUSHING
 
     def finish_ending(self, error: ApiError | None = None) -> None:
-        """Called when the calls of a commit or abort have succeeded, or one was refused with `error`."""
+        """Called once a commit or abort has succeeded, or one of its calls has failed with `error`."""
         assert self.state in (_State.COMMITTING, _State.ABORTING), "only `end` leads to an outcome"
         if self.state is _State.COMMITTING:
             self.state = _State.COMMITTED if error is None else _State.ABORTABLE
@@ -215,6 +218,7 @@ class Transactions:
     def _require(self, action: str, *allowed: TransactionState) -> None:
         if self.state in allowed:
             return
+
         text = f"Can't {action}: {self.state.value}."
         if self.state in (_State.ABORTABLE, _State.FAILED) and self._error is not None:
             raise ApiError(self._error.code, f"{text} {self._error}")
@@ -225,12 +229,12 @@ class Transactions:
         return self._adds_implicitly or partition in self._partitions
 
     def mark_started(self) -> None:
-        """Called when records of the transaction are sent, because a broker may then add partitions."""
+        """Note that records have been sent, because a broker may then add partitions to the transaction."""
         assert self.state not in _BETWEEN_TRANSACTIONS, "records are sent only within a transaction"
         self._is_started = True
 
     def add_partitions(self, partitions: Iterable[TopicPartition]) -> Call[None]:
-        """Add partitions that `may_send` does not allow yet."""
+        """Return a call that adds partitions to the transaction, so that `may_send` allows them."""
         self._is_started = True
         assert not self._adds_implicitly, "with KIP-890, the brokers add partitions"
         added = sorted(set(partitions))
@@ -258,7 +262,7 @@ class Transactions:
     def commit_offsets(
         self, member: ConsumerGroupMetadata, offsets: Mapping[TopicPartition, int | CommittedOffset]
     ) -> tuple[Call[None], ...]:
-        """Return the calls that commit offsets of a group in the transaction. Make them in this order."""
+        """Return the calls that commit a group's offsets in the transaction. Make them in order."""
         self._is_started = True
         by_topic = groupby(sorted(offsets.items()), key=lambda item: item[0].topic)
 
@@ -292,12 +296,13 @@ class Transactions:
                 for topic, of_topic in by_topic
             ],
         )
+
         version_max = 5 if self._adds_implicitly else _TXN_OFFSET_COMMIT_MAX
         commit = Call("txnOffsetCommit", Coordinator(member.group_id), request, read, version_max=version_max)
         return (commit,) if self._adds_implicitly else (self._add_offsets(member.group_id), commit)
 
     def end(self, *, commit: bool) -> Call[None] | None:
-        """Commit or abort. Returns None if the coordinator does not know of the transaction.
+        """Return the call that commits or aborts, or None if the coordinator never saw the transaction.
 
         Raises ApiError if the transaction can't be committed.
         """
@@ -311,6 +316,7 @@ class Transactions:
             self.state = _State.COMMITTING
         else:
             self._require("abort", _State.ABORTING)
+
         if not self._is_started:
             return None
 

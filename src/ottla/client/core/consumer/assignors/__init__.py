@@ -1,4 +1,4 @@
-"""The partition assignors of classic groups, by name."""
+"""The partition assignors for classic groups, by name."""
 
 from collections.abc import Callable, Mapping
 from typing import Final
@@ -17,11 +17,11 @@ ASSIGNORS: Final[dict[str, Assignor]] = {
     "cooperative-sticky": assign_cooperatively,
 }
 COOPERATIVE: Final = frozenset({"cooperative-sticky"})
-"""Assignors with which members keep reading during a rebalance, except for revoked partitions (KIP-429)."""
+"""Assignors that let members keep reading their unrevoked partitions during a rebalance (KIP-429)."""
 JAVA_NAMES: Final = {
     "org.apache.kafka.clients.consumer.RangeAssignor": "range",
     "org.apache.kafka.clients.consumer.RoundRobinAssignor": "roundrobin",
     "org.apache.kafka.clients.consumer.StickyAssignor": "sticky",
     "org.apache.kafka.clients.consumer.CooperativeStickyAssignor": "cooperative-sticky",
 }
-"""The name of each assignor, by its class in Java."""
+"""Maps each Java assignor class to the corresponding assignor name."""

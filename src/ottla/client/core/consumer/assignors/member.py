@@ -1,4 +1,4 @@
-"""A member of a group as an assignor sees it."""
+"""A group member, as seen by an assignor."""
 
 from dataclasses import dataclass
 
@@ -6,12 +6,12 @@ from ottla.client.core.consumer.protocol import Subscription
 from ottla.protocol.ids import TopicPartition
 
 Assignment = dict[str, list[TopicPartition]]
-"""The partitions of each member, by member id."""
+"""The partitions assigned to each member, by member id."""
 
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A member with its subscription."""
+    """A group member and its subscription."""
 
     id: str
     subscription: Subscription
@@ -19,7 +19,7 @@ class Member:
 
     @property
     def sort_key(self) -> tuple[bool, str]:
-        """Static members come first, by instance id, because their member ids change with each restart."""
+        """A key that sorts static members first, by instance id, as member ids change on restart."""
         if self.instance_id is None:
             return True, self.id
         return False, self.instance_id

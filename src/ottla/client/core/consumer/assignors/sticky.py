@@ -1,4 +1,4 @@
-"""The `sticky` and `cooperative-sticky` assignors: balanced, with few moved partitions (KIP-54, KIP-429).
+"""The `sticky` and `cooperative-sticky` assignors, which minimize partition moves (KIP-54, KIP-429).
 
 Members report their partitions and the generation in which they owned them. The latest generation wins. If
 two members claim a partition in the same generation, neither owns it.
@@ -13,13 +13,13 @@ from ottla.protocol.ids import TopicPartition
 
 
 def assign_sticky(members: list[Member], partitions: Mapping[str, int]) -> Assignment:
-    """Balance the partitions, and move as few as possible."""
+    """Balance the partitions across the members, moving as few as possible."""
     remembering = [replace(member, subscription=with_owned(member.subscription)) for member in members]
     return _assign(remembering, partitions)
 
 
 def assign_cooperatively(members: list[Member], partitions: Mapping[str, int]) -> Assignment:
-    """Like `assign_sticky`, but leave out partitions that their current owners must first revoke."""
+    """Like `assign_sticky`, but withhold partitions until their current owners have revoked them."""
     owners = _claims(members, partitions)
     return {
         id_: [partition for partition in topic_partitions if owners.get(partition, id_) == id_]
@@ -31,6 +31,7 @@ def _assign(members: list[Member], partitions: Mapping[str, int]) -> Assignment:
     owners = _claims(members, partitions)
     readers = _readers(members)
     shares = {member.id: _Share() for member in sorted(members, key=lambda member: member.sort_key)}
+
     for partition, owner in owners.items():
         shares[owner].add(partition)
     for topic, ids in readers.items():
@@ -38,13 +39,14 @@ def _assign(members: list[Member], partitions: Mapping[str, int]) -> Assignment:
             partition = TopicPartition(topic, index)
             if partition not in owners:
                 shares[min(ids, key=lambda id_: shares[id_].size)].add(partition)
+
     while _balance(shares, readers):
         continue
     return {id_: share.partitions for id_, share in shares.items()}
 
 
 class _Share:
-    """The partitions of one member, by topic."""
+    """The partitions assigned to one member, by topic."""
 
     def __init__(self) -> None:
         self.topics: dict[str, list[int]] = {}
@@ -75,7 +77,7 @@ def _readers(members: list[Member]) -> dict[str, list[str]]:
 
 
 def _claims(members: list[Member], partitions: Mapping[str, int]) -> dict[TopicPartition, str]:
-    """Return the owner of each partition that has exactly one owner and is still subscribed to."""
+    """Return the owner of each partition that has one undisputed owner who still subscribes to it."""
     latest: dict[TopicPartition, tuple[int, str | None]] = {}
     for member in members:
         wanted = member.subscription.topics
@@ -83,16 +85,16 @@ def _claims(members: list[Member], partitions: Mapping[str, int]) -> dict[TopicP
         for partition in member.subscription.owned:
             if partition.topic not in wanted or partition.partition >= partitions.get(partition.topic, 0):
                 continue
-            known = latest.get(partition)
-            if known is None or generation > known[0]:
+            claim = latest.get(partition)
+            if claim is None or generation > claim[0]:
                 latest[partition] = generation, member.id
-            elif generation == known[0]:
+            elif generation == claim[0]:
                 latest[partition] = generation, None
     return {partition: owner for partition, (_, owner) in sorted(latest.items()) if owner is not None}
 
 
 def _balance(shares: Mapping[str, _Share], readers: Mapping[str, list[str]]) -> bool:
-    """Move one partition to a member that has at least two partitions fewer than the current owner.
+    """Move one partition to a member that has at least two fewer partitions than its current owner.
 
     Returns whether a partition was moved.
     """

@@ -1,7 +1,7 @@
-"""User data of the `sticky` assignor: the partitions that a member owned before the rebalance.
+"""The `sticky` assignor's user data, which lists the partitions a member owned before the rebalance.
 
-Format of Kafka's `StickyAssignor`: topics with their partitions, then the generation. The first version has
-no generation.
+The format matches Kafka's `StickyAssignor`: a list of topics with their partitions, followed by the
+generation. The first version of the format omits the generation.
 """
 
 from struct import Struct
@@ -26,9 +26,10 @@ def encode_owned(owned: tuple[TopicPartition, ...], generation: int) -> bytes:
 
 
 def with_owned(subscription: Subscription) -> Subscription:
-    """Return the subscription with the owned partitions of its user data, if these are valid."""
+    """Return the subscription with its owned partitions taken from the user data, if that is valid."""
     if subscription.user_data is None:
         return subscription
+
     try:
         source = Reader(subscription.user_data)
         owned = []
@@ -38,4 +39,5 @@ def with_owned(subscription: Subscription) -> Subscription:
         generation = source.int32() if source.remaining else NO_GENERATION
     except ProtocolError:
         return subscription
+
     return subscription._replace(owned=tuple(owned), generation=generation)
