@@ -71,7 +71,7 @@ def test_a_callback_error_is_logged_without_its_message(
         producer.enqueue(topic, "0", on_delivery=fail)
         producer.enqueue(topic, "1", on_delivery=results.append)
     assert len(results) == 1
-    assert "The function on_delivery" in caplog.text
+    assert "The on_delivery callback" in caplog.text
     assert "HIV" not in caplog.text
 
 

@@ -95,7 +95,7 @@ def test_a_failing_callback_is_logged_and_other_records_still_complete(
             assert (await producer.send(topic, "2")).offset == 1
 
     run(work)
-    assert "The function on_delivery failed" in caplog.text
+    assert "The on_delivery callback failed" in caplog.text
 
 
 def test_a_thousand_tasks_share_a_small_buffer(ottla_servers: str, topic: str) -> None:

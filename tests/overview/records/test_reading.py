@@ -235,7 +235,7 @@ def test_too_many_headers_are_not_decoded(kafka: Kafka, monkeypatch: pytest.Monk
     async def produce(cluster: Cluster) -> None:
         leaders = await Leaders.of(cluster, topic)
         await write_record(leaders, key=None, value=b"", headers=[("a", b"")] * 3)
-        with pytest.raises(KafkaError, match="damaged"):
+        with pytest.raises(KafkaError, match="corrupt"):
             await time_of_record(cluster, leaders.leader(0), TopicPartition(topic, 0), 0, 1)
 
     with_cluster(kafka.bootstrap, produce)

@@ -424,8 +424,8 @@ class Membership:
     async def _leave_temporarily(self) -> None:
         """Leave the group temporarily, because the application has exceeded `max_poll_interval_ms`."""
         _log.warning(
-            "The application has processed the same records for more than max_poll_interval_ms=%d. Other "
-            "consumers of the group %s get its partitions.",
+            "The application has been processing the same records for more than max_poll_interval_ms=%d. "
+            "Its partitions will be reassigned to other consumers in the group %s.",
             self._settings.max_poll_interval_ms,
             self._member.group_id,
         )

@@ -195,7 +195,7 @@ class ProcessingState:
             has_moved = isinstance(error, ApiError) and error.code in _OWNERSHIP_ERRORS
             if not (is_in_handler and (has_moved or is_kafka_outage(error))):
                 raise
-            _log.warning("A commit in a handler failed, and processing goes on: %s", error)
+            _log.warning("A commit in a handler failed, but processing continues: %s", error)
 
     # --- progress --------------------------------------------------------------------------------
 
@@ -225,13 +225,13 @@ class ProcessingState:
         """Called when a batch of `count` records fails. `firsts` holds each partition's first record."""
         for record in firsts:
             self.progress.fail(partition_of(record), record.offset, error)
-        _log.warning("A batch of %d records is tried again record by record: %s", count, loggable(error))
+        _log.warning("Retrying a batch of %d records one record at a time: %s", count, loggable(error))
 
     def report(self, waiter: Hashable, subject: str, error: Exception, decision: Decision) -> None:
         """Log and count a failure, logging each outage only once. `subject` names `waiter` in the log."""
         if decision.action is Action.WAIT:
             if not self._outages:
-                _log.warning("%s waits for the end of an outage: %s", subject, loggable(error))
+                _log.warning("%s is waiting for an outage to end: %s", subject, loggable(error))
             self._outages.add(waiter)
             return
 
@@ -248,7 +248,7 @@ class ProcessingState:
         if waiter in self._outages:
             self._outages.remove(waiter)
             if not self._outages:
-                _log.warning("No record waits for the end of an outage any more.")
+                _log.warning("No records are blocked by an outage any more.")
 
     async def watch_application(self, unhandled: Callable[[], Mapping[TopicPartition, int]]) -> None:
         """Monitor the progress of an application that polls for records, until cancelled.

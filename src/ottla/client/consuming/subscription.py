@@ -103,7 +103,7 @@ class Subscription:
             try:
                 await self._refresh()
             except CallTimedOut as error:
-                _log.warning("No broker at %s responds. Trying again: %s", self._cluster.address, error)
+                _log.warning("No broker at %s is responding. Trying again: %s", self._cluster.address, error)
                 found_s = loop.time()
                 continue
             self._fetch_sender.wake()

@@ -130,7 +130,7 @@ def notify(ticket: Any, result: RecordMetadata | ApiError) -> None:
     try:
         ticket(result)
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001  # must not stop the client
-        _log.error("The function on_delivery failed for %r: %s", result, describe_error(error))
+        _log.error("The on_delivery callback failed for %r: %s", result, describe_error(error))
 
 
 def _notify_all(outcome: Outcome) -> None:

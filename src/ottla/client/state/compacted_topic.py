@@ -95,7 +95,7 @@ class CompactedTopic:
             try:
                 records = await self._consumer.poll()
             except ClusterRestored as error:  # `read_to_end` raises it too
-                _log.error("%s is no longer read. %s", self._name, error)
+                _log.error("Stopped reading %s. %s", self._name, error)
                 on_restored(error)
                 return
             except KafkaError as error:

@@ -50,6 +50,6 @@ def record_at(
         try:
             return next(iter(fetched.next_records()), None), fetched.position
         except (CorruptBatch, InvalidRecord, UnsupportedCompression):
-            raise KafkaError(f"The data in {partition} at offset {offset} is damaged.") from None
+            raise KafkaError(f"The data in {partition} at offset {offset} is corrupt.") from None
 
     return Call("fetch", Node(node), request, read, _BY_NAME_MAX)

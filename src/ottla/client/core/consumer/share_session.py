@@ -194,7 +194,7 @@ class ShareSession:
                 validate(data.records, at, header)
                 records = [*chain(*decoded(record_bytes(data.records, at, header), header, partition))]
             except (CorruptBatch, InvalidRecord, UnsupportedCompression) as error:
-                self._warn(f"{partition} has a damaged batch at offset {header.base_offset}: {error}")
+                self._warn(f"{partition} has a corrupt batch at offset {header.base_offset}: {error}")
                 taken.append(range(header.base_offset, header.last_offset + 1))
                 continue
 
