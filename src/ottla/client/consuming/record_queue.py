@@ -318,7 +318,12 @@ class RecordQueue:
     def _starts(self) -> Positions:
         held = self.held
         if self._held_starts[0] is not held:
-            records = held if isinstance(held, list) else [] if held is None else [held]
+            if isinstance(held, list):
+                records = held
+            elif held is None:
+                records = []
+            else:
+                records = [held]
             self._held_starts = held, first_positions(records)
         return self._held_starts[1]
 

@@ -240,9 +240,8 @@ class ShareDeliveries:
         has_renewals = False
         for record in pending_records():
             delivered = self._delivered.get(partition_of(record), {})
-            if (
-                delivery := delivered.get(record.offset)
-            ) and delivery.lock.renew_s <= now_s < delivery.lock.end_s:
+            delivery = delivered.get(record.offset)
+            if delivery and delivery.lock.renew_s <= now_s < delivery.lock.end_s:
                 delivered[record.offset] = delivery._replace(lock=Lock(math.inf, delivery.lock.end_s))
                 self._renew(delivery)
                 has_renewals = True

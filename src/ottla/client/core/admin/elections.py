@@ -18,16 +18,14 @@ def elect_leaders(
 
     Java: `Admin.electLeaders`.
     """
-    request = ElectLeadersRequest(
-        election_type=kind,
-        topic_partitions=None
-        if partitions is None
-        else [
+    topics = None
+    if partitions is not None:
+        topics = [
             TopicPartitions(topic=topic, partitions=indexes)
             for topic, indexes in by_topic(partitions).items()
-        ],
-        timeout_ms=timeout_ms,
-    )
+        ]
+
+    request = ElectLeadersRequest(election_type=kind, topic_partitions=topics, timeout_ms=timeout_ms)
     return Call("electLeaders", CONTROLLER, request, _read_election_errors)
 
 

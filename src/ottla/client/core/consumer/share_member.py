@@ -42,7 +42,7 @@ class ShareMember:
             group_id=self.group_id,
             member_id=self.member_id,
             member_epoch=self._epoch,
-            rack_id=self._rack or None if self._sends_topics else None,
+            rack_id=(self._rack or None) if self._sends_topics else None,
             subscribed_topic_names=list(self._topics) if self._sends_topics else None,
         )
 
