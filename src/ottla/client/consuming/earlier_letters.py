@@ -39,7 +39,7 @@ class EarlierLetters:
             while self._origins is None:
                 starts = self._starts
                 origins = set()
-                # Without access to the topic, it can't receive replays either.
+                # A reader without access to the topic can't receive replays either.
                 with suppress(AuthorizationFailed):
                     origins = {
                         (letter.origin, letter.number("offset"), letter.number("timestamp"))

@@ -40,7 +40,7 @@ async def start_positions(
         except CallTimedOut:
             continue
         except ApiError as error:
-            # This code only means that one side has stale metadata.
+            # UNKNOWN_TOPIC_ID only means that this client or the coordinator has stale metadata.
             if error.code is not ErrorCode.UNKNOWN_TOPIC_ID:
                 raise
 

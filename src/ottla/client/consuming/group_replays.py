@@ -42,7 +42,7 @@ class GroupReplays(ReplayTarget):
     async def follow(self, processor: Processor) -> None:
         """Forward operator requests to `processor` until cancelled.
 
-        Without a group and a dead-letter topic there can be no requests, so this just waits.
+        Requests need both a group and a dead-letter topic. If either is missing, this just waits.
         """
         self._processor = processor
         if self._letters is None or self._letters.reader is None:

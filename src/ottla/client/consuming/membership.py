@@ -108,7 +108,8 @@ class Membership:
     def identity(self) -> ConsumerGroupMetadata:
         """This member's identity, which a transaction needs to commit the member's offsets."""
         member = self._member
-        # Never send generation -1: coordinators accept it unchecked, even if the partitions have moved.
+        # A consumer that joins its group must not send generation -1, because coordinators accept it
+        # unchecked, even if the partitions have moved.
         generation = max(member.generation, _NOT_JOINED) if self._joins else member.generation
         return ConsumerGroupMetadata(member.group_id, generation, member.member_id, self._instance_id)
 
@@ -318,7 +319,7 @@ class Membership:
             member.mark_spare()
             return
 
-        has_target = any(other.target for other in group.members if other.id == member.member_id)
+        has_target = any(entry.target for entry in group.members if entry.id == member.member_id)
         if group.target_epoch == group.epoch and not has_target:
             member.mark_spare()
 

@@ -232,7 +232,7 @@ class RecordStream:
         return None if self._is_waiting and self.queue.is_idle else self.queue.held or self._progress
 
     async def pause_when_idle(self, partitions: Collection[TopicPartition] | None) -> None:
-        """Pause once the application has handled its records from `partitions` (None means all)."""
+        """Pause, and wait for the application to handle its records from `partitions` (None means all)."""
         self._moving = set(partitions or ())
         await self._until(lambda: not any(self._attempts[partition] for partition in self._moving))
         self._moving = ()
@@ -251,7 +251,7 @@ class RecordStream:
             await self._has_progressed.wait()
 
     def read_again(self, positions: Positions) -> None:
-        """Seek back to these positions, because the application hasn't handled the records there."""
+        """Resume reading at these positions, because the application hasn't handled the records there."""
         for partition in sorted(positions.keys() & self._fetcher.partitions):
             self._fetcher.seek(partition, positions[partition].offset, positions[partition].leader_epoch)
             self.queue.set_position(partition, positions[partition])
@@ -317,7 +317,7 @@ class RecordStream:
         return (is_full or is_postponed) and self._fetcher.is_current(fetched)
 
     def _load(self, count: int) -> int:
-        """Queue fetched records until at least `count` are queued, and return the queue's length."""
+        """Queue fetched records until `count` is reached or none are ready. Returns the queue's length."""
         queued = len(self.queue)
         while queued < count and self._damage is None:
             fetched = next(filterfalse(self._is_held_back, self._fetched), None)

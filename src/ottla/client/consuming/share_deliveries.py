@@ -43,7 +43,7 @@ class AcknowledgedOffsets(NamedTuple):
     partition: TopicPartition
     offsets: Sequence[int]
     error: ApiError | None
-    """The error, if the broker rejected the acknowledgements. In that case the records may be redelivered."""
+    """The error, if the acknowledgements failed. In that case the records may be redelivered."""
 
 
 class ShareDeliveries:

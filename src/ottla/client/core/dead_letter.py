@@ -192,7 +192,7 @@ class DeadLetter:
 
     @property
     def response_code(self) -> str:
-        """The receiver's status code, such as `AE` or `422`. Only codes pass, so it needs no masking."""
+        """The receiver's code, such as `AE` or `422`. Any other text is dropped, so it needs no masking."""
         code = self.context.get("response.code", "")
         return code if re.fullmatch("[A-Z]{2}|[0-9]{3}", code) else ""
 

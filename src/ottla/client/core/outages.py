@@ -50,7 +50,7 @@ _MYSQL_ERRORS: Final = (1040, 1053, 1213, 1927, 2002, 2003, 2005, 2006, 2013)
 connection."""
 _HTTP_STATUSES: Final = (429, 502, 503)
 _NOT_OUTAGES: Final = (ErrorCode.CORRUPT_MESSAGE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-"""Kafka classes these errors as retriable, but even a healthy cluster can return them every time."""
+"""Kafka classifies these errors as retriable, but even a healthy cluster can return them every time."""
 
 
 def causes(error: BaseException) -> list[BaseException]:
@@ -148,7 +148,7 @@ def _is_unreachable(error: OSError) -> bool:
         error.errno in _ERRNOS
         or getattr(error, "winerror", None) in _WINDOWS_ERRORS
         or isinstance(getattr(error, "reason", None), TimeoutError)  # urllib's connect timeout
-        # Asyncio, after trying several addresses.
+        # Raised by asyncio after it has tried several addresses.
         or (type(error) is OSError and "Connect call failed" in str(error))
     )
 

@@ -36,7 +36,7 @@ def stored_offsets_of(offsets: Offsets) -> dict[TopicPartition, StoredOffset]:
 
 
 def is_foreign(stored_id: str, cluster_id: str) -> bool:
-    """Return whether stored state is from another cluster. No id counts as foreign after a restore."""
+    """Return whether state has another cluster's id, or has no id while this cluster is a restored one."""
     return stored_id != cluster_id if stored_id else is_restored(cluster_id)
 
 
