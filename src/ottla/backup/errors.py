@@ -1,4 +1,4 @@
-"""Errors of backups and restores. Each message is written for the operator."""
+"""Backup and restore errors. Their messages are meant to be shown to the operator."""
 
 from ottla.protocol.errors import KafkaError
 
@@ -8,7 +8,7 @@ class BackupError(KafkaError):
 
 
 class DamagedObject(BackupError):
-    """An object of the backup is missing, or is not what the backup has written."""
+    """A backup object is missing, or its content has changed since it was written."""
 
 
 class ClusterReplaced(BackupError):
@@ -16,12 +16,12 @@ class ClusterReplaced(BackupError):
 
 
 class IncompleteBackup(BackupError):
-    """The current restore point of a restored cluster lacks something that the old stores may have."""
+    """A restored cluster's latest restore point is missing data that the old stores may still hold."""
 
 
 class ConcurrentWriter(BackupError):
-    """Another process has written the next manifest first."""
+    """Another process wrote the next manifest before this one could."""
 
 
 class UnstableCluster(BackupError):
-    """The cluster allows no restore point now, for example during a change of leaders. Try again."""
+    """A transient condition, such as a leader change, prevents a restore point. The caller can retry."""

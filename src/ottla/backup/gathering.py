@@ -1,4 +1,4 @@
-"""Runs requests concurrently, and leaves none of them running."""
+"""Runs requests concurrently, without leaving any of them running after a failure."""
 
 import asyncio
 from collections.abc import Awaitable, Iterable
@@ -8,7 +8,7 @@ Result = TypeVar("Result")
 
 
 async def gather_all(work: Iterable[Awaitable[Result]]) -> list[Result]:
-    """Like `asyncio.gather`, but raise the first error only when all work has ended."""
+    """Like `asyncio.gather`, but wait for everything to finish before raising the first error."""
     results = []
     for outcome in await asyncio.gather(*work, return_exceptions=True):
         if isinstance(outcome, BaseException):

@@ -1,10 +1,10 @@
-"""How long work reports its progress."""
+"""Progress reporting for long-running operations."""
 
 from collections.abc import Callable
 
 ProgressCallback = Callable[[int, int], None]
-"""A callback that gets the completed and the total amount of work, in any unit."""
+"""A callback that receives the amount of work completed and the total amount, in any unit."""
 
 
 def no_progress(completed: int, total: int) -> None:
-    """Ignore the progress."""
+    """Discard a progress report. This is the default callback."""

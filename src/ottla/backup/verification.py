@@ -1,4 +1,4 @@
-"""Checks that a backup is what was written, and that its mirror has the segments of all restore points."""
+"""Verifies that a backup is intact, and that its mirror holds every segment that it needs."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
@@ -18,7 +18,7 @@ from ottla.server.core.tiering.spans import Span
 
 @dataclass(slots=True)
 class VerifiedSeries:
-    """The intact beginning of a series."""
+    """The result of verifying a series, up to its first corrupt object."""
 
     series: int
     restore_points: int = 0
@@ -26,15 +26,15 @@ class VerifiedSeries:
     bytes: int = 0
     gaps: list[str] = field(default_factory=list)
     needs_mirror: bool = False
-    """Whether the series leaves history to a mirror."""
+    """Whether the series relies on a mirror for its older records."""
     mirror_problem: str | None = None
-    """Why the mirror can't be relied on for the history of the series."""
+    """The reason why the mirror can't supply the series' history, if there is one."""
     damage: str | None = None
-    """Describes the first damaged object. Later restore points of the series may need that object."""
+    """A description of the first corrupt object, which later restore points in the series may depend on."""
 
 
 class _MirrorListing(NamedTuple):
-    """The keys of the segments in a mirror, or else why they are unknown."""
+    """The segment keys found in a mirror, or the reason why it couldn't be listed."""
 
     keys: set[str]
     failure: str | None = None
@@ -42,6 +42,7 @@ class _MirrorListing(NamedTuple):
     def problem(self, history: MirroredHistory) -> str | None:
         if self.failure:
             return self.failure
+
         missing = [key for copy in history.copies for key in keys_of(copy) if key not in self.keys]
         return (
             (f"The mirror is missing {len(missing)} of its objects, such as {missing[0]}.")
@@ -51,17 +52,17 @@ class _MirrorListing(NamedTuple):
 
 
 class _Holes:
-    """Finds the restore points of a series that leave offsets to the mirror without listing their segment."""
+    """Finds restore points that rely on the mirror for offsets that no listed segment covers."""
 
     def __init__(self) -> None:
         self.point_count = 0
         self.last_point_ms = 0
         self.problem: str | None = None
-        """Describes a hole of the latest restore point, if it has one."""
+        """A description of a hole in the latest restore point, if there is one."""
         self._by_copy_id: dict[int, list[Span]] = {}
 
     def update(self, manifest: Manifest, history: MirroredHistory) -> None:
-        """Search a new list of segments, which thousands of restore points can share."""
+        """Find the holes in a new segment list, which thousands of restore points may share."""
         self._by_copy_id = find_holes(manifest, history)
 
     def add_point(self, point: Manifest) -> None:
@@ -80,12 +81,13 @@ class _Holes:
 async def verify(
     repository: Repository, progress: ProgressCallback = no_progress, mirror: ObjectStore | None = None
 ) -> list[VerifiedSeries]:
-    """Check all series, newest first. The batches in an object were checked before it was sealed.
+    """Verify every series, newest first.
 
-    The `mirror` is only listed, because it can have years of history. Raises StoreUnavailable.
+    Batches aren't validated again, because that was done before their object was sealed. The `mirror` is
+    listed but not read, since it may hold years of history. Raises StoreUnavailable.
     """
     lengths = {series: await repository.length(series) for series in await repository.series()}
-    listing = await _list(mirror, repository.cluster_id)  # second, because a running backup fills it first
+    listing = await _list_mirror(mirror, repository.cluster_id)  # last, as a running backup fills it first
     results = []
     completed = 0
 
@@ -102,12 +104,12 @@ async def verify(
 
 
 def is_restorable(results: Sequence[VerifiedSeries]) -> bool:
-    """Return whether there are restore points, and every object that they need exists."""
+    """Return whether there is at least one restore point, and no required object is missing."""
     has_problem = any(result.damage or result.mirror_problem for result in results)
     return any(result.restore_points for result in results) and not has_problem
 
 
-async def _list(mirror: ObjectStore | None, cluster_id: str) -> _MirrorListing:
+async def _list_mirror(mirror: ObjectStore | None, cluster_id: str) -> _MirrorListing:
     if mirror is None:
         return _MirrorListing(set(), "Its history is in a mirror, which was not checked. Add --mirror URL.")
     if not await is_mirror_of(mirror, cluster_id):
@@ -127,6 +129,7 @@ async def _verify_series(
     result = VerifiedSeries(series)
     history_object = ""
     holes = _Holes()
+
     try:
         async for manifest, data in repository.read(series, range(length)):
             if manifest.history_object != history_object:
@@ -139,13 +142,17 @@ async def _verify_series(
                 holes.add_point(manifest)
                 result.restore_points = manifest.point_count
                 result.last_point_ms = manifest.point_ms
+
             result.bytes += len(data)
             result.gaps = list(map(str, manifest.gaps))
             on_manifest()
     except DamagedObject as damage:
         result.damage = str(damage)
+
     result.mirror_problem = result.mirror_problem or holes.problem
-    # A first backup makes such points while its mirror fills, and nothing repairs them, so they pass.
+
+    # An initial backup creates such restore points while its mirror is still filling. They are never
+    # repaired, so they don't fail the verification.
     if holes.point_count and not result.mirror_problem:
         result.restore_points -= holes.point_count
         result.gaps.append(

@@ -1,6 +1,6 @@
-"""Reads the annotations of users' code, which may name classes that only type checkers import.
+"""Reads annotations in user code, which may refer to classes imported only for type checking.
 
-From Python 3.14 on, such names need no quotes (PEP 649), and `inspect` raises NameError for them by default.
+Since Python 3.14, such names don't need quotes (PEP 649), and `inspect` raises NameError for them by default.
 """
 
 import inspect

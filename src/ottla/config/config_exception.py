@@ -1,8 +1,10 @@
-"""Errors in configurations."""
+"""Configuration errors."""
 
 
 class ConfigException(ValueError):
-    """An invalid configuration, with Kafka's message. `key` is set if the message does not contain it.
+    """Raised for an invalid configuration, using Kafka's error message.
+
+    `key` names the offending setting if the message doesn't already mention it.
 
     Java: `ConfigException`.
 
@@ -20,7 +22,7 @@ class ConfigException(ValueError):
 
     @property
     def sentence(self) -> str:
-        """The message for users. Contains the key to change and the hint.
+        """The message to show to users, including the key to change and any hint.
 
         :meta private:
         """
@@ -38,7 +40,7 @@ class RequirementFailed(ConfigException):
 
 
 def invalid(name: str, value: object, message: str | None = None) -> ConfigException:
-    """Return the error for an invalid value of the key `name`."""
+    """Return the exception to raise when the setting `name` has an invalid value."""
     text = f"Invalid value {java_text(value)} for configuration {name}"
     return ConfigException(text if message is None else f"{text}: {message}")
 

@@ -1,7 +1,8 @@
-"""Hides secrets in the configurations that Apache Kafka's Connect workers send in clear text.
+"""Hides secrets in the configurations that Apache Kafka's Connect workers return in plain text.
 
-Ottla's workers hide by declaration (`connect/tasks/secrets.py`), and need no such step. Java's
-plugins often declare a secret as a plain string, so only its name or its form can reveal it.
+Ottla's workers don't need this, because they hide whatever is declared as a secret
+(`connect/tasks/secrets.py`). Java plugins often declare secrets as plain strings, so we have to guess from
+the setting's name or value.
 """
 
 import re
@@ -11,7 +12,7 @@ from typing import Final
 from ottla.config.settings import HIDDEN
 
 SALT_MARK: Final = ".with.salt."
-"""In the name of one of Debezium's masks, this precedes the salt."""
+"""The text that precedes the salt in the name of a Debezium masking setting."""
 _SECRET_KEY: Final = re.compile(
     r"password|passwd|passphrase|pwd|\bpass$|ssl\.key$|secret|token|credential|jaas|user\.info|header|authorization"
     r"|(?:private|api|access|account|keystore)[._-]?key|keyfile",
@@ -25,18 +26,18 @@ _SECRET_VALUE: Final = re.compile(
 
 
 def is_ottla(commit: str) -> bool:
-    """Return whether a worker is one of Ottla's, given `commit` in its response to `GET /`."""
+    """Return whether a worker is running Ottla, judging by the `commit` in its `GET /` response."""
     return commit.startswith("ottla-")
 
 
 def without_secrets(config: Mapping[str, str]) -> dict[str, str]:
-    """Return a configuration with `[hidden]` for all that looks like a secret."""
+    """Return a configuration in which anything that looks like a secret is replaced by `[hidden]`."""
     keys = without_salts(config)
     return {keys.get(key, key): HIDDEN if _is_secret(key, text) else text for key, text in config.items()}
 
 
 def without_salts(keys: Iterable[str]) -> dict[str, str]:
-    """Return the name to show for each setting with a salt in its name. A number keeps these names apart."""
+    """Return a redacted name for each setting whose name contains a salt, numbered to stay unique."""
     salted = sorted(key for key in keys if SALT_MARK in key and HIDDEN not in key)
     return {
         key: f"{key.partition(SALT_MARK)[0]}{SALT_MARK}{HIDDEN}{at or ''}" for at, key in enumerate(salted)

@@ -1,4 +1,4 @@
-"""The rule for the keys of a configuration: each key is applied, ignored with a warning, or refused."""
+"""Decides whether each configuration key is applied, ignored with a warning, or rejected."""
 
 import logging
 import re
@@ -11,21 +11,21 @@ from typing import Final
 from ottla.config.config_exception import ConfigException
 
 COMMENTS: Final = ("_", "#", "//")
-"""The starts of keys that serve as comments in JSON. `#topics` is not a typo of `topics`."""
+"""Prefixes that mark a key as a comment in JSON, so that `#topics` isn't treated as a typo for `topics`."""
 _log = logging.getLogger("ottla.config")
 
 
 class Accepted(Enum):
-    """What happens to a key that is not refused."""
+    """What happens to a key that isn't rejected."""
 
     APPLIED = auto()
     IGNORED = auto()
 
 
 KeyRules = dict[str, Accepted | str]
-"""Rules by key, by pattern such as `show.*`, or by key with one lower-case value such as `proxy=false`.
+"""Maps a key, a pattern such as `show.*`, or a key and lower-case value such as `proxy=false` to its rule.
 
-A string is the reason to refuse the key.
+A string rule rejects the key, and gives the reason.
 """
 
 
@@ -46,7 +46,10 @@ def prefixed(rules: Mapping[str, Accepted | str], *prefixes: str) -> KeyRules:
 
 
 def check_keys(owner: str, properties: Mapping[str, str], rules: KeyRules) -> None:
-    """Raise ConfigException for refused keys, or else warn of ignored keys. `owner` begins the messages."""
+    """Raise ConfigException if any keys are rejected, and otherwise warn about ignored keys.
+
+    Each message starts with `owner`.
+    """
     refusals, ignored_keys = classify_keys(owner, properties, rules)
     if refusals:
         raise ConfigException(" ".join(refusals.values()))
@@ -56,14 +59,14 @@ def check_keys(owner: str, properties: Mapping[str, str], rules: KeyRules) -> No
 def classify_keys(
     owner: str, properties: Mapping[str, str], rules: KeyRules
 ) -> tuple[dict[str, str], list[str]]:
-    """Return the error message for each refused key, and the ignored keys."""
-    found = {key: rule_for(key, text, rules) for key, text in properties.items()}
+    """Return an error message for each rejected key, and a list of the ignored keys."""
+    matched = {key: rule_for(key, text, rules) for key, text in properties.items()}
     refusals = {
         key: f"{owner} does not apply the key {key}. {rule}"
-        for key, rule in found.items()
+        for key, rule in matched.items()
         if isinstance(rule, str)
     }
-    return refusals, [key for key, rule in found.items() if rule is Accepted.IGNORED]
+    return refusals, [key for key, rule in matched.items() if rule is Accepted.IGNORED]
 
 
 def warn_of_ignored(owner: str, keys: Collection[str]) -> None:
@@ -74,26 +77,24 @@ def warn_of_ignored(owner: str, keys: Collection[str]) -> None:
 def rule_for(key: str, text: str, rules: KeyRules) -> Accepted | str:
     """Return the rule for a key and its value.
 
-    A likely typo of an applied key is refused, unless a rule names the key exactly. A refused key is
-    harmless if its value is empty, because that turns its feature off.
+    A likely typo for an applied key is rejected, unless a rule names that exact key. A key that would be
+    rejected is only ignored if its value is empty, because that turns its feature off.
     """
     rule = rules.get(f"{key}={text.strip().lower()}") or rules.get(key) or _rule_of_pattern(key, rules)
     if key not in rules and not key.startswith(COMMENTS):
         for known, known_rule in rules.items():
-            meant = known.replace("*", key.split(".", known.count("."))[-1])  # a prefix can have the typo too
+            meant = known.replace("*", key.split(".", known.count("."))[-1])  # the typo may be in the prefix
             if known_rule is Accepted.APPLIED and meant != key and _is_typo(key, meant):
                 return f"Did you mean {meant}?"
     return Accepted.IGNORED if rule is None or (isinstance(rule, str) and not text.strip()) else rule
 
 
 def _rule_of_pattern(key: str, rules: KeyRules) -> Accepted | str | None:
-    """Return the rule of the matching pattern that has the longest start before its first `*`."""
+    """Return the rule for the matching pattern with the longest prefix before its first `*`."""
     patterns = [
-        known
-        for known in rules
-        if "*" in known
-        and key.startswith(known.partition("*")[0])
-        and fnmatchcase(key.lower(), known.lower())
+        glob
+        for glob in rules
+        if "*" in glob and key.startswith(glob.partition("*")[0]) and fnmatchcase(key.lower(), glob.lower())
     ]
     return rules[max(patterns, key=lambda pattern: (pattern.index("*"), len(pattern)))] if patterns else None
 
@@ -101,7 +102,7 @@ def _rule_of_pattern(key: str, rules: KeyRules) -> Accepted | str | None:
 def _is_typo(key: str, known: str) -> bool:
     """Return whether two keys are at most one edit or transposition apart, ignoring case and separators.
 
-    Two edits would be too many: real keys differ by as little as `min` and `max`.
+    Allowing two edits would be too lenient, since real keys can differ by as little as `min` and `max`.
     """
     names = [re.sub(r"[._-]", "", name.lower()) for name in (key, known)]
     start = len(commonprefix(names))  # noqa: RUF071  # these are not paths

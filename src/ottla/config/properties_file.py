@@ -12,44 +12,47 @@ _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct",
 
 
 def parse_properties(content: bytes, encoding: str = "latin-1") -> dict[str, str]:
-    """Parse a properties file. If a key is repeated, the last value applies. Raises ValueError."""
+    """Parse a properties file. If a key is repeated, the last value wins. Raises ValueError."""
     return dict(_split(line) for line in _logical_lines(content.decode(encoding)))
 
 
 def properties_text(properties: Mapping[str, str], wall_ms: int) -> bytes:
-    """Return a properties file with sorted keys, after a comment with the time."""
+    """Return a properties file's content: a timestamp comment, followed by the keys in sorted order."""
     lines = ["#", f"#{_date(wall_ms)}"]
     lines += [f"{escape(key, key=True)}={escape(value)}" for key, value in sorted(properties.items())]
     return "".join(line + "\n" for line in lines).encode("latin-1")
 
 
 def _logical_lines(text: str) -> Iterator[str]:
-    """Join continued lines (with a backslash at the end), and skip comments and empty lines."""
-    waiting: str | None = None
+    """Join lines that end with a backslash, and skip comments and blank lines."""
+    pending: str | None = None
     for raw in re.split(r"\r\n|\r|\n", text):
         line = raw.lstrip(_BLANK)
-        if waiting is None and (not line or line[0] in "#!"):
+        if pending is None and (not line or line[0] in "#!"):
             continue
-        line = line if waiting is None else waiting + line
+
+        line = line if pending is None else pending + line
         backslashes = len(line) - len(line.rstrip("\\"))
         if backslashes % 2:
-            waiting = line[:-1]
+            pending = line[:-1]
         else:
-            waiting = None
+            pending = None
             yield line
-    if waiting is not None:
-        yield waiting
+
+    if pending is not None:
+        yield pending
 
 
 def _split(line: str) -> tuple[str, str]:
-    """Split a line into key and value at the first unescaped `=`, `:` or blank."""
-    at = 0
-    while at < len(line) and line[at] not in "=:" + _BLANK:
-        at += 2 if line[at] == "\\" else 1
-    value = line[at:].lstrip(_BLANK)
+    """Split a line into its key and value at the first unescaped `=`, `:` or whitespace."""
+    end = 0
+    while end < len(line) and line[end] not in "=:" + _BLANK:
+        end += 2 if line[end] == "\\" else 1
+
+    value = line[end:].lstrip(_BLANK)
     if value[:1] in ("=", ":"):
         value = value[1:].lstrip(_BLANK)
-    return _unescape(line[:at]), _unescape(value)
+    return _unescape(line[:end]), _unescape(value)
 
 
 def _unescape(text: str) -> str:
@@ -64,12 +67,12 @@ def _unescape(text: str) -> str:
 
 
 def escape(text: str, *, key: bool = False) -> str:
-    """Return a value or a key as ASCII, for a line of a properties file."""
+    """Escape a key or value as ASCII, for use in a properties file."""
     out = []
-    for at, char in enumerate(text):
+    for index, char in enumerate(text):
         if char in _WRITTEN:
             out.append(_WRITTEN[char])
-        elif char in "=:#!\\" or (char == " " and (key or at == 0)):
+        elif char in "=:#!\\" or (char == " " and (key or index == 0)):
             out.append("\\" + char)
         elif not " " <= char <= "~":
             out.append(f"\\u{ord(char):04X}")
@@ -80,5 +83,5 @@ def escape(text: str, *, key: bool = False) -> str:
 
 def _date(wall_ms: int) -> str:
     """Format the time like `java.util.Date`, in UTC."""
-    at = datetime.fromtimestamp(wall_ms / 1000, UTC)
-    return f"{_DAYS[at.weekday()]} {_MONTHS[at.month - 1]} {at:%d %H:%M:%S} UTC {at.year}"
+    time = datetime.fromtimestamp(wall_ms / 1000, UTC)
+    return f"{_DAYS[time.weekday()]} {_MONTHS[time.month - 1]} {time:%d %H:%M:%S} UTC {time.year}"

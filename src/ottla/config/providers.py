@@ -1,4 +1,4 @@
-"""Replaces variables such as `${file:/etc/secrets.properties:password}` in properties (KIP-297, KIP-421)."""
+"""Resolves variables such as `${file:/etc/secrets.properties:password}` (KIP-297, KIP-421)."""
 
 import logging
 import os
@@ -15,9 +15,9 @@ PROVIDERS: Final = "config.providers"
 _PACKAGE: Final = "org.apache.kafka.common.config.provider"
 _VARIABLE: Final = re.compile(r"\$\{(?P<provider>[^}]*?):(?:(?P<path>[^}]*?):)?(?P<key>[^}]*?)\}")
 Source = Path | str
-"""What a variable reads: a file, or the name of an environment variable."""
+"""What a variable reads from: either a file or the name of an environment variable."""
 _Provider = Callable[[str, str], str | None]
-"""Returns the value for a path and a key, or None."""
+"""A function that returns the value for a path and key, or None."""
 _log = logging.getLogger("org.apache.kafka.common.config.AbstractConfig")
 
 
@@ -30,13 +30,14 @@ def resolve_variables(
 ) -> dict[str, str]:
     """Return `properties` with their variables resolved by config providers. Raises ConfigException.
 
-    As in Kafka, a variable without a value stays as it is.
+    As in Kafka, a variable that has no value is left unchanged.
 
     Args:
-        providers: The properties that define the providers. Default: `properties`.
-        allows: Given if `properties` are not trusted. A provider without its own limits then reads only the
-            paths that this function allows, and no environment variable.
-        withheld: What no provider may read, whatever its limits. A directory stands for all its files.
+        providers: The properties that define the providers. Defaults to `properties`.
+        allows: Pass this if `properties` are untrusted. A provider that sets no limits of its own can then
+            read only the paths that this function allows, and can't read environment variables.
+        withheld: Sources that no provider may read, regardless of its limits. A directory covers all the
+            files in it.
     """
     defining = properties if providers is None else providers
     names = (name.strip() for name in defining.get(PROVIDERS, "").split(","))
@@ -50,11 +51,12 @@ def resolve_variables(
         provider = by_name.get(variable["provider"])
         if provider is None:
             return variable[0]
+
         is_withheld = is_among(_source(variable, defining), withheld)
-        found = None if is_withheld else provider(variable["path"] or "", variable["key"])
-        if found is None:
+        resolved = None if is_withheld else provider(variable["path"] or "", variable["key"])
+        if resolved is None:
             _log.warning("%s is not replaced: it has no value, or its provider may not read it", variable[0])
-        return variable[0] if found is None else found
+        return variable[0] if resolved is None else resolved
 
     return {key: _VARIABLE.sub(value, text) if by_name else text for key, text in properties.items()}
 
@@ -70,13 +72,13 @@ def sources_of(properties: Mapping[str, str]) -> set[Source]:
 
 
 def is_among(source: Source, sources: Collection[Source]) -> bool:
-    """Return whether `source` is one of `sources` or in one of these directories, also through links."""
+    """Return whether `source` is one of `sources` or inside one of them, following symbolic links."""
     if isinstance(source, str):
         return source in sources
     paths = (path.resolve() for path in sources if isinstance(path, Path))
     try:
         return any(source.resolve().is_relative_to(path) for path in paths)
-    except (ValueError, RuntimeError):  # a null character, or a loop of links
+    except (ValueError, RuntimeError):  # a null character or a symlink loop
         return True
 
 
@@ -100,6 +102,7 @@ def _provider(prefix: str, properties: Mapping[str, str], allows: Callable[[Path
             )
         except ValueError as error:
             raise invalid(key, properties[key], str(error)) from None
+
     readers = {
         f"{_PACKAGE}.FileConfigProvider": _from_file,
         f"{_PACKAGE}.DirectoryConfigProvider": _from_directory,
@@ -107,10 +110,11 @@ def _provider(prefix: str, properties: Mapping[str, str], allows: Callable[[Path
     if class_name not in readers:
         reason = f"Java classes can't be loaded. Use one of {', '.join(readers)} and EnvVarConfigProvider"
         raise invalid(f"{prefix}.class", class_name, reason)
+
     allowed = _allowed_paths(properties.get(f"{prefix}.param.allowed.paths", ""))
 
     def read(path: str, key: str) -> str | None:
-        # Resolve symbolic links, which could lead out of the allowed paths.
+        # Resolve symbolic links, since they could point outside the allowed paths.
         file = Path(path, key) if readers[class_name] is _from_directory else Path(path)
         if allowed:
             is_allowed = any(map(file.resolve().is_relative_to, allowed))

@@ -1,4 +1,4 @@
-"""Parses the addresses in the configuration of the quorum (`QuorumConfig`, `Utils.getHost`)."""
+"""Parses the addresses in the controller quorum's configuration (`QuorumConfig`, `Utils.getHost`)."""
 
 import re
 from collections.abc import Iterable
@@ -21,12 +21,12 @@ class HostPort(NamedTuple):
 
 
 def is_host(text: str) -> bool:
-    """Return whether `text` has only characters of host names and IP addresses."""
+    """Return whether `text` contains only characters that are valid in host names and IP addresses."""
     return re.fullmatch(_HOST, text) is not None
 
 
 def quorum_voters(entries: Iterable[str]) -> dict[int, HostPort]:
-    """Parse entries like `id@host:port`. Returns addresses by node id. Raises ConfigException."""
+    """Parse `id@host:port` entries into addresses keyed by node id. Raises ConfigException."""
     voters = {}
     for entry in entries:
         parts = entry.rstrip("@").split("@")
@@ -41,16 +41,16 @@ def quorum_voters(entries: Iterable[str]) -> dict[int, HostPort]:
 
 
 def quorum_bootstrap_servers(entries: Iterable[str]) -> list[HostPort]:
-    """Parse entries like `host:port`. Raises ConfigException."""
+    """Parse `host:port` entries. Raises ConfigException."""
     servers = []
     for entry in entries:
-        found = re.fullmatch(_HOST_PORT, entry)
-        if found is None:
+        address = re.fullmatch(_HOST_PORT, entry)
+        if address is None:
             raise ConfigException(
                 f"Failed to parse host name from {entry} for the configuration {QUORUM_BOOTSTRAP_SERVERS}. "
                 'Each entry should be in the form "{host}:{port}"'
             )
-        servers.append(HostPort(found[1], int(found[2])))
+        servers.append(HostPort(address[1], int(address[2])))
     return servers
 
 
@@ -62,13 +62,14 @@ def _voter_id(text: str) -> int:
 
 
 def _voter_address(entry: str, address: str) -> HostPort:
-    found = re.fullmatch(_HOST_PORT, address)
-    if found is None:
+    parts = re.fullmatch(_HOST_PORT, address)
+    if parts is None:
         raise ConfigException(
             f"Failed to parse host name from entry {entry} for the configuration {QUORUM_VOTERS}. Each entry "
             "should be in the form `{id}@{host}:{port}`."
         )
-    port = int(found[2])
+
+    port = int(parts[2])
     if port > 65_535:
         raise ConfigException(f"port out of range:{port}", QUORUM_VOTERS)
-    return HostPort(found[1], port)
+    return HostPort(parts[1], port)

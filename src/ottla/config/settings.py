@@ -1,4 +1,4 @@
-"""Typed settings: the annotated attributes of a class are the keys of its configuration (`ConfigDef`)."""
+"""Typed settings, declared as a class's annotated attributes (Kafka's `ConfigDef`)."""
 
 import ast
 import inspect
@@ -24,7 +24,7 @@ HIDDEN: Final = "[hidden]"
 
 
 class Secret:
-    """A password or a key. Responses and logs show `[hidden]` instead. `value` holds the plain text.
+    """A password or key that responses and logs show as `[hidden]`. Read `value` for the plain text.
 
     Java: `Password`.
 
@@ -69,19 +69,19 @@ def setting(
     check: Callable[[Any], object] | None = None,
     importance: Literal["HIGH", "MEDIUM", "LOW"] = "MEDIUM",
 ) -> Any:
-    """Describe a setting that needs more than a type and a default.
+    """Declare a setting that needs more than a type and a default.
 
     Java: `ConfigDef.define`.
 
     Args:
-        default: The value if the key is missing. Without a default, the key is required.
-        key: The configuration key. Default: the attribute's name, with dots for underscores.
+        default: The value to use if the key is missing. Without a default, the setting is required.
+        key: The configuration key. Defaults to the attribute's name, with underscores replaced by dots.
         other_key: An alternative key for the setting, such as its former name. It is used only if `key` is
-            not given.
-        type: Kafka's type, such as `INT`. Default: inferred from the annotation.
-        syntax: The syntax of a value that can contain a secret. Responses hide a `URL` with user info or a
-            query, a `JDBC` URL with a password, and a value that does not match the syntax. Logs hide these
-            parts, and the credentials in `JAAS` and in HTTP `HEADERS`.
+            missing from the configuration.
+        type: The Kafka type, such as `INT`. By default, it is inferred from the annotation.
+        syntax: The value's syntax, if it may contain a secret. Responses hide a `URL` that has user info or a
+            query, a `JDBC` URL that has a password, and any value that doesn't match the syntax. Logs hide
+            those parts, as well as the credentials in `JAAS` and in HTTP `HEADERS`.
         check: Called with every value except None. To reject a value, raise ValueError with the reason.
 
     Example:
@@ -109,7 +109,7 @@ class Definition:
 
     attribute: str
     annotation: Any
-    """The Python type, without None."""
+    """The Python type, with any `| None` removed."""
     key: str
     type: KafkaType
     default: Any
@@ -131,17 +131,18 @@ class Definition:
         return get_args(self.annotation) if get_origin(self.annotation) is Literal else ()
 
     def as_given(self, properties: Mapping[str, str]) -> Self:
-        """Return the definition under the key that `properties` use: its own key, or else `other_key`."""
+        """Return this definition under whichever key `properties` uses, preferring `key` to `other_key`."""
         if self.other_key is not None and self.other_key in properties and self.key not in properties:
             return replace(self, key=self.other_key)
         return self
 
     def parse(self, text: str | None) -> Any:
-        """Parse a string, or return the default for None. Raises ConfigException with Kafka's message."""
+        """Parse a string, or return the default if it is None. Raises ConfigException if it's invalid."""
         if text is None and self.is_required:
             raise ConfigException(f'Missing required configuration "{self.key}" which has no default value.')
         if text is None or (self.annotation is Path and not self.is_required and not text.strip()):
             return self.default.copy() if isinstance(self.default, list) else self.default
+
         parsed = parse_type(self.key, text, self.type)
         try:
             value = self._convert(parsed)
@@ -173,12 +174,12 @@ class Definition:
 
 @dataclass_transform(kw_only_default=True, eq_default=False, field_specifiers=(setting,))
 class Configurable:
-    """A class whose annotated attributes are settings: `batch_size: int = 100` is the key `batch.size`.
+    """A class whose annotated attributes are settings: `batch_size: int = 100` defines `batch.size`.
 
-    A setting is a `str`, `int`, `float`, `bool`, `list[str]`, `Literal`, `Path` or `Secret`, and may be None.
-    The docstring below the attribute is its documentation. Subclasses are dataclasses, so `__post_init__` can
-    check several settings together, and raise ConfigException. An attribute whose name begins with `_` is no
-    setting.
+    A setting can be a `str`, `int`, `float`, `bool`, `list[str]`, `Literal`, `Path` or `Secret`, and may also
+    allow None. The docstring below the attribute becomes its documentation. Subclasses are dataclasses, so
+    you can validate several settings together in `__post_init__` and raise ConfigException there. Attributes
+    whose names start with `_` aren't settings.
     """
 
     def __init_subclass__(cls) -> None:
@@ -193,25 +194,26 @@ class Configurable:
 
     @classmethod
     def from_properties(cls, properties: Mapping[str, str]) -> Self:
-        """Return an instance with the settings in `properties`. Raises ConfigException."""
-        given = (definition.as_given(properties) for definition in definitions(cls))
+        """Create an instance from the settings in `properties`. Raises ConfigException."""
+        keyed = (definition.as_given(properties) for definition in definitions(cls))
         return cls(
-            **{definition.attribute: definition.parse(properties.get(definition.key)) for definition in given}
+            **{definition.attribute: definition.parse(properties.get(definition.key)) for definition in keyed}
         )
 
 
 def definitions(configurable: Any) -> tuple[Definition, ...]:
     """Return the settings of a `Configurable` class.
 
-    Raises ConfigException if one has an unsupported type.
+    Raises ConfigException if a setting has an unsupported type.
     """
     if configurable.__dataclass_params__.repr:  # a second @dataclass drops the metadata of `setting`
         raise ConfigException(f"{configurable.__name__} is a dataclass already. Remove @dataclass.")
-    found = []
+
+    result = []
     for member in fields(configurable):
         if not member.init:
             continue
-        annotation = _without_none(_evaluated(configurable, member))
+        annotation = _without_none(_evaluate_annotation(configurable, member))
         kafka_type = _kafka_type(annotation)
         if kafka_type is None:
             raise ConfigException(
@@ -219,14 +221,15 @@ def definitions(configurable: Any) -> tuple[Definition, ...]:
                 "one of the types str, int, float, bool, list[str], Literal, Path and Secret, or begin its "
                 "name with an underscore."
             )
+
         default = member.default if member.default_factory is MISSING else member.default_factory()
         described = {"key": member.name.replace("_", "."), "type": kafka_type, **member.metadata}
-        found.append(Definition(attribute=member.name, annotation=annotation, default=default, **described))
-    return tuple(found)
+        result.append(Definition(attribute=member.name, annotation=annotation, default=default, **described))
+    return tuple(result)
 
 
 def documentation(configurable: Any) -> dict[str, str]:
-    """Return the docstring of each attribute of a class, by attribute name."""
+    """Return the docstrings of a class's attributes, keyed by attribute name."""
     texts: dict[str, str] = dict(vars(configurable).get("__documentation__", {}))  # a stand-in has no source
     for class_ in reversed(configurable.__mro__[:-1]):
         try:
@@ -241,18 +244,18 @@ def documentation(configurable: Any) -> dict[str, str]:
 
 
 def not_empty(text: str) -> None:
-    """A `check` that refuses an empty string."""
+    """Reject an empty string. Use this as a setting's `check`."""
     if not text:
         raise ValueError("String must be non-empty")
 
 
 def with_prefix(properties: Mapping[str, str], prefix: str) -> dict[str, str]:
-    """Return the properties whose keys begin with `prefix`, with the prefix removed."""
+    """Return the properties whose keys start with `prefix`, with the prefix removed."""
     return {key.removeprefix(prefix): text for key, text in properties.items() if key.startswith(prefix)}
 
 
 def _field(default: Any, **options: Any) -> Any:
-    """Return a field of a dataclass. Each instance gets its own copy of a mutable default."""
+    """Return a dataclass field that gives each instance its own copy of a mutable default."""
     if type(default).__hash__ is None:
         return field(default_factory=partial(copy, default), **options)
     return field(default=default, **options)
@@ -266,7 +269,10 @@ def _annotate_new_defaults(class_: type) -> None:
     annotations = get_annotations(class_)
     for name, inherited in getattr(class_, "__dataclass_fields__", {}).items():
         if name in vars(class_) and name not in annotations and inherited in fields(class_):
-            class_.__annotations__ = annotations = {**annotations, name: _evaluated(class_, inherited)}
+            class_.__annotations__ = annotations = {
+                **annotations,
+                name: _evaluate_annotation(class_, inherited),
+            }
             if not isinstance(default := vars(class_)[name], Field):
                 setattr(class_, name, _field(default, init=inherited.init, metadata=inherited.metadata))
 
@@ -281,14 +287,15 @@ def _describe_attributes(class_: type) -> None:
                 f"The setting {class_.__name__}.{name} hides a part of its base class. Give it another name. "
                 f'`setting(key="{name}")` keeps its key.'
             )
+
         is_private = name.startswith("_")
         is_plain = "ClassVar" not in str(annotation) and not isinstance(default, Field)
         if is_plain and (is_private or default is not MISSING):
             setattr(class_, name, _field(default, init=not is_private))
 
 
-def _evaluated(class_: type, described: Field[Any]) -> Any:
-    """Return the annotation of one field, or None if it names a class that is not imported."""
+def _evaluate_annotation(class_: type, described: Field[Any]) -> Any:
+    """Evaluate a field's annotation. Return None if it refers to a class that isn't imported."""
     owner = next(base for base in class_.__mro__ if described.name in get_annotations(base))
     holder = SimpleNamespace(__annotations__={"it": described.type})
     try:

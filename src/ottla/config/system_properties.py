@@ -1,11 +1,11 @@
-"""Java's system properties, which Kafka's users set in KAFKA_OPTS: `-DNAME=VALUE`."""
+"""Reads Java system properties, which Kafka users set as `-DNAME=VALUE` in KAFKA_OPTS."""
 
 import re
 from collections.abc import Mapping
 
 
 def system_property(name: str, environment: Mapping[str, str]) -> str | None:
-    """Return the value of a property, or None. If it is repeated, the last value applies."""
+    """Return a property's value, or None if it isn't set. If it is repeated, the last value wins."""
     option = rf"""-D{re.escape(name)}=("[^"]*"|'[^']*'|\S*)"""
     values: list[str] = re.findall(option, environment.get("KAFKA_OPTS", ""))
     return values[-1].strip("\"'") if values else None

@@ -1,4 +1,4 @@
-"""Validators for single values, by their names in the generated tables (`Validator`)."""
+"""Validators for single values, which the generated tables refer to by name (Kafka's `Validator`)."""
 
 import re
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Converts configuration values from and to strings, by type (`ConfigDef.parseType`)."""
+"""Converts configuration values to and from strings, according to type (`ConfigDef.parseType`)."""
 
 from collections.abc import Callable
 from typing import Final
@@ -9,19 +9,19 @@ Value = bool | int | float | str | tuple[str, ...] | None
 
 _BITS: Final = {"SHORT": 16, "INT": 32, "LONG": 64}
 _DIGITS_MAX: Final = 640
-"""The number of digits that `int` always accepts, whatever `sys.set_int_max_str_digits` has set."""
+"""The number of digits that `int` always accepts, regardless of `sys.set_int_max_str_digits`."""
 _JAVA_BLANK: Final = "".join(map(chr, range(33)))
 """Characters that Java's `trim` removes."""
 _BLANK: Final = " \t\n\x0b\f\r"
 
 
 def parse_type(name: str, text: str, type_: str) -> Value:
-    """Parse a value of this type. Raises ConfigException."""
+    """Parse a string as the given Kafka type. Raises ConfigException."""
     return _PARSERS[type_](name, text, text.strip(_JAVA_BLANK), type_)
 
 
 def value_text(value: Value) -> str | None:
-    """Format a parsed value for clients. `parse_type` can parse the result."""
+    """Format a parsed value for clients, in a form that `parse_type` accepts."""
     if value is None:
         return None
     return ",".join(value) if isinstance(value, tuple) else java_text(value)

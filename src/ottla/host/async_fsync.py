@@ -1,6 +1,7 @@
-"""Asynchronous `fdatasync` in the kernel, with Linux's native AIO (io_submit(2)). Other systems have none.
+"""Asynchronous `fdatasync` using Linux's native AIO (io_submit(2)). Other systems don't support it.
 
-The C library has no functions for these calls. Container runtimes allow them by default, unlike io_uring.
+The C library doesn't wrap these system calls. Unlike io_uring, they are allowed by default in container
+runtimes.
 """
 
 import ctypes
@@ -14,7 +15,7 @@ from typing import Final, NamedTuple
 
 
 class _CallNumbers(NamedTuple):
-    """The numbers of the system calls on one architecture."""
+    """The system call numbers for one architecture."""
 
     io_setup: int
     io_destroy: int
@@ -38,11 +39,12 @@ class AsyncFsync:
     """A context in which the kernel runs up to `capacity` fsyncs in parallel."""
 
     def __init__(self, capacity: int) -> None:
-        """Raises OSError if the system lacks or refuses asynchronous I/O."""
+        """Create the context. Raises OSError if asynchronous I/O is unavailable or not permitted."""
         system = os.uname()
         numbers = _CALL_NUMBERS.get((system.sysname, system.machine))
         if numbers is None or sys.maxsize < 2**32 or not hasattr(os, "eventfd"):
             raise OSError(errno.ENOSYS, os.strerror(errno.ENOSYS))
+
         self._numbers = numbers
         self._syscall = ctypes.CDLL(None, use_errno=True).syscall
         self._syscall.argtypes = [ctypes.c_long] * 6
@@ -51,10 +53,11 @@ class AsyncFsync:
         self._requests = ctypes.create_string_buffer(capacity * _IOCB.size)
         addresses = (ctypes.addressof(self._requests) + index * _IOCB.size for index in range(capacity))
         self._pointers = (ctypes.c_void_p * capacity)(*addresses)
+
         self._context = ctypes.c_long()
-        # These equal the EFD_ flags, which mypy doesn't know on macOS.
+        # These are the same values as the EFD_ flags, which mypy doesn't know about on macOS.
         self.eventfd = os.eventfd(0, os.O_CLOEXEC | os.O_NONBLOCK)
-        """A descriptor that becomes readable when an fsync has ended."""
+        """A file descriptor that becomes readable when an fsync completes."""
         try:
             self._call(numbers.io_setup, capacity, ctypes.addressof(self._context))
         except OSError:
@@ -62,10 +65,10 @@ class AsyncFsync:
             raise
 
     def submit(self, syncs: Sequence[tuple[int, int]]) -> int:
-        """Start an fsync for each pair of a token and a descriptor, which the caller may close afterwards.
+        """Start an fsync for each (token, descriptor) pair. The caller may then close the descriptors.
 
-        Return how many have started, because the kernel stops at the first sync that it refuses. Raises
-        OSError if none has started.
+        Return the number of fsyncs started, since the kernel stops at the first one that it rejects. Raises
+        OSError if none could be started.
         """
         for index, (token, descriptor) in enumerate(syncs):
             fields = token, _IOCB_CMD_FDSYNC, descriptor, _IOCB_FLAG_RESFD, self.eventfd
@@ -75,9 +78,10 @@ class AsyncFsync:
         )
 
     def collect(self, *, at_least: int = 0) -> list[tuple[int, OSError | None]]:
-        """Return the token and the error of each fsync that has ended. Blocks only for `at_least` fsyncs."""
+        """Return the token and error for each completed fsync, blocking until there are `at_least`."""
         with suppress(BlockingIOError):
             os.read(self.eventfd, 8)  # resets its 64-bit counter
+
         events = ctypes.addressof(self._events)
         count = self._call(self._numbers.io_getevents, self._context.value, at_least, self._capacity, events)
         return [
@@ -91,7 +95,7 @@ class AsyncFsync:
         os.close(self.eventfd)
 
     def _call(self, number: int, *arguments: int) -> int:
-        """Make a system call, again if a signal interrupts it. Missing arguments are zero."""
+        """Make a system call, retrying if a signal interrupts it. Omitted arguments default to zero."""
         while (result := self._syscall(number, *arguments, *[0] * (5 - len(arguments)))) < 0:
             if (code := ctypes.get_errno()) != errno.EINTR:
                 raise OSError(code, os.strerror(code))

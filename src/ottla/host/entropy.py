@@ -6,11 +6,11 @@ from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
 
 
 class SystemEntropy:
-    """The `Entropy` port with `os.urandom`."""
+    """An implementation of the `Entropy` port that uses `os.urandom`."""
 
     def uuid(self) -> Uuid:
         while True:
-            # Set the bits of a version 4 UUID like java.util.UUID.
+            # Set the version 4 UUID bits, as java.util.UUID does.
             raw = bytearray(os.urandom(16))
             raw[6] = raw[6] & 0x0F | 0x40
             raw[8] = raw[8] & 0x3F | 0x80
@@ -19,7 +19,7 @@ class SystemEntropy:
                 return uuid
 
     def below(self, bound: int) -> int:
-        # 128 random bits make the bias of the remainder negligible.
+        # With 128 random bits, the modulo bias is negligible.
         return int.from_bytes(os.urandom(16), "big") % bound
 
     def jitter(self) -> float:

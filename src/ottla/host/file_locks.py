@@ -1,4 +1,4 @@
-"""Locks on files. The operating system releases a lock when its file is closed or its process exits."""
+"""File locks, which the operating system releases when the file is closed or the process exits."""
 
 import os
 import shutil
@@ -15,17 +15,19 @@ _ERROR_LOCK_VIOLATION: Final = 33
 
 
 def try_lock(file: IO[Any]) -> bool:
-    """Lock a file until it is closed. Returns False if it is locked already, also by this process."""
+    """Lock a file until it is closed. Return False if it is already locked, even by this process."""
     if sys.platform == "win32":
         import ctypes
         import msvcrt
 
-        # `msvcrt.locking` does not say reliably why it fails. The locked byte, the first, need not exist.
+        # Use LockFile, because `msvcrt.locking` doesn't reliably report why it failed. We lock the first
+        # byte, which doesn't have to exist.
         handle = ctypes.c_void_p(msvcrt.get_osfhandle(file.fileno()))
         is_locked = ctypes.WinDLL("kernel32", use_last_error=True).LockFile(handle, 0, 0, 1, 0)
         if not is_locked and ctypes.get_last_error() != _ERROR_LOCK_VIOLATION:
             raise ctypes.WinError(ctypes.get_last_error())
         return bool(is_locked)
+
     try:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
@@ -34,17 +36,17 @@ def try_lock(file: IO[Any]) -> bool:
 
 
 def lock_like_java(descriptor: int) -> None:
-    """Take the kind of lock that Java's `FileLock` takes on Unix. Raises OSError."""
+    """Acquire the same kind of lock that Java's `FileLock` uses on Unix. Raises OSError."""
     fcntl.lockf(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
 def touch(file: IO[Any]) -> None:
-    """Set the modification time of an open file to now."""
+    """Set an open file's modification time to the current time."""
     os.utime(file.name if IS_WINDOWS else file.fileno())
 
 
 def delete_under_lock(directory: os.PathLike[str], lock: AbstractContextManager[object]) -> None:
-    """Delete a directory that contains its lock file. Windows deletes that file only once it is closed."""
+    """Delete a directory that contains its own lock file, which Windows can't delete until it's closed."""
     with lock:
         shutil.rmtree(directory, ignore_errors=IS_WINDOWS)
     if IS_WINDOWS:

@@ -1,6 +1,7 @@
-"""The permissions of what Ottla creates on a disk."""
+"""Permissions for the files and directories that Ottla creates."""
 
 from typing import Final
 
 DATA_DIRECTORY_MODE: Final = 0o770
-"""Closes a new directory for records to other accounts. Kubernetes' `fsGroup` needs the group's rights."""
+"""Keeps other users out of new data directories. The group keeps its access, because Kubernetes' `fsGroup`
+relies on it."""

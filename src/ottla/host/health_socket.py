@@ -1,7 +1,7 @@
-"""The socket at which the main process of a container reports its health to `ottla health`.
+"""The socket through which a container's main process reports its health to `ottla health`.
 
-On Linux it is an abstract Unix socket, so the check needs no port, certificate, configuration or writable
-file. Other systems have it in the directory for temporary files.
+On Linux this is an abstract Unix socket, so the check doesn't need a port, certificate, configuration or
+writable file. On other systems, the socket is created in the temporary directory.
 """
 
 import os
@@ -12,9 +12,9 @@ from errno import EADDRINUSE, ECONNREFUSED
 from typing import Final
 
 CONTAINER_VARIABLE: Final = "OTTLA_CONTAINER"
-"""The image sets this environment variable. Its value is part of the socket's name."""
+"""An environment variable that the container image sets. Its value becomes part of the socket's name."""
 HealthCheck = Callable[[], Awaitable[str | None]]
-"""Returns the process's problem in one sentence, or None if the process is healthy."""
+"""A function that describes the process's problem in one sentence, or returns None if it is healthy."""
 _HEALTHY: Final = "healthy"
 _TIMEOUT_S: Final = 5
 
@@ -25,8 +25,8 @@ def is_in_container() -> bool:
 
 @asynccontextmanager
 async def reporting_health(check: HealthCheck) -> AsyncIterator[None]:
-    """Respond to `ask_for_problem` during the block, if this is the first such process in a container."""
-    import asyncio  # would double the cost of `ottla health`
+    """Answer `ask_for_problem` within the block, unless another process in the container already does."""
+    import asyncio  # a top-level import would double the cost of `ottla health`
 
     async def respond(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer):
@@ -40,7 +40,7 @@ async def reporting_health(check: HealthCheck) -> AsyncIterator[None]:
 
 
 def ask_for_problem() -> str | None:
-    """Return the problem of the container's node or service, or None if it is healthy."""
+    """Return the problem that the container's node or service reports, or None if it is healthy."""
     with socket.socket(socket.AF_UNIX) as connection:
         connection.settimeout(_TIMEOUT_S)
         try:
@@ -50,14 +50,16 @@ def ask_for_problem() -> str | None:
             return "No node or service has started in this container. Its log says what it waits for."
         except OSError:
             response = ""
+
     return None if response == _HEALTHY else response or f"No response within {_TIMEOUT_S} seconds."
 
 
 def _bind() -> socket.socket | None:
-    """Return the listening socket, or None if another process has it."""
+    """Return the listening socket, or None if another process has already bound it."""
     address = _address()
     if not address.startswith("\0"):
         _remove_if_abandoned(address)
+
     try:
         return socket.create_server(address, family=socket.AF_UNIX)
     except OSError as error:
@@ -67,7 +69,7 @@ def _bind() -> socket.socket | None:
 
 
 def _remove_if_abandoned(path: str) -> None:
-    """Remove the file of a socket whose process has ended."""
+    """Remove a socket file that was left behind by a process that has exited."""
     with socket.socket(socket.AF_UNIX) as probe:
         if probe.connect_ex(path) == ECONNREFUSED:
             os.remove(path)  # noqa: PTH107

@@ -1,4 +1,4 @@
-"""The mounted file systems of this process."""
+"""The file systems that are mounted in this process's namespace."""
 
 import os
 import re
@@ -8,8 +8,8 @@ from pathlib import Path
 def mount_sources() -> dict[Path, str]:
     """Return the source of each mount point, as a path within the source's file system.
 
-    Unlike `os.path.ismount`, this finds a bind mount within one file system (proc_pid_mountinfo(5)).
-    Only Linux has such a list, so the result is empty on macOS.
+    Unlike `os.path.ismount`, this detects bind mounts within a single file system (proc_pid_mountinfo(5)).
+    Only Linux provides this list, so the result is empty on macOS.
     """
     try:
         rows = [line.split() for line in Path("/proc/self/mountinfo").read_bytes().splitlines()]

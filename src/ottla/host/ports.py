@@ -1,10 +1,10 @@
-"""Interfaces to the disk, an object store and random numbers. The runtime and the simulation implement them.
+"""Interfaces for disks, object stores and randomness, implemented by the runtime and the simulator.
 
-Methods of `Disk` and `File` are synchronous and raise OSError. Those that end with `_later` run in a worker
-thread and call back on the event loop. Paths are absolute.
+`Disk` and `File` methods are synchronous and raise OSError. The ones whose names end in `_later` run in a
+worker thread and call back on the event loop. All paths are absolute.
 
-A serving node syncs, renames and removes files only in workers, and reads on the event loop only what the
-page cache has. The simulator checks this.
+While a node is serving requests, it syncs, renames and removes files only in workers, and its event loop
+reads only data that is in the page cache. The simulator checks this.
 """
 
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -15,11 +15,11 @@ from ottla.protocol.records.buffer import Buffer
 from ottla.protocol.uuid import Uuid
 
 Done = Callable[[OSError | None], None]
-"""Called on the event loop when work in the background has ended, with its error."""
+"""A callback that runs on the event loop when background work finishes, and receives the error, if any."""
 
 
 class ColdRead(Exception):
-    """A read would wait for the disk. Call `load`, which reads the bytes in a worker, and then try again."""
+    """Raised if a read would block on the disk. Call `load` to read the bytes in a worker, then retry."""
 
     def __init__(self, path: str, load: Callable[[Done], None]) -> None:
         super().__init__(path)
@@ -28,10 +28,11 @@ class ColdRead(Exception):
 
 
 class RemoteRead(ColdRead):
-    """A read needs an object store, which may be unavailable for long.
+    """Raised if a read needs an object store, which may be unavailable for a long time.
 
-    So `load` can call back before the bytes have arrived, and reports no error. A fetch waits for at most
-    `wait_ms_max`, unless it has asked for more. The download goes on without it.
+    For that reason, `load` may call back before the bytes have arrived, and it doesn't report errors. A fetch
+    waits for at most `wait_ms_max`, unless it asked for longer. The download then continues in the
+    background.
     """
 
     def __init__(self, path: str, load: Callable[[Done], None], wait_ms_max: int) -> None:
@@ -40,7 +41,7 @@ class RemoteRead(ColdRead):
 
 
 class CacheOnly:
-    """A context in which reads of a `File` raise ColdRead instead of waiting for the disk. Not reentrant."""
+    """A non-reentrant context in which `File` reads raise ColdRead instead of blocking on the disk."""
 
     def __init__(self) -> None:
         self.is_active = False
@@ -53,7 +54,7 @@ class CacheOnly:
 
 
 class File(Protocol):
-    """A file. Its descriptor is opened when needed, and may be closed between calls to limit open files."""
+    """A file whose descriptor is opened on demand, and may be closed between calls to limit open files."""
 
     @property
     def path(self) -> str: ...
@@ -61,42 +62,42 @@ class File(Protocol):
     def size(self) -> int: ...
 
     def write(self, position: int, data: Buffer) -> None:
-        """Write all of `data` at `position`. After an OSError a part may have been written."""
+        """Write all of `data` at `position`. If this raises OSError, some of it may have been written."""
 
     def writev(self, position: int, parts: Sequence[Buffer]) -> None:
-        """Write all parts consecutively from `position` on."""
+        """Write all parts consecutively, starting at `position`."""
 
     def read(self, position: int, size: int) -> bytes:
         """Return `size` bytes, or fewer at the end of the file."""
 
     def read_into(self, position: int, target: memoryview) -> int:
-        """Read into `target` up to the end of the file. Return the number of bytes."""
+        """Fill `target`, stopping at the end of the file, and return the number of bytes read."""
 
     def require_cached(self, position: int, size: int) -> None:
         """Raise ColdRead unless these bytes are in the page cache."""
 
     def send(self, position: int, size: int, socket: int) -> int:
-        """Send up to `size` bytes to the descriptor of a non-blocking socket. Return the bytes sent."""
+        """Send up to `size` bytes to a non-blocking socket descriptor, and return the number sent."""
 
     def truncate(self, size: int) -> None: ...
 
     def modified_ms(self) -> int | None:
-        """Return the modification time in wall-clock ms, or None if the disk keeps none."""
+        """Return the modification time in wall-clock ms, or None if the disk doesn't record it."""
 
     def set_modified(self, ms: int) -> None:
         """Set the modification time in wall-clock ms."""
 
     def sync(self) -> None:
-        """Flush the file to disk (fsync). It blocks, so use it only in startup, shutdown and recovery."""
+        """Fsync the file. This blocks, so use it only during startup, shutdown and recovery."""
 
     def pinned(self) -> "File":
-        """Return a handle for reading that stays valid while a worker renames the file. Close it soon."""
+        """Return a read handle that stays valid while a worker renames the file. Close it promptly."""
 
     def close(self) -> None: ...
 
 
 class Disk(Protocol):
-    """The file system with the log directories."""
+    """The file system that holds the log directories."""
 
     @property
     def cache_only(self) -> CacheOnly: ...
@@ -105,7 +106,7 @@ class Disk(Protocol):
         """Return a handle without touching the disk. The file must exist when the handle is first used."""
 
     def open(self, path: str) -> File:
-        """Open a file, or create it."""
+        """Open a file, creating it if necessary."""
 
     def exists(self, path: str) -> bool: ...
 
@@ -123,13 +124,13 @@ class Disk(Protocol):
     def replace(self, path: str, data: bytes) -> None:
         """Replace the contents of a file atomically and durably, by renaming a temporary file.
 
-        Pending calls of `replace_later` for `path` are completed first.
+        Any pending `replace_later` calls for `path` are completed first.
         """
 
     def rename(self, old: str, new: str, *, durable: bool = True) -> None:
         """Rename a file or directory, and fsync its new parent unless `durable` is False.
 
-        A sync can take tens of milliseconds. It is not needed for a file that is about to be deleted.
+        An fsync can take tens of milliseconds, and isn't needed for a file that is about to be deleted.
         """
 
     def remove(self, path: str) -> None:
@@ -140,15 +141,16 @@ class Disk(Protocol):
     def sync_dir(self, path: str) -> None: ...
 
     def usage(self, path: str) -> tuple[int, int]:
-        """Return the total and usable bytes of the volume with `path`. A total of 0 means unknown."""
+        """Return the total and usable bytes on the volume containing `path`. A total of 0 means unknown."""
 
     def sync_later(self, files: Sequence[File], done: Done, directories: Sequence[str] = ()) -> None:
         """Fsync `files`, then `directories`, in the background. Then call `done` on the event loop."""
 
     def change_later(self, directory: str, work: "Callable[[Disk], None]", done: Done) -> None:
-        """Call `work` in a worker of `directory`, then `done` on the event loop.
+        """Call `work` in the worker for `directory`, and then call `done` on the event loop.
 
-        `work` may use only the disk that it is given, and no state that the event loop changes.
+        `work` must only use the disk that is passed to it, and must not touch state that the event loop
+        modifies.
         """
 
     def replace_later(self, path: str, data: bytes, done: Done) -> None:
@@ -157,36 +159,39 @@ class Disk(Protocol):
     def remove_later(self, paths: Sequence[str]) -> None:
         """Remove files and directories in a worker. Errors are logged.
 
-        Syncs the parent directories first. Otherwise a power loss could undo a rename, and leave a partly
-        removed directory under its old name.
+        The parent directories are synced first. Otherwise a power loss could undo a rename, and leave a
+        partly removed directory under its old name.
         """
 
 
 class StoreUnavailable(KafkaError):
-    """An object store is unreachable, is full or denies access. The message says why."""
+    """An object store is unreachable, is full, or denied access. The message gives the reason."""
 
 
 class ObjectStore(Protocol):
-    """The store of a tier or a backup. Keys are like relative paths. All methods raise StoreUnavailable."""
+    """An object store for tiered storage or a backup.
+
+    Keys look like relative paths. Any method may raise StoreUnavailable.
+    """
 
     async def put(self, key: str, parts: AsyncIterator[bytes]) -> None:
-        """Write or replace an object durably. An error of `parts` is raised as it is."""
+        """Durably write or replace an object. Errors raised by `parts` propagate unchanged."""
 
     async def create(self, key: str, content: bytes | bytearray) -> bool:
-        """Write an object atomically and durably. Return False, and change nothing, if it exists."""
+        """Create an object atomically and durably. If it already exists, do nothing and return False."""
 
     async def get(self, key: str, positions: range | None = None) -> bytes | None:
-        """Return the bytes that an object has at `positions`, or all. Return None if it does not exist."""
+        """Return an object's bytes at `positions` (by default, all), or None if it doesn't exist."""
 
     async def names(self, directory: str) -> list[str]:
         """Return the sorted names of the objects and directories in a directory. The root is ""."""
 
     async def delete(self, keys: Sequence[str]) -> None:
-        """Delete those of the objects that exist."""
+        """Delete the given objects, ignoring any that don't exist."""
 
 
 class Entropy(Protocol):
-    """Random numbers. The simulation draws them from its seed."""
+    """A source of random numbers. The simulator derives them from its seed."""
 
     def uuid(self) -> Uuid:
         """Return a random id that is not reserved, and whose string form does not start with `-`."""

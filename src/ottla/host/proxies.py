@@ -1,6 +1,6 @@
-"""Keeps HTTP requests for this machine away from the proxy that variables such as `http_proxy` name.
+"""Makes HTTP requests to this machine bypass any proxy that is set in variables like `http_proxy`.
 
-The proxy would see their credentials, and send them to its own machine.
+Otherwise the proxy would see their credentials, and forward the requests to its own host.
 """
 
 import os
@@ -11,14 +11,16 @@ from typing import Final
 
 _PROXY_VARIABLES: Final = ("http_proxy", "https_proxy", "all_proxy")
 _THIS_MACHINE: Final = "localhost,localhost.,127.0.0.1,127.0.0.0/8,::1,::ffff:127.0.0.1,0.0.0.0,::"
-"""In the syntax of `no_proxy`. A name includes its subdomains, and some libraries ignore networks."""
+"""Local addresses, in `no_proxy` syntax. A name also covers its subdomains, and some libraries ignore CIDR
+ranges."""
 
 
 def is_this_machine(host: str) -> bool:
-    """Return whether a host is a loopback or wildcard address, or in the domain localhost (RFC 6761)."""
+    """Return whether a host is a loopback or wildcard address, or in the localhost domain (RFC 6761)."""
     host = host.lower().removesuffix(".")
     with suppress(OSError, ValueError):
         host = socket.inet_ntoa(socket.inet_aton(host))  # expands short forms, such as 127.1
+
     try:
         address = ip_address(host)
     except ValueError:
@@ -29,18 +31,19 @@ def is_this_machine(host: str) -> bool:
 
 
 def add_this_machine_to_no_proxy() -> None:
-    """Extend `no_proxy` and `NO_PROXY`, if the environment names a proxy.
+    """Add this machine to `no_proxy` and `NO_PROXY`, if a proxy is set in the environment.
 
-    This is for libraries that choose the proxy themselves: obstore and botocore call several servers for one
-    bucket. It affects the whole process, so the client must not use it.
+    This is for libraries that choose the proxy themselves, such as obstore and botocore, which contact
+    several servers for one bucket. It affects the whole process, so the client library must not call it.
     """
     if not any(name.lower() in _PROXY_VARIABLES for name in os.environ):
         return
-    # Python prefers the name in lower case, and obstore the other one.
+
+    # Set both, because Python prefers the lower-case name and obstore prefers the upper-case one.
     lower = os.environ.get("no_proxy", os.environ.get("NO_PROXY", ""))
     upper = os.environ.get("NO_PROXY", lower)
     os.environ["NO_PROXY"] = _with_this_machine(upper)
-    os.environ["no_proxy"] = "*" if lower == "*" else _with_this_machine(lower)  # Python needs a star alone
+    os.environ["no_proxy"] = "*" if lower == "*" else _with_this_machine(lower)  # Python needs "*" on its own
 
 
 def _with_this_machine(hosts: str) -> str:

@@ -1,4 +1,4 @@
-"""Signal handlers and interruptible waits. Of all signals, a process on Windows can only be sent Ctrl-C."""
+"""Signal handlers and interruptible waits. On Windows, Ctrl-C is the only signal that can be sent."""
 
 import asyncio
 import faulthandler
@@ -12,19 +12,19 @@ from typing import Final
 from ottla.host.windows import IS_WINDOWS
 
 _SIGNAL_CHECK_S: Final = 0.1 if IS_WINDOWS else None
-"""On Windows, a signal does not interrupt a thread that waits for a lock."""
+"""How often to wake up on Windows, where a signal doesn't interrupt a thread that is waiting for a lock."""
 _STANDARD_ERROR: Final = 2
 
 
 def stop_signals() -> list[signal.Signals]:
-    """Return SIGTERM and SIGINT, and SIGHUP if the system has it and `nohup` has not disabled it."""
+    """Return SIGTERM and SIGINT, plus SIGHUP if it exists and `nohup` hasn't disabled it."""
     if IS_WINDOWS or signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
         return [signal.SIGTERM, signal.SIGINT]
     return [signal.SIGTERM, signal.SIGINT, signal.SIGHUP]
 
 
 def add_signal_handler(number: signal.Signals, handler: Callable[[], object]) -> None:
-    """Call `handler` on the running loop each time that the signal arrives."""
+    """Call `handler` on the running loop whenever the signal arrives."""
     loop = asyncio.get_running_loop()
     if IS_WINDOWS:
         signal.signal(number, lambda *_: _call_unless_closed(loop, handler))
@@ -52,8 +52,8 @@ def dump_stacks_on_sigquit() -> None:
 
 
 def on_parent_exit(handler: Callable[[], object]) -> None:
-    """In a child of `multiprocessing`, call `handler` on the running loop when the parent has exited."""
-    from multiprocessing import parent_process  # a node does not load it
+    """In a `multiprocessing` child, call `handler` on the running loop when the parent exits."""
+    from multiprocessing import parent_process  # imported lazily, as nodes don't need it
 
     loop = asyncio.get_running_loop()
     parent = parent_process()
@@ -71,7 +71,7 @@ def on_parent_exit(handler: Callable[[], object]) -> None:
 
 
 def wait_interruptibly(wake_ups: SimpleQueue[None]) -> None:
-    """Wait for an item of the queue. Signal handlers run meanwhile, and can raise KeyboardInterrupt."""
+    """Wait for an item from the queue, while letting signal handlers run and raise KeyboardInterrupt."""
     while True:
         try:
             return wake_ups.get(timeout=_SIGNAL_CHECK_S)
@@ -80,9 +80,10 @@ def wait_interruptibly(wake_ups: SimpleQueue[None]) -> None:
 
 
 def new_background_loop() -> asyncio.AbstractEventLoop:
-    """Create a loop for another thread. On Windows, it would take the signals from the main thread's loop."""
+    """Create a loop for another thread, without letting it steal the main loop's signals on Windows."""
     if not IS_WINDOWS or threading.current_thread() is not threading.main_thread():
         return asyncio.new_event_loop()
+
     wake_up_socket = signal.set_wakeup_fd(-1)
     try:
         return asyncio.new_event_loop()
@@ -91,5 +92,5 @@ def new_background_loop() -> asyncio.AbstractEventLoop:
 
 
 def _call_unless_closed(loop: asyncio.AbstractEventLoop, handler: Callable[[], object]) -> None:
-    with suppress(RuntimeError):  # the work that `handler` would stop has ended with its loop
+    with suppress(RuntimeError):  # the loop is closed, so `handler` has nothing left to stop
         loop.call_soon_threadsafe(handler)

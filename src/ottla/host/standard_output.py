@@ -1,4 +1,4 @@
-"""The standard output of a command, when it is redirected to a file or a pipe."""
+"""Handles a command's standard output when it is redirected to a file or a pipe."""
 
 import errno
 import io
@@ -11,15 +11,17 @@ from ottla.host.windows import IS_WINDOWS
 
 
 def prepare_output() -> None:
-    """Write UTF-8 to files and pipes. Windows' default, such as cp1252, lacks most characters.
+    """Use UTF-8 for files and pipes, since Windows defaults like cp1252 can't encode most characters.
 
-    A console already accepts all characters. PYTHONIOENCODING still selects another encoding.
+    Consoles already accept every character. PYTHONIOENCODING can still be used to select another encoding.
     """
     if not IS_WINDOWS or sys.stdout is not sys.__stdout__ or sys.stdout is None:
         return
+
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper) and not os.environ.get("PYTHONIOENCODING"):
             stream.reconfigure(encoding="utf-8", errors="backslashreplace")
+
     if not sys.stdout.isatty():
         sys.stdout.flush()
         output = io.BufferedWriter(_Output(sys.stdout.fileno(), "w", closefd=False))
@@ -27,9 +29,9 @@ def prepare_output() -> None:
 
 
 def unbuffered_output() -> TextIO:
-    """Return the standard output without a buffer. A failed write raises OSError, and its text is lost.
+    """Return an unbuffered standard output. A failed write raises OSError, and its text is discarded.
 
-    A buffer keeps what it could not write, so that the flush before a fork or at the exit fails too.
+    A buffer would keep the unwritten text, and the flush before a fork or at exit would then fail too.
     """
     if sys.stdout is not sys.__stdout__ or sys.stdout is None:
         return sys.stdout
@@ -38,13 +40,13 @@ def unbuffered_output() -> TextIO:
 
 
 def write_or_drop(text: str) -> None:
-    """Write a server's message. A full disk, or a closed pipe as in `ottla start | head`, is no error."""
+    """Write a server message, ignoring a full disk or a closed pipe (as in `ottla start | head`)."""
     with suppress(OSError):
         unbuffered_output().write(text)
 
 
 class _CompleteWrites(io.FileIO):
-    """Continues after a short write, as when a signal arrives while the pipe is full."""
+    """Resumes after a short write, which can happen if a signal arrives while the pipe is full."""
 
     def write(self, data: Any, /) -> int:
         written = 0
@@ -54,7 +56,7 @@ class _CompleteWrites(io.FileIO):
 
 
 class _Output(io.FileIO):
-    """Raises BrokenPipeError if the reader has closed the pipe. Windows reports an invalid argument."""
+    """Raises BrokenPipeError if the reader has closed the pipe, which Windows reports as EINVAL."""
 
     def write(self, data: Any, /) -> int:
         try:

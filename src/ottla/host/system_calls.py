@@ -1,4 +1,4 @@
-"""The system calls that differ between Linux and macOS. Those that applications use also work on Windows."""
+"""Wraps system calls that differ between Linux and macOS. The ones for applications support Windows."""
 
 import errno
 import os
@@ -24,16 +24,19 @@ Read = Callable[[int, memoryview, int], int]
 _RWF_NOWAIT: Final = 8
 _NO_FULL_SYNC: Final = (errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.EINVAL)
 _OPEN_FILES_WANTED: Final = (1_048_576, 10_240)
-"""Limits to try in this order. macOS refuses the first one, even if its hard limit is infinite."""
+"""The limits to try, in order. macOS rejects the first one even if its hard limit is infinite."""
 
 
 def full_sync(descriptor: int) -> None:
-    """Make a file or directory survive a power cut. On macOS, `fsync` leaves it in the cache of the drive."""
+    """Make a file or directory survive a power cut.
+
+    On macOS, `fsync` alone leaves it in the drive's cache.
+    """
     if (command := getattr(fcntl, "F_FULLFSYNC", None)) is not None:
         try:
             fcntl.fcntl(descriptor, command)
         except OSError as error:
-            if error.errno not in _NO_FULL_SYNC:  # a network file system may have only `fsync`
+            if error.errno not in _NO_FULL_SYNC:  # network file systems may only support `fsync`
                 raise
         else:
             return
@@ -45,13 +48,16 @@ def _read_through_python(fd: int, target: memoryview, position: int) -> int:
 
 
 def _read_through_c_library(fd: int, target: memoryview, position: int) -> int:
-    """Python lacks the flag on macOS, and if it was built for an old C library, as that of conda-forge is."""
+    """Call `preadv2` through ctypes, for Python builds that don't expose RWF_NOWAIT.
+
+    The flag is missing on macOS, and in builds that target an old C library, such as conda-forge's.
+    """
     return _preadv2()(fd, target, position)
 
 
 @cache
 def _preadv2() -> Read:
-    import ctypes  # other builds don't load it
+    import ctypes  # imported lazily, as other builds don't need it
 
     preadv2 = getattr(ctypes.CDLL(None, use_errno=True), "preadv64v2", None)
     iovec = ctypes.c_size_t * 2
@@ -69,16 +75,17 @@ def _preadv2() -> Read:
 
 
 read_nowait: Final[Read] = _read_through_python if hasattr(os, "RWF_NOWAIT") else _read_through_c_library
-"""Fill `target` from a position of a descriptor without waiting for the disk. Return the number of bytes.
+"""Read from a descriptor at a position into `target`, without blocking on the disk. Return the number of
+bytes read.
 
-Raises BlockingIOError if the first byte is not cached, and another OSError if the system can't tell.
+Raises BlockingIOError if the first byte isn't cached, or another OSError if the system can't tell.
 """
 
 
 @contextmanager
 def private_file(content: bytes) -> Iterator[str]:
-    """Yield the path of a temporary file that only this user can read. On Linux, it is only in memory."""
-    from tempfile import mkstemp  # a node without TLS does not load it
+    """Yield the path to a temporary file that only this user can read. On Linux, it stays in memory."""
+    from tempfile import mkstemp  # imported lazily, as nodes only need it for TLS
 
     if in_memory := getattr(os, "memfd_create", None):
         with os.fdopen(in_memory("private"), "wb") as file:
@@ -86,6 +93,7 @@ def private_file(content: bytes) -> Iterator[str]:
             file.flush()
             yield f"/dev/fd/{file.fileno()}"
         return
+
     descriptor, path = mkstemp()
     try:
         with os.fdopen(descriptor, "wb") as file:
@@ -96,18 +104,18 @@ def private_file(content: bytes) -> Iterator[str]:
 
 
 def user_id() -> str:
-    """Return the number of this process's user, or on Windows the name."""
+    """Return the current user's numeric id, or their login name on Windows."""
     return os.getlogin() if IS_WINDOWS else str(os.getuid())
 
 
 def is_private(temporary: os.stat_result) -> bool:
-    """Return whether only this user can access a temporary file. Windows has them in the user's profile."""
+    """Return whether only this user can access a temporary file. Windows keeps them in the user's profile."""
     is_shared = temporary.st_mode & (stat.S_IRWXG | stat.S_IRWXO)
     return IS_WINDOWS or (temporary.st_uid == os.getuid() and not is_shared)
 
 
 def after_fork(reset: Callable[[], object]) -> None:
-    """Call `reset` in the child after each fork. Windows has no fork."""
+    """Call `reset` in the child after each fork. This does nothing on Windows, which can't fork."""
     if not IS_WINDOWS:
         os.register_at_fork(after_in_child=reset)
 
@@ -121,60 +129,61 @@ def open_files_limit() -> int | None:
 
 
 def raise_open_files_limit() -> None:
-    """Raise the soft limit as far as the system allows, as Java does. Many systems start with 1,024."""
+    """Raise the soft limit as far as allowed, as Java does, because many systems default to 1,024."""
     if IS_WINDOWS:
         return
+
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     for wanted in _OPEN_FILES_WANTED:
         limit = wanted if hard == resource.RLIM_INFINITY else min(wanted, hard)
         if soft == resource.RLIM_INFINITY or soft >= limit:
             return
-        with suppress(ValueError, OSError):  # the process also works with the limit that it has
+        with suppress(ValueError, OSError):  # the process can still run with its current limit
             resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard))
             return
 
 
 def has_hung_up(descriptor: int) -> bool:
-    """Return whether the peer has closed a connection. macOS reports that as POLLHUP, if it is asked to."""
+    """Return whether the peer has closed a connection. macOS reports this as POLLHUP, if requested."""
     poll = select.poll()
     poll.register(descriptor, getattr(select, "POLLRDHUP", select.POLLHUP))
     return bool(poll.poll(0))
 
 
 def stop_watching(loop: "AbstractEventLoop", descriptor: int) -> None:
-    """Let the loop ignore that a socket is readable. The loop of Windows does not watch for that."""
+    """Stop watching a socket for readability. This does nothing on Windows, whose loop doesn't watch it."""
     with suppress(NotImplementedError):
         loop.remove_reader(descriptor)
 
 
 def in_connection_order(addresses: list[str]) -> list[str]:
-    """Order the addresses of a host. Windows takes two seconds to find that nothing listens at `::1`."""
+    """Sort a host's addresses, putting `::1` last on Windows, where it takes two seconds to be refused."""
     return sorted(addresses, key=lambda address: IS_WINDOWS and address == "::1")
 
 
 def error_text(error: OSError) -> str:
-    """Return the system's text for an error that has a number, without what asyncio has added to it."""
+    """Return the operating system's message for an error number, without asyncio's additions."""
     if IS_WINDOWS or error.errno is None or error.errno < 0:  # DNS errors are < 0
         return str(error.strerror).rstrip(".")
     return os.strerror(error.errno)
 
 
 def keep_alive(connection: socket.socket, idle_s: int) -> None:
-    """Let TCP send probes when a connection has been idle for this long."""
-    with suppress(OSError):  # macOS refuses options once the peer has reset the connection
+    """Enable TCP keepalive probes after the connection has been idle for `idle_s` seconds."""
+    with suppress(OSError):  # macOS rejects options once the peer has reset the connection
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         if option := getattr(socket, "TCP_KEEPIDLE", None) or getattr(socket, "TCP_KEEPALIVE", None):
             connection.setsockopt(socket.IPPROTO_TCP, option, idle_s)
 
 
 def peak_memory_bytes() -> int:
-    """Return the largest resident size that this process has had."""
+    """Return this process's peak resident set size."""
     unit_bytes = 1 if sys.platform == "darwin" else 1024
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * unit_bytes
 
 
 def boot_id() -> str:
-    """Return a string that changes when the machine boots. It is empty on systems other than Linux."""
+    """Return a string that changes on every boot, or an empty string on systems other than Linux."""
     try:
         with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:  # noqa: PTH123  slow import
             return file.read().strip()

@@ -1,1 +1,1 @@
-"""Java's formats and hash codes, where they are visible in Kafka's behaviour."""
+"""Reimplements Java's formats and hash codes where they affect Kafka's observable behaviour."""

@@ -1,4 +1,4 @@
-"""The patterns of `java.text.SimpleDateFormat`, with the names and the weeks of the US locale."""
+"""Implements `java.text.SimpleDateFormat` patterns, with the US locale's names and week numbering."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -33,7 +33,7 @@ _NUMBERS: Final[dict[str, Callable[[datetime], int]]] = {
 
 
 class PatternField(NamedTuple):
-    """A run of one letter in a pattern, such as `yyyy`."""
+    """A run of the same letter in a pattern, such as `yyyy`."""
 
     letter: str
     width: int
@@ -44,20 +44,21 @@ class PatternField(NamedTuple):
 
 
 def compile_pattern(pattern: str) -> list[PatternField | str]:
-    """Return the fields and the literal strings of a pattern. Raises ValueError with Java's message."""
+    """Split a pattern into fields and literal strings. Raises ValueError with Java's message."""
     parts: list[PatternField | str] = []
-    for found in _PART.finditer(pattern):
-        letter = found["letter"]
-        if found[0] == "'":
+    for token in _PART.finditer(pattern):
+        letter = token["letter"]
+        if token[0] == "'":
             raise ValueError("Unterminated quote")
         if letter and letter not in _NUMBERS and letter not in "GEazZX":
             raise ValueError(f"Illegal pattern character '{letter}'")
-        if letter == "X" and len(found[0]) > 3:
-            raise ValueError(f"invalid ISO 8601 format: length={len(found[0])}")
+        if letter == "X" and len(token[0]) > 3:
+            raise ValueError(f"invalid ISO 8601 format: length={len(token[0])}")
+
         parts.append(
-            PatternField(letter, len(found[0]))
+            PatternField(letter, len(token[0]))
             if letter
-            else (found["quoted"] or found[0]).replace("''", "'")
+            else (token["quoted"] or token[0]).replace("''", "'")
         )
     return parts
 
@@ -72,6 +73,7 @@ def _format_field(field: PatternField, at: datetime) -> str:
     if field.is_number:
         number = _NUMBERS[letter](at)
         return str(number % 100 if width == 2 and letter in "yY" else number).zfill(width)
+
     if letter in "MLE":
         name = WEEKDAYS[at.isoweekday() % 7] if letter == "E" else MONTHS[at.month - 1]
         return name if width > 3 else name[:3]
@@ -79,6 +81,7 @@ def _format_field(field: PatternField, at: datetime) -> str:
         return "AD" if letter == "G" else "AM" if at.hour < 12 else "PM"
     if letter == "z":
         return "Coordinated Universal Time" if width > 3 and at.tzname() == "UTC" else str(at.tzname())
+
     offset = f"{at:%z}"[:5]
     if letter == "Z":
         return offset
@@ -86,6 +89,6 @@ def _format_field(field: PatternField, at: datetime) -> str:
 
 
 def _week(at: datetime) -> tuple[int, int]:
-    """Return the year and the number of the week. A week belongs to the year of its Saturday."""
+    """Return the week-based year and the week number. A week belongs to the year of its Saturday."""
     saturday = at.replace(year=2000 + at.year % 400) + timedelta(6 - at.isoweekday() % 7)  # never overflows
     return at.year - at.year % 400 + saturday.year - 2000, (saturday.timetuple().tm_yday + 6) // 7

@@ -24,13 +24,14 @@ def parse_double(text: str) -> float:
 
 
 def double_text(value: float) -> str:
-    """Format a double: plain from 0.001 to 10,000,000, otherwise scientific, always with a decimal point."""
+    """Format a double with a decimal point, using scientific notation outside 0.001 to 10,000,000."""
     if math.isnan(value):
         return "NaN"
     if math.isinf(value):
         return "Infinity" if value > 0 else "-Infinity"
     if value == 0 or 1e-3 <= abs(value) < 1e7:
         return repr(value) if "e" not in repr(value) else f"{value:f}"
+
     digits, exponent = _shortest(abs(value))
     sign = "-" if value < 0 else ""
     return f"{sign}{digits[0]}.{digits[1:] or '0'}E{exponent}"
@@ -45,7 +46,7 @@ def exact_float32(value: float) -> float:
 
 
 def short_float32(value: float) -> float:
-    """Round to 32 bits, and return the number that `Float.toString` shows: 0.1, not 0.10000000149011612."""
+    """Round to 32 bits, and return the value that `Float.toString` prints: 0.1, not 0.10000000149011612."""
     exact = exact_float32(value)
     for digits in range(6 if abs(exact) > 1e-37 else 2, 10):  # the smallest floats have fewer digits
         short = float(f"{exact:.{digits}g}")
@@ -55,7 +56,7 @@ def short_float32(value: float) -> float:
 
 
 def _shortest(value: float) -> tuple[str, int]:
-    """Return the shortest digits that identify `value`, and the power of ten of the first digit."""
+    """Return the shortest digit string that identifies `value`, and its first digit's power of ten."""
     mantissa, _, exponent = f"{value!r}".partition("e")
     whole, _, fraction = mantissa.partition(".")
     digits = (whole + ("" if fraction == "0" else fraction)).lstrip("0")

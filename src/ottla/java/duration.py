@@ -1,4 +1,4 @@
-"""Durations in the format of `java.time.Duration`."""
+"""Parses durations in the `java.time.Duration` format."""
 
 import re
 from typing import Final
@@ -10,12 +10,13 @@ _DURATION: Final = re.compile(
 
 
 def duration_ms(text: str) -> int:
-    """Return the milliseconds of `PnDTnHnMn.nS`. Raises ValueError."""
-    found = _DURATION.fullmatch(text)
-    if found is None or not any(found.groups()[1:5]):
+    """Parse a `PnDTnHnMn.nS` duration into milliseconds. Raises ValueError."""
+    parts = _DURATION.fullmatch(text)
+    if parts is None or not any(parts.groups()[1:5]):
         raise ValueError("Text cannot be parsed to a Duration")
-    days, hours, minutes, seconds = (int(part or 0) for part in found.groups()[1:5])
-    fraction = int((found[6] or "").ljust(3, "0")[:3])
+
+    days, hours, minutes, seconds = (int(part or 0) for part in parts.groups()[1:5])
+    fraction = int((parts[6] or "").ljust(3, "0")[:3])
     milliseconds = (((days * 24 + hours) * 60 + minutes) * 60 + seconds) * 1000
-    milliseconds += -fraction if (found[5] or "").startswith("-") else fraction
-    return -milliseconds if found[1] == "-" else milliseconds
+    milliseconds += -fraction if (parts[5] or "").startswith("-") else fraction
+    return -milliseconds if parts[1] == "-" else milliseconds

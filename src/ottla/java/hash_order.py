@@ -13,7 +13,7 @@ _CAPACITY = 16
 
 
 def string_hash(text: str) -> int:
-    """Return the same as `String.hashCode`: a signed 32-bit hash of the UTF-16 units."""
+    """Compute `String.hashCode`, a signed 32-bit hash of the UTF-16 code units."""
     value = 0
     if text.isascii():
         for unit in text.encode():
@@ -26,7 +26,7 @@ def string_hash(text: str) -> int:
 
 
 def partition_hash(partition: TopicPartition) -> int:
-    """Return the same as `TopicPartition.hashCode`."""
+    """Compute `TopicPartition.hashCode`."""
     return 31 * (31 + partition.partition) + string_hash(partition.topic)
 
 
@@ -34,14 +34,14 @@ def partition_hash(partition: TopicPartition) -> int:
 def partition_for_key(key: str, partitions: int) -> int:
     """Return the partition for `key`, as Kafka computes it (`Utils.abs(key.hashCode)`).
 
-    Cached, because the members of a group send many requests, and the hash takes microseconds.
+    The result is cached, because group members send many requests and each hash takes microseconds.
     """
     hash_ = string_hash(key)
     return 0 if hash_ == -(2**31) else abs(hash_) % partitions
 
 
 def integer_hash(number: int) -> int:
-    """Return the same as `Integer.hashCode`."""
+    """Compute `Integer.hashCode`."""
     return number
 
 
@@ -50,15 +50,17 @@ def hash_order(
 ) -> list[Key]:
     """Return `keys` in the order in which a HashMap with this initial capacity iterates over them.
 
-    The map is filled in the given order. Without `hash_of` the keys are strings.
+    Keys are inserted in the order given. If `hash_of` is omitted, they must be strings.
     """
     spread = _spread_of(hash_of or string_hash)
     distinct = list(dict.fromkeys(keys))
+
     size = 1
     while size < capacity:
         size *= 2
     while len(distinct) > size * _LOAD:
         size *= 2
+
     return sorted(distinct, key=lambda key: spread(key) & (size - 1))
 
 

@@ -1,13 +1,14 @@
-"""IP addresses as Java writes them. Kafka compares the hosts of ACLs as strings."""
+"""Formats IP addresses as Java does, because Kafka compares ACL hosts as strings."""
 
 
 def java_text(address: str) -> str:
-    """Return an IPv6 address without abbreviation, such as `0:0:0:0:0:0:0:1` for `::1`.
+    """Return an IPv6 address in unabbreviated form, such as `0:0:0:0:0:0:0:1` for `::1`.
 
-    Other addresses stay as they are. Raises ValueError.
+    Other addresses are returned unchanged. Raises ValueError.
     """
     if ":" not in address:
         return address
+
     from ipaddress import IPv6Address
 
     parsed = IPv6Address(address)

@@ -1,7 +1,7 @@
-"""Compiles regular expressions of a configuration with the meaning that they have in `java.util.regex`.
+"""Compiles regular expressions from configuration files with `java.util.regex` semantics.
 
-Each character and each character class becomes one Python expression that matches one character. Syntax
-without a translation is refused, so that an expression never matches other strings than in Java.
+Each character or character class is translated into a Python expression that matches a single character.
+Syntax that can't be translated is rejected, so an expression never matches differently than it would in Java.
 """
 
 import re
@@ -40,7 +40,7 @@ _UNICODE_CLASSES: Final = {
     "w": r"\pL\p{Nl}\pM\p{Nd}\p{Pc}\x{200c}\x{200d}\x{24b6}-\x{24e9}",
     "s": r"\pZ\t-\r\x85",
 }
-"""The character classes that apply with the flag `U`, in the syntax of RE2."""
+"""The character classes that apply under the `U` flag, in RE2 syntax."""
 _CATEGORIES: Final = {"Letter": "L", "javaLetter": "L", "Digit": "Nd", "javaDigit": "Nd", "Punctuation": "P"}
 _CASED: Final = ("Lu", "Ll", "Lt")
 _PROPERTY: Final = re.compile(r"\\([pP])(?:\{(Is|gc=|general_category=|sc=|script=)?(\w+)\}|()(\w))")
@@ -58,7 +58,7 @@ _NAMED: Final = re.compile(r"\\c([\x00-\x7f])|\\N\{([^}]*)\}")
 
 
 def compile_java(expression: str) -> re.Pattern[str]:
-    """Compile an expression. Raises ValueError with the reason if it is invalid or can't be translated."""
+    """Compile a Java regex. Raises ValueError with the reason if it is invalid or untranslatable."""
     try:
         return re.compile(_Translator(expression).translate(), re.ASCII)
     except re.error as error:
@@ -66,36 +66,36 @@ def compile_java(expression: str) -> re.Pattern[str]:
 
 
 class _Translator:
-    """Reads one expression from left to right."""
+    """Translates one expression, scanning it from left to right."""
 
     def __init__(self, expression: str) -> None:
         self._text = _QUOTED.sub(_unquote, expression)
-        self._at = 0
+        self._position = 0
         self._flags = frozenset[str]()
         self._group_count = 0
 
     def translate(self) -> str:
         translated = self._sequence()
-        if self._at < len(self._text):
+        if self._position < len(self._text):
             raise ValueError("Unmatched closing ')'")
         return translated
 
     def _match(self, pattern: re.Pattern[str]) -> re.Match[str] | None:
-        found = pattern.match(self._text, self._at)
+        found = pattern.match(self._text, self._position)
         if found is not None:
-            self._at = found.end()
+            self._position = found.end()
         return found
 
     def _is_at(self, *texts: str) -> bool:
-        return self._text.startswith(texts, self._at)
+        return self._text.startswith(texts, self._position)
 
     def _skip(self, text: str) -> bool:
         is_found = self._is_at(text)
-        self._at += len(text) if is_found else 0
+        self._position += len(text) if is_found else 0
         return is_found
 
     def _skip_comments(self) -> None:
-        """With the flag `x`, skip white space and comments."""
+        """Skip whitespace and comments if the `x` flag is set."""
         if "x" in self._flags:
             self._match(re.compile(rf"(?:[ \t-\r]|#[^{self._line_breaks}]*)*"))
 
@@ -106,7 +106,7 @@ class _Translator:
     def _sequence(self) -> str:
         parts = []
         self._skip_comments()
-        while self._at < len(self._text) and not self._is_at(")"):
+        while self._position < len(self._text) and not self._is_at(")"):
             parts.append(self._part())
             self._skip_comments()
         return "".join(parts)
@@ -116,12 +116,14 @@ class _Translator:
             return found[0]
         if "x" in self._flags and (found := self._match(_SPACED_REPETITION)):
             return "".join(found[0].split())
+
         if self._is_at("("):
             return self._group()
         if found := self._match(_REFERENCE):
             return self._with_case(
                 f"(?:\\{self._group_number(found[1])})" if found[1] else f"(?P={found[2]})"
             )
+
         if self._skip(r"\b"):
             return self._word_boundary()
         if self._skip(r"\B"):
@@ -129,12 +131,13 @@ class _Translator:
         for text, translated in self._line_syntax().items():
             if self._skip(text):
                 return f"(?:{translated})"
+
         if self._is_at("{"):
             raise ValueError("Illegal repetition")
         return self._set() or self._with_case(re.escape(self._character()))
 
     def _line_syntax(self) -> dict[str, str]:
-        """Return the Python translations of the syntax that depends on line ends, such as `^` and `$`."""
+        """Return Python translations for the syntax that depends on line endings, such as `^` and `$`."""
         breaks = self._line_breaks
         is_unix = "d" in self._flags
         end, outside_break = (r"(?=\n?\Z)", "") if is_unix else (_END, _NOT_IN_CRLF)
@@ -158,10 +161,12 @@ class _Translator:
         return f"(?:(?<={word})(?!{word})|(?<!{word})(?={word}))"
 
     def _group_number(self, number: str) -> str:
-        """Read the number of a back reference. As in Java, take more digits while such a group exists."""
-        while (digit := _DIGIT.match(self._text, self._at)) and int(number + digit[0]) <= self._group_count:
+        """Read a backreference's number. Like Java, keep taking digits as long as such a group exists."""
+        while (digit := _DIGIT.match(self._text, self._position)) and int(
+            number + digit[0]
+        ) <= self._group_count:
             number = number + digit[0]
-            self._at = digit.end()
+            self._position = digit.end()
         return number
 
     def _group(self) -> str:
@@ -176,6 +181,7 @@ class _Translator:
             self._group_count += bool(found[1]) or found[0] == "("
         else:
             raise ValueError("Only the flags i, d, m, s, u, x and U are supported")
+
         content = self._sequence()
         if not self._skip(")"):
             raise ValueError("Unclosed group")
@@ -194,6 +200,7 @@ class _Translator:
         if found := self._match(_PROPERTY):
             ranges = self._property(found[3] or found[5], has_prefix=bool(found[2]))
             return f"[^{ranges}]" if found[1] == "P" else f"[{ranges}]"
+
         for letter in "dwshvDWSHV":
             if self._skip(f"\\{letter}"):
                 name = letter.lower()
@@ -208,8 +215,9 @@ class _Translator:
             if "U" in self._flags:
                 raise ValueError(f"The property {name} is not supported with the flag U")
             return _CLASSES["Alpha" if ignores_case and name in ("Lower", "Upper") else name]
+
         category = _CATEGORIES.get(name, name)
-        if category == "C" or (len(category) > 2 and not has_prefix):  # RE2's C lacks unassigned characters
+        if category == "C" or (len(category) > 2 and not has_prefix):  # RE2's C omits unassigned characters
             raise ValueError(f"The property {name} is not supported")
         names = _CASED if ignores_case and category in _CASED else [category.title()]
         return _unicode_ranges("".join(rf"\p{{{part}}}" for part in names))
@@ -217,7 +225,7 @@ class _Translator:
     def _brackets(self) -> str:
         """Translate a bracketed character class whose `[` was just read.
 
-        Such a class is an intersection (`&&`) of unions.
+        The class is parsed as an intersection (`&&`) of unions.
         """
         is_negated = self._skip("^")
         unions = [[self._member()]]
@@ -227,6 +235,7 @@ class _Translator:
                 self._skip_comments()
             else:
                 unions[-1].append(self._member())
+
         condition = "".join(f"(?={'|'.join(members)})" for members in unions)
         return f"(?:(?!{condition}){_ANY})" if is_negated else f"(?:{condition}{_ANY})"
 
@@ -235,6 +244,7 @@ class _Translator:
         if (found := self._set()) is not None:
             self._skip_comments()
             return found
+
         first = last = self._character()
         self._skip_comments()
         if not self._is_at("-]", "-[") and self._skip("-"):
@@ -248,11 +258,13 @@ class _Translator:
             return chr(int(found[4], 8) if found[4] else int(found[1] or found[2] or found[3], 16))
         if found := self._match(_NAMED):
             return chr(ord(found[1]) ^ 64) if found[1] else _named_character(found[2])
+
         is_escaped = self._skip("\\")
-        if self._at == len(self._text):
+        if self._position == len(self._text):
             raise ValueError("The expression is incomplete")
-        character = self._text[self._at]
-        self._at += 1
+        character = self._text[self._position]
+        self._position += 1
+
         if not (is_escaped and character.isascii() and character.isalnum()):
             return character
         if character not in _CONTROLS:
@@ -275,7 +287,7 @@ def _unquote(found: re.Match[str]) -> str:
 def _unicode_ranges(classes: str) -> str:
     """Expand RE2 character classes into explicit character ranges.
 
-    Python's `re` needs the ranges, because it does not support Unicode properties.
+    This is needed because Python's `re` doesn't support Unicode properties.
     """
     import re2
 
@@ -285,6 +297,7 @@ def _unicode_ranges(classes: str) -> str:
         pattern = re2.compile(f"[{classes}]+".encode(), options)
     except re2.error:
         raise ValueError(f"The property {classes} is not supported") from None
+
     characters = "".join(map(chr, range(0xD800))) + "".join(map(chr, range(0xE000, sys.maxunicode + 1)))
     runs = (run.decode() for run in pattern.findall(characters.encode()))
     return "".join(f"{re.escape(run[0])}-{re.escape(run[-1])}" for run in runs)

@@ -1,1 +1,1 @@
-"""Metrics of all components. Each object keeps its own counters, and a collector reads them on demand."""
+"""Metrics for all components. Each object keeps its own counters, which a collector reads on demand."""

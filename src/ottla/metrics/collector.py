@@ -1,4 +1,4 @@
-"""Collects the metrics of one component. Their names are those of KIP-714, without the prefix."""
+"""Collects one component's metrics, named as in KIP-714 but without the prefix."""
 
 from collections import Counter
 from collections.abc import Callable
@@ -12,18 +12,18 @@ _GROUPS: Final = ("coordinator.", "fetch.manager.", "node.")
 
 
 class Metric(NamedTuple):
-    """One value to send."""
+    """A single metric value to report."""
 
     name: str
     value: float
     node: int | None = None
-    """The node that a request was sent to."""
+    """The node that the request was sent to, for per-node metrics."""
     is_total: bool = False
-    """Whether `value` only grows."""
+    """Whether `value` is a counter that only increases."""
 
 
 class _Measured:
-    """Values since the last report."""
+    """Aggregates the values measured since the last report."""
 
     __slots__ = ("count", "largest", "total")
 
@@ -34,7 +34,7 @@ class _Measured:
 
 
 class Collector:
-    """Measurements of one component, for two independent readers: `report` and `values`."""
+    """Records a component's measurements for two independent readers, `report` and `values`."""
 
     def __init__(self, now_s: Callable[[], float]) -> None:
         self._now_s = now_s
@@ -44,16 +44,17 @@ class Collector:
         self._measured: dict[tuple[str, int | None], _Measured] = {}
         self._counted: dict[str, int] = {}
         self._reported: dict[str, int] = {}
-        """Values of `_counted` in the last report."""
+        """The values in `_counted` at the time of the last report."""
         self._shares: dict[str, float] = {}
         self.gauges: dict[str, float] = {}
-        """Current values by name."""
+        """The current gauge values, keyed by name."""
 
     def measure(self, name: str, value: float, node: int | None = None) -> None:
-        """Add a value to the average `name.avg` and the maximum `name.max`."""
+        """Record a value towards the average, `name.avg`, and the maximum, `name.max`."""
         measured = self._measured.get((name, node))
         if measured is None:
             measured = self._measured[name, node] = _Measured()
+
         measured.count += 1
         measured.total += value
         if value > measured.largest:
@@ -61,7 +62,7 @@ class Collector:
         self._sensors.measure(_java_name(name, node), Latency(1, value, value, value))
 
     def watch_total(self, name: str, read: Callable[[], int]) -> None:
-        """Read `name.total` from a counter whenever the metrics are read."""
+        """Call `read` for the value of `name.total` whenever the metrics are read."""
         self._watched_totals[name] = read
 
     def watch_gauge(self, name: str, read: Callable[[], float]) -> None:
@@ -69,7 +70,7 @@ class Collector:
         self._watched_gauges[name] = read
 
     def count(self, name: str, more: int = 1) -> None:
-        """Add to `name.total`. `name.rate` is its increase per second."""
+        """Increment `name.total`. Its increase per second is reported as `name.rate`."""
         self._counted[name] = self._counted.get(name, 0) + more
 
     def spend(self, name: str, seconds: float) -> None:
@@ -77,22 +78,24 @@ class Collector:
         self._shares[name] = self._shares.get(name, 0) + seconds
 
     def report(self, period_s: float, *, deltas: bool) -> list[Metric]:
-        """Return the metrics of this period. With `deltas`, totals count only this period."""
+        """Return the metrics for this period. If `deltas` is true, totals cover only this period."""
         self._read_watched()
         period_s = max(period_s, 0.001)
-        found = [Metric(name, value) for name, value in self.gauges.items()]
+
+        metrics = [Metric(name, value) for name, value in self.gauges.items()]
         for (name, node), measured in self._measured.items():
-            found.append(Metric(f"{name}.avg", measured.total / measured.count, node))
-            found.append(Metric(f"{name}.max", measured.largest, node))
+            metrics.append(Metric(f"{name}.avg", measured.total / measured.count, node))
+            metrics.append(Metric(f"{name}.max", measured.largest, node))
         for name, total in self._counted.items():
             increase = total - self._reported.get(name, 0)
-            found.append(Metric(f"{name}.rate", increase / period_s))
-            found.append(Metric(f"{name}.total", increase if deltas else total, is_total=True))
-        found += [Metric(name, min(spent_s / period_s, 1)) for name, spent_s in self._shares.items()]
+            metrics.append(Metric(f"{name}.rate", increase / period_s))
+            metrics.append(Metric(f"{name}.total", increase if deltas else total, is_total=True))
+        metrics += [Metric(name, min(spent_s / period_s, 1)) for name, spent_s in self._shares.items()]
+
         self._measured = {}
         self._reported = dict(self._counted)
         self._shares = dict.fromkeys(self._shares, 0.0)
-        return found
+        return metrics
 
     def values(self, kind: str) -> dict[MetricName, float]:
         """Return the metrics, named as the Java client's `metrics()` names them.
@@ -105,8 +108,9 @@ class Collector:
         self._sensors.totals = Counter({_java_name(name): total for name, total in self._counted.items()})
         self._sensors.gauges = {_java_name(name): value for name, value in self.gauges.items()}
         self._sensors.advance(self._now_s())
-        found = self._sensors.values(self._now_s()).items()
-        return {name._replace(group=f"{kind}-{name.group}"): value for name, value in found}
+
+        metrics = self._sensors.values(self._now_s()).items()
+        return {name._replace(group=f"{kind}-{name.group}"): value for name, value in metrics}
 
     def _read_watched(self) -> None:
         self._counted |= {name: read() for name, read in self._watched_totals.items()}

@@ -1,4 +1,4 @@
-"""Encodes metrics as OpenTelemetry's `MetricsData` message, version 1, in Protocol Buffers."""
+"""Encodes metrics in Protocol Buffers, as version 1 of OpenTelemetry's `MetricsData` message."""
 
 from collections.abc import Iterable, Mapping
 from struct import Struct
@@ -11,10 +11,10 @@ _DOUBLE = Struct("<d")
 _VARINT = 0
 _SIZE_64 = 1
 _BYTES = 2
-"""Wire types of Protocol Buffers."""
+"""The Protocol Buffers wire types."""
 _DELTA = 1
 _CUMULATIVE = 2
-"""Values of `AggregationTemporality`."""
+"""The `AggregationTemporality` values."""
 
 
 def encode_metrics(
@@ -25,10 +25,10 @@ def encode_metrics(
     *,
     deltas: bool,
 ) -> bytes:
-    """Return the encoded message.
+    """Encode metrics as a `MetricsData` message.
 
-    `resource` describes the client. `period_ns` is the beginning and the end of the measurements, in
-    nanoseconds since 1970.
+    `resource` describes the client. `period_ns` is the start and end of the measurement period, in
+    nanoseconds since the Unix epoch.
     """
     scope = b"".join(_field(2, _metric(metric, prefix, period_ns, deltas=deltas)) for metric in metrics)
     attributes = b"".join(_field(1, _attribute(name, value)) for name, value in resource.items())
@@ -42,6 +42,7 @@ def _metric(metric: Metric, prefix: str, period_ns: tuple[int, int], *, deltas: 
     point += _number(4, _SIZE_64, _DOUBLE.pack(metric.value))
     if metric.node is not None:
         point += _field(7, _attribute("node_id", str(metric.node)))
+
     data = _field(1, point)
     if metric.is_total:
         temporality = _DELTA if deltas else _CUMULATIVE

@@ -3,7 +3,7 @@
     lag = gauge("kafka_consumergroup_lag", "Records not read yet.", [({"topic": "vitals"}, 3)])
     body = "".join(lines([lag]))
 
-Families and their samples may be generators. `lines` reads them as it goes, so a caller can pause between
+Families and their samples may be generators. `lines` consumes them lazily, so the caller can pause between
 any two lines.
 """
 
@@ -18,18 +18,18 @@ Samples = Iterable[tuple[Labels, float]]
 
 
 class Histogram(NamedTuple):
-    """Observations, counted in buckets."""
+    """A set of observations, counted in buckets."""
 
     bounds: Sequence[float]
-    """The upper bounds of the buckets, ascending, without infinity."""
+    """The buckets' upper bounds in ascending order, excluding infinity."""
     counts: Sequence[int]
-    """The count of each bucket, not cumulative. Further items count observations above the last bound."""
+    """The non-cumulative count for each bucket. Any extra items count observations above the last bound."""
     total: float
     """The sum of all observations."""
 
 
 class Family(NamedTuple):
-    """All samples with one name. A response may have each name only once."""
+    """All the samples that share a name. Each name may appear only once in a response."""
 
     name: str
     kind: Literal["counter", "gauge", "histogram"]
@@ -38,12 +38,12 @@ class Family(NamedTuple):
 
 
 def counter(name: str, help_text: str, samples: float | Samples) -> Family:
-    """Return a family of values that only grow. `samples` may be one number, which has no labels."""
+    """Return a family of counters. `samples` may also be a single number without labels."""
     return Family(name, "counter", help_text, _with_labels(samples))
 
 
 def gauge(name: str, help_text: str, samples: float | Samples) -> Family:
-    """Return a family of current values. `samples` may be one number, which has no labels."""
+    """Return a family of gauges. `samples` may also be a single number without labels."""
     return Family(name, "gauge", help_text, _with_labels(samples))
 
 
@@ -53,7 +53,7 @@ def histogram(name: str, help_text: str, samples: Iterable[tuple[Labels, Histogr
 
 
 def lines(families: Iterable[Family]) -> Iterator[str]:
-    """Yield the text of `families` line by line, each with its line break."""
+    """Yield the text for `families` one line at a time, including the line breaks."""
     for name, kind, help_text, samples in families:
         yield f"# HELP {name} {_escape_help(help_text)}\n"
         yield f"# TYPE {name} {kind}\n"
@@ -101,5 +101,5 @@ def _escape_help(text: str) -> str:
 
 def _escape_label(text: str) -> str:
     if not text.isascii():
-        text = text.encode(errors="replace").decode()  # one lone surrogate would fail the whole response
+        text = text.encode(errors="replace").decode()  # a lone surrogate would fail the whole response
     return _escape_help(text).replace('"', '\\"')

@@ -28,7 +28,7 @@ class MetricName(NamedTuple):
 
 
 class Latency(NamedTuple):
-    """A summary of measured times."""
+    """A summary of measured durations."""
 
     samples: int = 0
     sum_ms: float = 0
@@ -52,14 +52,15 @@ class _Window(NamedTuple):
 
 
 class Sensors:
-    """The measurements of a process or a task. `values` adds suffixes such as `-total` to their names."""
+    """The measurements for a process or task. `values` adds suffixes such as `-total` to their names."""
 
     def __init__(self, now_s: float) -> None:
         self.totals = Counter[MetricName]()
         self.gauges: dict[MetricName, float] = {}
-        """Current values, by their full names."""
+        """The current gauge values, keyed by their full names."""
         self._windows = _Window(now_s, {}, {}), _Window(now_s, {}, {})
-        """The previous and the current window. Replaced as a whole, so that other threads can read it."""
+        """The previous and current windows. The pair is replaced atomically, so that other threads can read
+        it."""
 
     def measure(self, name: MetricName, latency: Latency) -> None:
         latencies = self._windows[1].latencies
@@ -73,19 +74,22 @@ class Sensors:
             self._windows = current, _Window(now_s, dict(self.totals), empty)
 
     def values(self, now_s: float) -> dict[MetricName, float]:
-        """Return all metrics. Other threads may call this, so it copies each dictionary before a loop."""
+        """Return all metrics. Other threads may call this, so each dict is copied before iterating."""
         (previous, current) = self._windows
-        found = self.gauges.copy()
+        metrics = self.gauges.copy()
         elapsed_s = max(now_s - previous.start_s, _ELAPSED_S_MIN)
+
         for name, total in dict(self.totals).items():
-            found |= _with_suffixes(
+            metrics |= _with_suffixes(
                 name, total=total, rate=(total - previous.totals.get(name, 0)) / elapsed_s
             )
+
         for name, latency in current.latencies.copy().items():
             samples, sum_ms, min_ms, max_ms = latency.merge(previous.latencies.get(name, Latency()))
             values = (min_ms, sum_ms / samples, max_ms) if samples else (nan, nan, nan)
-            found |= _with_suffixes(name, min=values[0], avg=values[1], max=values[2])
-        return found
+            metrics |= _with_suffixes(name, min=values[0], avg=values[1], max=values[2])
+
+        return metrics
 
 
 def _with_suffixes(name: MetricName, **values: float) -> dict[MetricName, float]:
@@ -98,13 +102,14 @@ class Rates:
     def __init__(self, start_s: float) -> None:
         self._previous: tuple[float, tuple[float, ...]] = start_s, ()
         self._current: tuple[float, tuple[float, ...]] = start_s, ()
-        """The start of a window, and the totals at that time."""
+        """The current window's start time, and the totals at that time."""
 
     def per_second(self, now_s: float, *totals: float) -> list[float]:
-        """Return the increase of each total since the start of the previous window."""
+        """Return each total's rate of increase since the start of the previous window."""
         if now_s >= self._current[0] + _WINDOW_S:
             self._previous = self._current
             self._current = (now_s, totals)
+
         start_s, earlier = self._previous
         elapsed_s = max(now_s - start_s, _ELAPSED_S_MIN)
         return [(total - before) / elapsed_s for total, before in zip_longest(totals, earlier, fillvalue=0.0)]

@@ -1,4 +1,4 @@
-"""Gets access tokens from an identity provider, for clients that authenticate with OAUTHBEARER (KIP-768)."""
+"""Fetches access tokens from an identity provider for OAUTHBEARER clients (KIP-768)."""
 
 import json
 import threading
@@ -12,13 +12,14 @@ from ottla.config.config_exception import ConfigException
 from ottla.net.provider_endpoint import ProviderEndpoint, configured_endpoint
 
 _REFRESH_FACTOR: Final = 0.8
-"""Part of a token's lifetime after which a new one is fetched (`sasl.login.refresh.window.factor`)."""
+"""The fraction of a token's lifetime after which a new one is fetched
+(`sasl.login.refresh.window.factor`)."""
 
 
 class AccessTokenSource:
-    """A thread-safe cache of one token, which is refreshed shortly before it expires.
+    """A thread-safe cache for one token, which is refreshed shortly before it expires.
 
-    The provider's address may also be a file:// URL of a file with a token.
+    The provider's address may also be a file:// URL that points to a token file.
     """
 
     def __init__(
@@ -32,7 +33,7 @@ class AccessTokenSource:
         self._lock = threading.Lock()
 
     def __call__(self) -> str:
-        """Return a valid token. Raises OSError, ValueError."""
+        """Return a valid token. Raises OSError or ValueError."""
         with self._lock:
             now_s = time.time()
             if now_s >= self._refresh_at_s:
@@ -43,6 +44,7 @@ class AccessTokenSource:
     def _fetch(self) -> str:
         if self._endpoint.is_file:
             return self._endpoint.fetch().decode().strip()
+
         client = b64encode(":".join(self._client).encode()).decode()
         parameters = {"grant_type": "client_credentials", **({"scope": self._scope} if self._scope else {})}
         headers = {
@@ -50,8 +52,11 @@ class AccessTokenSource:
             "Authorization": f"Basic {client}",
             "Content-Type": "application/x-www-form-urlencoded",
         }
-        answer = json.loads(self._endpoint.fetch(body=urlencode(parameters).encode(), headers=headers))
-        token = answer.get("access_token") or answer.get("id_token") if isinstance(answer, dict) else None
+
+        response = json.loads(self._endpoint.fetch(body=urlencode(parameters).encode(), headers=headers))
+        token = (
+            response.get("access_token") or response.get("id_token") if isinstance(response, dict) else None
+        )
         if not isinstance(token, str):
             raise ValueError(f"{self._endpoint.url} did not respond with an access token")
         return token.strip()
@@ -60,14 +65,16 @@ class AccessTokenSource:
 def configured_token_source(
     value: Callable[[str], str | None], options: Mapping[str, str]
 ) -> AccessTokenSource:
-    """Return the source that Kafka's properties describe. Raises ConfigException.
+    """Build a token source from Kafka's client properties. Raises ConfigException.
 
-    `value` returns a property. `options` are those of the login module, which older configurations use.
+    `value` looks up a property. `options` are the login module's options, which older configurations use
+    instead.
     """
     prefix = "sasl.oauthbearer."
     url = value(f"{prefix}token.endpoint.url")
     if url is None:
         raise ConfigException(f"{prefix}token.endpoint.url is missing. OAUTHBEARER needs it.")
+
     credentials = f"{prefix}client.credentials.client"
     return AccessTokenSource(
         configured_endpoint(f"{prefix}token.endpoint.url", url, options),
@@ -78,10 +85,10 @@ def configured_token_source(
 
 
 def _expiry_s(token: str, now_s: float) -> float:
-    """Return when a token expires. Its signature is not checked, because only nodes must do that."""
+    """Return a token's expiry time. The signature isn't verified, since only nodes need to do that."""
     try:
         payload = token.split(".")[1]
         claims: Any = json.loads(urlsafe_b64decode(payload + "=" * (-len(payload) % 4)))
         return float(claims["exp"])
     except (LookupError, ValueError, TypeError):
-        return now_s  # not a JSON Web Token, so it is not cached
+        return now_s  # not a JSON Web Token, so don't cache it

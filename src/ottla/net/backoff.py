@@ -11,15 +11,15 @@ _DOUBLINGS_MAX: Final = 63
 class Backoff(NamedTuple):
     """Delays that start at `initial_ms` and double with each failure, up to `max_ms`.
 
-    Each delay is multiplied by a random factor from 0.8 to 1.2, so that callers that failed together do not
-    retry together. If `max_ms` is not above `initial_ms`, each delay is exactly `max_ms`.
+    Each delay is multiplied by a random factor between 0.8 and 1.2, so that callers that failed together
+    don't retry together. If `max_ms` isn't greater than `initial_ms`, every delay is exactly `max_ms`.
     """
 
     initial_ms: int
     max_ms: int
 
     def delay_ms(self, failures: int, entropy: Entropy) -> int:
-        """Return the delay after this number of consecutive failures, which is at least 1."""
+        """Return the delay after `failures` consecutive failures. `failures` must be at least 1."""
         if self.max_ms <= self.initial_ms:
             return self.max_ms
         factor = 1 + _JITTER * entropy.jitter()

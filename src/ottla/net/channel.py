@@ -1,4 +1,4 @@
-"""A connection to one node over asyncio: connects, authenticates, and sends requests."""
+"""An asyncio connection to one node, which connects, authenticates and sends requests."""
 
 import asyncio
 import contextlib
@@ -19,11 +19,11 @@ _SHARE_OF_LIFETIME = 0.85
 """The fraction of a session's lifetime after which the client re-authenticates, as in Kafka's clients."""
 _OVERDUE_S = 3.0
 _ARRIVING_BYTES = 16 * 1024
-"""Size of the receive buffer. The rest of a longer response is received directly into its own buffer."""
+"""The receive buffer's size. The rest of a longer response is received directly into its own buffer."""
 
 
 class Disconnected(KafkaError):
-    """The connection failed or closed before the response. The node may have handled the request."""
+    """The connection failed or closed before a response arrived. The request may have been handled."""
 
 
 class ResponseTimedOut(Disconnected):
@@ -31,11 +31,11 @@ class ResponseTimedOut(Disconnected):
 
 
 class Unreachable(Disconnected):
-    """The node does not accept connections."""
+    """The node isn't accepting connections."""
 
 
 class Traffic:
-    """Totals of one or more channels. Requests without a response do not count."""
+    """Traffic totals for one or more channels. One-way requests aren't counted."""
 
     def __init__(self) -> None:
         self.requests = self.responses = self.sent_bytes = self.received_bytes = 0
@@ -43,7 +43,7 @@ class Traffic:
 
 
 class Channel(asyncio.BufferedProtocol):
-    """A connection to `host:port`. Requests are sent in the order of the calls."""
+    """A connection to `host:port`. Requests are sent in the order in which they are made."""
 
     def __init__(
         self,
@@ -63,48 +63,52 @@ class Channel(asyncio.BufferedProtocol):
         self._opened: asyncio.Future[None] | None = None
         self._waiting: dict[int, asyncio.Future[Any]] = {}
         self._timers: dict[asyncio.Future[Any], asyncio.TimerHandle] = {}
-        """One for each call of `request`: first until its response is overdue, then until its timeout."""
+        """A timer for each `request` call. It fires first when the response is overdue, and again when the
+        request times out."""
         self._last_token = 0
         self._arriving = memoryview(bytearray(_ARRIVING_BYTES))
         self.closed = self._is_retired = False
         self.on_response: Callable[[float], None] | None = None
-        """Called with the time in ms between each request and its response."""
+        """Called with each request's round-trip time in ms."""
         self.on_overdue: Callable[[asyncio.Future[Any]], None] | None = None
-        """Called with the future response of each request that has waited for three seconds."""
+        """Called with a request's future once it has waited three seconds for a response."""
         self.traffic: Traffic | None = None
-        """If set, the channel adds its further requests to these totals."""
+        """If set, the channel adds its subsequent traffic to these totals."""
         self.valid_until_s = math.inf
-        """When this connection must re-authenticate or be replaced, because its session expires (KIP-368)."""
+        """The time at which this connection must re-authenticate or be replaced, because its session is
+        expiring (KIP-368)."""
 
     async def open(self, timeout_s: float = 30.0) -> None:
-        """Connect, get the API versions that the node supports, and authenticate.
+        """Connect, find out which API versions the node supports, and authenticate.
 
-        Raises Disconnected, AuthenticationFailed.
+        Raises Disconnected or AuthenticationFailed.
         """
         loop = asyncio.get_running_loop()
         self._opened = loop.create_future()
-        # asyncio logs errors that are never retrieved, such as one after a timeout.
+        # Retrieve any error, or asyncio would log it when nothing awaits it, such as after a timeout.
         self._opened.add_done_callback(lambda opened: opened.cancelled() or opened.exception())
+
         try:
             async with asyncio.timeout(timeout_s):
                 await self._connect(loop, timeout_s)
                 await self._opened
                 await self._authenticate()
         except BaseException as error:
-            self.abort()  # also if the caller cancels the call
+            self.abort()  # even if the caller was cancelled
             if isinstance(error, ssl.SSLCertVerificationError):
                 text = f"The certificate of {self.host}:{self.port} is not trusted: {error.verify_message}"
                 raise authentication_failed(text) from error
             if not isinstance(error, OSError | ValueError):  # ValueError: an invalid host name
                 raise
+
             kind = ResponseTimedOut if isinstance(error, TimeoutError) else Unreachable
             reason = str(error) or f"no response within {timeout_s:g} s"
             raise kind(f"Connection to {self.host}:{self.port} could not be established: {reason}") from error
 
     async def _connect(self, loop: asyncio.AbstractEventLoop, timeout_s: float) -> None:
-        """Connect to the first address of the host that accepts. Raises OSError.
+        """Try the host's addresses in order until one accepts the connection. Raises OSError.
 
-        Each address has an equal share of `timeout_s`, so the other addresses are still tried if one never
+        Each address gets an equal share of `timeout_s`, so that the others are still tried if one never
         responds.
         """
         addresses = await resolve(self.host)
@@ -129,12 +133,14 @@ class Channel(asyncio.BufferedProtocol):
         return not self.closed and asyncio.get_running_loop().time() >= self.valid_until_s
 
     async def reauthenticate(self, timeout_s: float) -> None:
-        """Re-authenticate after the pending responses. The caller must send nothing meanwhile.
+        """Re-authenticate once pending responses have arrived. The caller must not send in the meantime.
 
-        A failure closes the connection. If its cause persists, opening the next connection raises the error.
+        A failure closes the connection. If the problem persists, the error is raised when the next connection
+        is opened.
         """
         if self._waiting:
             await asyncio.wait(self._waiting.values())
+
         try:
             with contextlib.suppress(KafkaError, OSError, ValueError):
                 async with asyncio.timeout(timeout_s):
@@ -146,6 +152,7 @@ class Channel(asyncio.BufferedProtocol):
     async def _authenticate(self) -> None:
         if self._security.authenticate is None:
             return
+
         from ottla.net.sasl_handshake import authenticate
 
         mechanism = await asyncio.to_thread(self._security.authenticate, self.host)
@@ -153,38 +160,46 @@ class Channel(asyncio.BufferedProtocol):
         self.valid_until_s = asyncio.get_running_loop().time() + _SHARE_OF_LIFETIME * lifetime_s
 
     async def request(self, request: Message, *, version: int | None = None, timeout_s: float = 30.0) -> Any:
-        """Send a request and return the response. Raises Disconnected, UnsupportedVersion.
+        """Send a request and return the response. Raises Disconnected or UnsupportedVersion.
 
-        The timeout closes the connection even if the caller was cancelled: later responses can't overtake.
+        A timeout closes the connection even if the caller was cancelled, because later responses can't
+        overtake the missing one.
         """
         loop = asyncio.get_running_loop()
         sent_s = loop.time()
         future = self.send(request, version=version)
+
         if timeout_s > _OVERDUE_S:
             timer = loop.call_later(_OVERDUE_S, self._report_overdue, future, sent_s, timeout_s)
         else:
             timer = loop.call_later(timeout_s, self._give_up, future, timeout_s)
         self._timers[future] = timer
+
         response = await future
         if self.on_response is not None:
             self.on_response((loop.time() - sent_s) * 1000)
         return response
 
     def send(self, request: Message, *, version: int | None = None) -> "asyncio.Future[Any]":
-        """Send a request. The future gets the response or Disconnected."""
+        """Send a request, and return a future that resolves to the response or raises Disconnected."""
         if self._transport is None or self.closed:
             raise Disconnected(f"Not connected to {self.host}:{self.port}")
+
         self._last_token += 1
         frame = self.connection.request(request, self._last_token, version)
         future = self._waiting[self._last_token] = asyncio.get_running_loop().create_future()
         self._transport.write(frame)
+
         if self.traffic is not None:
             self.traffic.requests += 1
             self.traffic.sent_bytes += len(frame)
         return future
 
     def send_oneway(self, request: Message, *, version: int | None = None) -> None:
-        """Send a request without a response: Produce with acks=0. Raises Disconnected, UnsupportedVersion."""
+        """Send a request that has no response, which means Produce with acks=0.
+
+        Raises Disconnected or UnsupportedVersion.
+        """
         if self._transport is None or self.closed:
             raise Disconnected(f"Not connected to {self.host}:{self.port}")
         self._transport.write(self.connection.request(request, None, version))
@@ -192,21 +207,21 @@ class Channel(asyncio.BufferedProtocol):
 
     @property
     def is_broken(self) -> bool:
-        """Whether the connection has closed. The kernel may know it before the event loop."""
+        """Whether the connection has closed, even if only the kernel has noticed so far."""
         if self._transport is None or self.closed:
             return self._transport is not None
         socket = self._transport.get_extra_info("socket")
         return socket is not None and has_hung_up(socket.fileno())
 
     def retire(self) -> None:
-        """Close the connection after the last pending response."""
+        """Close the connection once the last pending response has arrived."""
         self._is_retired = True
         if not self._waiting:
             self.close()
 
     def close(self) -> None:
-        """Begin to close. Before the event loop ends, call `wait_closed` or `abort` too."""
-        if self._transport is not None and not self.closed:  # asyncio can't abort TLS that was closed twice
+        """Start closing the connection. Call `wait_closed` or `abort` too before the event loop stops."""
+        if self._transport is not None and not self.closed:  # asyncio can't abort TLS after a double close
             self._transport.close()
         self.closed = True
 
@@ -221,11 +236,11 @@ class Channel(asyncio.BufferedProtocol):
 
     @property
     def has_ended(self) -> bool:
-        """Whether the socket is released. After `close`, that can take until the node responds."""
+        """Whether the socket has been released. After `close`, this may have to wait for the node."""
         return self._ended.is_set()
 
     async def wait_closed(self) -> None:
-        """Wait until everything is sent and the connection has ended, after `close`."""
+        """After `close`, wait until all data has been sent and the connection is fully closed."""
         if self._transport is not None:
             await self._ended.wait()
 
@@ -248,11 +263,13 @@ class Channel(asyncio.BufferedProtocol):
             else:
                 received = self.connection.fill_partial_frame(nbytes)
         except (ProtocolError, UnsupportedVersion) as error:
-            self._break(Disconnected(f"{self.host}:{self.port} sent an invalid response: {error}"))
+            self._fail_pending(Disconnected(f"{self.host}:{self.port} sent an invalid response: {error}"))
             return
+
         if self.traffic is not None:
             self.traffic.responses += len(received)
             self.traffic.received_bytes += nbytes
+
         for token, response in received:
             if token is OPENED:
                 self._finish_opening(None)
@@ -273,7 +290,7 @@ class Channel(asyncio.BufferedProtocol):
         if self.traffic is not None and self._transport is not None:
             self.traffic.connections -= 1
         self._ended.set()
-        self._break(Disconnected(f"{self.host}:{self.port} closed the connection"))
+        self._fail_pending(Disconnected(f"{self.host}:{self.port} closed the connection"))
         if self._on_close is not None:
             self._on_close()
 
@@ -290,12 +307,14 @@ class Channel(asyncio.BufferedProtocol):
             )
         self.close()
 
-    def _break(self, error: Disconnected) -> None:
+    def _fail_pending(self, error: Disconnected) -> None:
         self.close()
         self._finish_opening(error)
+
         for timer in self._timers.values():
             timer.cancel()
         self._timers.clear()
+
         waiting = self._waiting
         self._waiting = {}
         for future in waiting.values():

@@ -1,8 +1,8 @@
-"""The client side of a connection without I/O: encodes requests and matches responses to them.
+"""The sans-I/O client side of a connection, which encodes requests and matches up their responses.
 
-`encode_api_versions_request` and `request` return bytes to send, and `receive` decodes received bytes. The
-first request is always ApiVersions. A node that does not support its version responds with version 0
-(KIP-511).
+`encode_api_versions_request` and `request` return bytes to send, and `receive` decodes the bytes that arrive.
+The first request is always ApiVersions. If the node doesn't support that request's version, it responds with
+version 0 (KIP-511).
 """
 
 import struct
@@ -30,11 +30,11 @@ _HEAD = struct.Struct(">ihhi")
 _SIZE = struct.Struct(">i")
 _API_VERSIONS = REQUESTS["api_versions"].key
 _ALLOCATED_BYTES_MAX = 16 * 1024 * 1024
-"""The most bytes to allocate before they have arrived, because a faulty node can announce any size."""
+"""The most we allocate for data that hasn't arrived yet, because a faulty node could announce any size."""
 
 
 class Received(NamedTuple):
-    """A response and the token of its request."""
+    """A response, paired with its request's token."""
 
     token: Hashable
     response: Any
@@ -47,14 +47,14 @@ class _Sent(NamedTuple):
 
 
 class _OpeningToken:
-    """The token of the first ApiVersions request."""
+    """The token that identifies the initial ApiVersions request."""
 
 
 _OPENING = _OpeningToken()
 
 
 class ClientConnection:
-    """Supported API versions, pending requests, and the partly received response of one connection."""
+    """Tracks a connection's API versions, pending requests and partially received response."""
 
     def __init__(self, client_id: str, *, software: tuple[str, str] = ("ottla", __version__)) -> None:
         self._client_id = client_id
@@ -64,12 +64,12 @@ class ClientConnection:
         self._size = b""
         self._memory = FrameMemory(at_once=2)  # the previous response may still be in use
         self._frame: memoryview | None = None
-        """The frame of a partly received response, which grows up to `_frame_size` bytes."""
+        """The buffer for a partially received response, which grows up to `_frame_size` bytes."""
         self._frame_size = self._filled = 0
         self.versions: dict[int, tuple[int, int]] | None = None
-        """Lowest and highest version that the node supports, by API key.
+        """The lowest and highest versions that the node supports, keyed by API key.
 
-        It is None until the ApiVersions response arrives.
+        This is None until the ApiVersions response arrives.
         """
         self.api_versions: Any = None
         """The node's ApiVersions response, which also lists its features. None until it arrives."""
@@ -95,6 +95,7 @@ class ClientConnection:
         lowest, highest = BY_KEY[key].versions
         if theirs is None:
             raise UnsupportedVersion(f"The node does not support {_name(key)}")
+
         lowest = max(lowest, theirs[0])
         highest = min(highest, theirs[1])
         if lowest > highest:
@@ -102,17 +103,17 @@ class ClientConnection:
         return highest
 
     def request(self, request: Message, token: Hashable, version: int | None = None) -> bytes:
-        """Encode a request. Its response will have the same `token`."""
+        """Encode a request. Its response will be returned with the same `token`."""
         return self._encode(request, self.version_of(request) if version is None else version, token)
 
     def expect_no_response(self) -> None:
-        """Called after `request` if the node will not respond (Produce with acks=0)."""
+        """Call this right after `request` if the node won't respond (Produce with acks=0)."""
         self._sent.pop()
 
     def receive(self, data: Bytes) -> list[Received]:
-        """Add received data and return the complete responses. Raises ProtocolError."""
+        """Feed in received data, and return any complete responses. Raises ProtocolError."""
         received: list[Received] = []
-        # Responses may keep views of their frame. That needs `bytes`, because the caller reuses other
+        # Responses may keep views into their frame, so copy anything but `bytes`: the caller reuses its
         # buffers.
         rest = memoryview(data if isinstance(data, bytes) else bytes(data))
         while rest:
@@ -124,54 +125,58 @@ class ClientConnection:
 
     @property
     def partial_frame(self) -> memoryview | None:
-        """Buffer for the rest of a partly received response, or None.
+        """The buffer for the rest of a partially received response, or None.
 
         Data can be received directly into it.
         """
         return None if self._frame is None else self._frame[self._filled :]
 
     def fill_partial_frame(self, size: int) -> list[Received]:
-        """Called after `size` bytes were received into `partial_frame`. Returns and raises as `receive`."""
+        """Report that `size` bytes were received into `partial_frame`. Otherwise like `receive`."""
         assert self._frame is not None, "a response is partly received"
         self._filled += size
         if self._filled < self._frame_size:
             self._make_room(self._filled)
             return []
+
         frame = self._frame
         self._frame = None
         response = self._decode(frame)
         return [] if response is None else [response]
 
     def _take_frame(self, data: memoryview) -> tuple[Bytes | None, memoryview]:
-        """Return the next frame without its size, or None if it is incomplete, and the remaining data."""
+        """Return the next frame's payload (or None if it is incomplete) and the remaining data."""
         if self._frame is None:
             missing = _SIZE.size - len(self._size)
             self._size += data[:missing]
             data = data[missing:]
             if len(self._size) < _SIZE.size:
                 return None, data
+
             size = _SIZE.unpack(self._size)[0]
             self._size = b""
             if size < _SIZE.size:  # too short for a correlation id
                 raise ProtocolError(f"a response of {size} bytes")
             if len(data) >= size:
-                self._memory.release()  # large responses are rare: release their buffer
+                self._memory.release()  # large responses are rare, so free their buffer
                 return data[:size], data[size:]
             self._frame = self._memory.take(min(size, _ALLOCATED_BYTES_MAX))
             self._frame_size = size
             self._filled = 0
+
         filled = self._filled
         end = min(self._frame_size, filled + len(data))
         frame = self._make_room(end)
         frame[filled:end] = data[: end - filled]
         self._filled = end
+
         if end < self._frame_size:
             return None, data[:0]
         self._frame = None
         return frame, data[end - filled :]
 
     def _make_room(self, end: int) -> memoryview:
-        """Return the buffer of the partial frame, enlarged if it is full at `end` and more data is due."""
+        """Return the partial frame's buffer, growing it if it is full at `end` and more data is due."""
         assert self._frame is not None, "a response is partly received"
         if len(self._frame) <= end and len(self._frame) < self._frame_size:
             larger = memoryview(bytearray(min(self._frame_size, 2 * end)))
@@ -185,12 +190,14 @@ class ClientConnection:
         put_nullable_string(out, self._client_id)
         if version >= BY_KEY[key].flexible_from:
             out.append(0)
+
         try:
             request.write(out, version)
         except (struct.error, OverflowError) as error:
             raise ValueError(
                 f"A number is out of range for its field in {type(request).__name__}."
             ) from error
+
         _SIZE.pack_into(out, 0, len(out) - 4)
         self._sent.append(_Sent(token, key, version))
         return bytes(out)
@@ -201,6 +208,7 @@ class ClientConnection:
     def _decode(self, frame: Bytes) -> Received | None:
         if not self._sent:
             raise ProtocolError("a response without a request")
+
         sent = self._sent.popleft()
         expected = self._first_correlation
         self._first_correlation = (expected + 1) & 0x7FFFFFFF
@@ -208,21 +216,24 @@ class ClientConnection:
         correlation = source.int32()
         if correlation != expected:
             raise ProtocolError(f"a response with correlation id {correlation} instead of {expected}")
+
         if sent.token is _OPENING:
-            return self._opened(source, sent.version)
+            return self._decode_api_versions(source, sent.version)
         if sent.version >= BY_KEY[sent.key].flexible_from and sent.key != _API_VERSIONS:
             source.skip_tags()
         return Received(sent.token, response_class(sent.key).read(source, sent.version))
 
-    def _opened(self, source: Reader, version: int) -> Received | None:
-        body = source.at
-        refused = source.int16() == ErrorCode.UNSUPPORTED_VERSION
-        source.at = body
-        response = ApiVersionsResponse.read(source, 0 if refused else version)
+    def _decode_api_versions(self, source: Reader, version: int) -> Received | None:
+        body_start = source.at
+        is_unsupported = source.int16() == ErrorCode.UNSUPPORTED_VERSION
+        source.at = body_start
+        response = ApiVersionsResponse.read(source, 0 if is_unsupported else version)
         ranges = {api.api_key: (api.min_version, api.max_version) for api in response.api_keys}
-        if refused and version > 0:
-            known = ranges.get(_API_VERSIONS, (0, 0))[1]
-            return Received(REOPEN, min(known, version - 1))
+
+        if is_unsupported and version > 0:
+            highest = ranges.get(_API_VERSIONS, (0, 0))[1]
+            return Received(REOPEN, min(highest, version - 1))
+
         self.versions = ranges
         self.api_versions = response
         return Received(OPENED, response)
@@ -233,9 +244,9 @@ class _Mark:
 
 
 OPENED = _Mark()
-"""Token of the successful ApiVersions response. Requests can be sent from now on."""
+"""The token for a successful ApiVersions response, after which requests can be sent."""
 REOPEN = _Mark()
-"""Token that tells the caller to retry ApiVersions in the supported version that the response names."""
+"""The token that tells the caller to retry ApiVersions. The accompanying response is the version to use."""
 
 
 def _name(key: int) -> str:

@@ -9,12 +9,14 @@ from ottla.protocol.errors import AuthenticationFailed, ErrorCode
 
 
 class Security(NamedTuple):
-    """Encryption and authentication of new connections."""
+    """The encryption and authentication to use for new connections."""
 
     tls: Callable[[], ssl.SSLContext] | None = None
-    """Returns the TLS context for a new connection. The field is None if connections are not encrypted."""
+    """A function that returns the TLS context for a new connection, or None if connections aren't
+    encrypted."""
     authenticate: Callable[[str], SaslClient] | None = None
-    """Returns a mechanism for one authentication at a host. This may take seconds."""
+    """A function that creates a SASL mechanism for one authentication with a host. It may take several
+    seconds."""
 
 
 PLAINTEXT: Final = Security()

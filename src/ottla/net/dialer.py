@@ -1,4 +1,4 @@
-"""Opens the connections of one node to other nodes."""
+"""Opens a node's connections to other nodes."""
 
 import asyncio
 import logging
@@ -13,17 +13,17 @@ _log = logging.getLogger("org.apache.kafka.clients.NetworkClient")
 
 
 class Dialer:
-    """Connects to other nodes, and authenticates this node.
+    """Connects to other nodes and authenticates with them.
 
-    Logs one line when an address becomes unreachable, and one when it can be reached again.
+    It logs once when an address becomes unreachable, and once when it recovers.
     """
 
     def __init__(self, securities: Mapping[str, Security]) -> None:
-        """`securities`: how to connect to each listener, by name."""
+        """`securities` maps each listener name to its security settings."""
         self._securities = securities
         self._unreachable: set[tuple[str, int]] = set()
         self._channels: dict[Channel, None] = {}
-        """Channels that are open, oldest first."""
+        """The open channels, oldest first."""
 
     async def connect(
         self, listener: str, host: str, port: int, client_id: str, *, timeout_s: float = 30.0
@@ -45,7 +45,7 @@ class Dialer:
         timeout_s: float = 30.0,
         on_close: Callable[[], None] | None = None,
     ) -> Channel:
-        """Return an open channel over TCP alone, which never authenticates. Raises Disconnected."""
+        """Return an open, unauthenticated channel over plain TCP. Raises Disconnected."""
         return await self._open(self._create(host, port, client_id, PLAINTEXT, on_close), timeout_s)
 
     async def close(self) -> None:
@@ -53,6 +53,7 @@ class Dialer:
         for channel in list(self._channels):
             channel.close()
         await asyncio.sleep(0)  # let the transports flush what they can without blocking
+
         for channel in list(self._channels):
             channel.abort()
         await asyncio.sleep(0)  # an aborted transport closes its socket in the next iteration
@@ -87,6 +88,7 @@ class Dialer:
             if isinstance(error, Disconnected):
                 raise
             raise Unreachable(str(error)) from error
+
         if not channel.closed:
             self._channels[channel] = None
         if address in self._unreachable:

@@ -1,4 +1,4 @@
-"""The JAAS file that Kafka's users name in KAFKA_OPTS: `-Djava.security.auth.login.config=FILE`."""
+"""Reads the JAAS file that is set in KAFKA_OPTS with `-Djava.security.auth.login.config=FILE`."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -13,14 +13,14 @@ _MECHANISMS: Final = {
     "OAuthBearerLoginModule": ("oauthbearer",),
     "Krb5LoginModule": ("gssapi",),
 }
-"""The mechanisms of each login module, by the suffix of its Java class name."""
+"""The mechanisms that each login module provides, keyed by its unqualified Java class name."""
 
 
 def with_jaas_file(properties: Mapping[str, str], environment: Mapping[str, str]) -> dict[str, str]:
-    """Return `properties` with the login modules of the file. Raises ConfigException.
+    """Return `properties` with the JAAS file's login modules added. Raises ConfigException.
 
-    The section `KafkaServer` is for all listeners, and `NAME.KafkaServer` for one. `sasl.jaas.config` in
-    `properties` has priority.
+    The `KafkaServer` section applies to all listeners, and `NAME.KafkaServer` to a single one. A
+    `sasl.jaas.config` in `properties` takes precedence.
     """
     added = dict[str, str]()
     for section, modules in _sections(environment).items():
@@ -35,18 +35,18 @@ def with_jaas_file(properties: Mapping[str, str], environment: Mapping[str, str]
 
 
 def client_login_module(environment: Mapping[str, str]) -> str | None:
-    """Return the login module for clients, from the section `KafkaClient`. Raises ConfigException."""
+    """Return the client login module from the `KafkaClient` section. Raises ConfigException."""
     modules = login_modules("KafkaClient", environment)
     return modules[0].text if modules else None
 
 
 def login_modules(section: str, environment: Mapping[str, str]) -> list[LoginModule]:
-    """Return the login modules of one section. Raises ConfigException."""
+    """Return the login modules in one section. Raises ConfigException."""
     return _sections(environment).get(section, [])
 
 
 def _sections(environment: Mapping[str, str]) -> dict[str, list[LoginModule]]:
-    """Return the login modules of the file by section."""
+    """Return the JAAS file's login modules, keyed by section."""
     path = system_property("java.security.auth.login.config", environment)
     if not path:
         return {}

@@ -1,4 +1,4 @@
-"""Kerberos tickets of clients and nodes, by the system's library (RFC 4752)."""
+"""Kerberos authentication for clients and nodes, using the system's GSSAPI library (RFC 4752)."""
 
 import os
 from collections.abc import Callable, Mapping
@@ -19,7 +19,7 @@ except (ImportError, OSError) as _error:  # OSError: the system's library is mis
 
 
 class KerberosKeys(NamedTuple):
-    """Where the keys or tickets of a client or node are. A field that is None uses the system's default."""
+    """Where to find a client's or node's keys or tickets. None selects the system default."""
 
     principal: str | None
     keytab: str | None
@@ -27,19 +27,19 @@ class KerberosKeys(NamedTuple):
 
     @classmethod
     def read(cls, options: Mapping[str, str]) -> "KerberosKeys":
-        """Return the options of Java's Krb5LoginModule."""
+        """Create an instance from the options for Java's Krb5LoginModule."""
         return cls(options.get("principal"), options.get("keyTab"), options.get("ticketCache"))
 
 
 class GssapiClient:
-    """The client's side of GSSAPI."""
+    """The client side of GSSAPI authentication."""
 
     name = "GSSAPI"
 
     def __init__(self, service: str, host: str, keys: KerberosKeys) -> None:
-        """Get a ticket for the service on a node's host. This may take seconds. Raises AuthenticationFailed.
+        """Obtain a ticket for the service on a node's host, which may take several seconds.
 
-        Without a keytab, the ticket of `kinit` is used.
+        Without a keytab, the ticket from `kinit` is used. Raises AuthenticationFailed.
         """
         _use_java_krb5_conf()
         target = gssapi.Name(f"{service}@{host}", gssapi.NameType.hostbased_service)
@@ -58,9 +58,10 @@ class GssapiClient:
         return self._first
 
     def respond(self, challenge: bytes) -> bytes | None:
-        """Return the response to a challenge of the node. Raises ValueError."""
+        """Return the response to the node's challenge. Raises ValueError."""
         if self._has_agreed:
             return None
+
         try:
             if not self._context.complete:
                 return self._context.step(challenge) or b""
@@ -73,7 +74,7 @@ class GssapiClient:
 
 
 class KerberosService:
-    """The identity of a node, with which it checks the tickets of clients."""
+    """A node's Kerberos identity, which it uses to verify clients' tickets."""
 
     def __init__(self, keys: KerberosKeys) -> None:
         """Load the node's keys. Raises ConfigException if they can't be used."""
@@ -90,7 +91,7 @@ class KerberosService:
 
 
 class KerberosTicket:
-    """Checks the ticket of one client (`TicketCheck`)."""
+    """Verifies one client's ticket (implements `TicketCheck`)."""
 
     def __init__(self, context: Any) -> None:
         self._context = context
@@ -116,7 +117,7 @@ class KerberosTicket:
 
 
 def service_name(options: Mapping[str, str], value: Callable[[str], str | None]) -> str:
-    """Return the first part of the nodes' principals, from a login module or property."""
+    """Return the service part of the nodes' principals, from the login module or a property."""
     names = {options.get("serviceName"), value("sasl.kerberos.service.name")} - {None}
     if len(names) > 1:
         raise ConfigException("Conflicting serviceName values found in JAAS and Kafka configs")
@@ -136,7 +137,7 @@ def _use_java_krb5_conf() -> None:
 
 
 def _credentials(keys: KerberosKeys, usage: str) -> Any:
-    """Return the keys or tickets. Raises GSSError."""
+    """Load the credentials from the keytab or ticket cache. Raises GSSError."""
     store = dict[str, str]()
     name = None
     if keys.keytab and usage == "accept":
@@ -145,6 +146,7 @@ def _credentials(keys: KerberosKeys, usage: str) -> Any:
         store |= {"client_keytab": keys.keytab, "ccache": f"MEMORY:{keys.principal}"}
     elif keys.ticket_cache:
         store["ccache"] = keys.ticket_cache
+
     if keys.principal:
         name = gssapi.Name(keys.principal, gssapi.NameType.kerberos_principal)
     return gssapi.Credentials(name=name, usage=usage, store=store or None)

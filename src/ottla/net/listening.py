@@ -1,4 +1,4 @@
-"""Chooses the addresses of an asyncio server, and closes it without leaking sockets."""
+"""Helpers for choosing an asyncio server's addresses, and for closing it without leaking sockets."""
 
 import asyncio
 from functools import lru_cache
@@ -8,10 +8,10 @@ from ottla.host.system_calls import stop_watching
 
 
 async def stop_listening(server: asyncio.Server) -> None:
-    """Close a server. Its connections stay open.
+    """Close a server, leaving its existing connections open.
 
-    asyncio's own loop needs two iterations to turn an accepted socket into a connection, and leaks the socket
-    if its server closes before that.
+    asyncio's default loop takes two iterations to turn an accepted socket into a connection, and leaks the
+    socket if the server closes in between.
     """
     try:
         for bound in server.sockets:
@@ -23,7 +23,7 @@ async def stop_listening(server: asyncio.Server) -> None:
 
 
 def bind_hosts(host: str) -> str | list[str] | None:
-    """Return the addresses to bind for `host`. `localhost` has an IPv4 and an IPv6 address."""
+    """Return the addresses to bind for `host`, expanding `localhost` to both IPv4 and IPv6."""
     if host != "localhost":
         return host or None
     return ["127.0.0.1", "::1"] if _has_ipv6_loopback() else ["127.0.0.1"]
@@ -51,8 +51,8 @@ def _has_ipv6_loopback() -> bool:
 
 
 def is_private(url: str) -> bool:
-    """Return whether a user's credentials may be sent to a URL: only with TLS, or on loopback."""
-    from urllib.parse import urlsplit  # a node's startup doesn't need it
+    """Return whether it is safe to send credentials to a URL, meaning it uses TLS or loopback."""
+    from urllib.parse import urlsplit  # imported lazily to keep node startup fast
 
     parts = urlsplit(url)
     return parts.scheme == "https" or is_loopback(parts.hostname or "")

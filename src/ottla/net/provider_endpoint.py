@@ -1,4 +1,4 @@
-"""The token endpoint or JWKS endpoint of an identity provider."""
+"""An identity provider's token endpoint or JWKS endpoint."""
 
 import os
 import ssl
@@ -31,15 +31,16 @@ class ProviderEndpoint:
         return self.url.lower().startswith("file:")
 
     def fetch(self, *, body: bytes | None = None, headers: Mapping[str, str] | None = None) -> bytes:
-        """Return the content. Blocks, so call it in a thread. A `body` is sent with POST. Raises OSError."""
+        """Fetch the URL, using POST if there is a `body`. This blocks, so use a thread. Raises OSError."""
         if not self.url.lower().startswith(("http://", "https://", "file:")):
             raise OSError(f"{self.url} has no protocol that can be used: http, https or file")
+
         request = Request(self.url, body, dict(headers or {}))  # noqa: S310  checked above
         try:
             with url_opener(self._tls).open(request, timeout=_TIMEOUT_S) as response:
                 content: bytes = response.read(_BYTES_MAX)
         except HTTPError as error:
-            error.close()  # it holds the connection
+            error.close()  # it holds the connection open
             raise
         except HTTPException as error:
             raise OSError(f"{self.url} sent an invalid response: {type(error).__name__}") from None
@@ -47,15 +48,17 @@ class ProviderEndpoint:
 
 
 def configured_endpoint(key: str, url: str, options: Mapping[str, str]) -> ProviderEndpoint:
-    """Return the endpoint in the property `key`. Raises ConfigException.
+    """Return the endpoint that is configured by the property `key`. Raises ConfigException.
 
-    `options` are those of the login module. Its `ssl.*` options are for connections to the provider.
+    `options` are the login module's options. Any `ssl.*` options among them apply to connections to the
+    provider.
     """
-    given: dict[str, Any] = {field: options[name] for name, field in CLIENT_KEYS.items() if name in options}
+    tls: dict[str, Any] = {field: options[name] for name, field in CLIENT_KEYS.items() if name in options}
     try:
-        endpoint = ProviderEndpoint(url.strip(), client_context(TlsSettings(**given)) if given else None)
+        endpoint = ProviderEndpoint(url.strip(), client_context(TlsSettings(**tls)) if tls else None)
     except TlsError as error:
         raise ConfigException(f"The ssl options in sasl.jaas.config can't be used. {error}") from None
+
     if not _is_allowed(endpoint):
         raise invalid(
             key,
@@ -67,9 +70,9 @@ def configured_endpoint(key: str, url: str, options: Mapping[str, str]) -> Provi
 
 
 def _is_allowed(endpoint: ProviderEndpoint) -> bool:
-    """Check the allow list.
+    """Return whether the endpoint is on the allow list.
 
-    By default it excludes file URLs, because a file's content could leak to a broker (CVE-2025-27817).
+    File URLs are excluded by default, because a file's content could leak to a broker (CVE-2025-27817).
     """
     listed = system_property(ALLOWED_URLS, os.environ)
     if listed is None:

@@ -1,7 +1,8 @@
-"""Resolves host names, so that a slow name server delays only the connections that need its response.
+"""Resolves host names so that a slow name server delays only the connections that are waiting for it.
 
-The event loop's own `getaddrinfo` uses a small pool of threads, and a lookup can't be cancelled. A few
-retries for the name of a stopped container would fill that pool, and block all other names and the exit.
+The event loop's own `getaddrinfo` uses a small thread pool, and lookups can't be cancelled. A few retries for
+a stopped container's name would fill that pool, blocking all other lookups and preventing the process from
+exiting.
 """
 
 import asyncio
@@ -16,12 +17,13 @@ from threading import Lock, Thread
 from ottla.host.system_calls import after_fork, in_connection_order
 
 _TTL_MAX_S = 30.0
-"""Longest time for which a result is reused. It is Java's default for `networkaddress.cache.ttl`."""
+"""The longest time for which a result is reused. This matches Java's default for
+`networkaddress.cache.ttl`."""
 _TTL_PER_DURATION = 10
-"""A result is reused for ten times the duration of its lookup.
+"""A result is reused for ten times as long as its lookup took.
 
-With a quick name server, a host's new address is therefore found at once. With a slow one, the result
-outlasts the connection attempt that has timed out, and serves the next attempt.
+With a fast name server, a host's new address is therefore picked up almost immediately. With a slow one, the
+result outlives the connection attempt that timed out, and is ready for the next attempt.
 """
 
 
@@ -32,26 +34,27 @@ class _Lookup:
 
 
 class Resolver:
-    """The name lookups of one process, at most one for each name. Thread-safe."""
+    """A thread-safe cache of the process's name lookups, which runs at most one lookup per name."""
 
     def __init__(self, start: Callable[[str, Future[list[str]]], None], now_s: Callable[[], float]) -> None:
-        """`start` begins a lookup in the background, which completes the future. `now_s` is monotonic."""
+        """`start` runs a background lookup that completes the future. `now_s` is a monotonic clock."""
         self._start = start
         self._now_s = now_s
         self.reset()
 
     def reset(self) -> None:
-        """Forget all lookups. A forked process must do so, because it does not inherit their threads."""
+        """Forget all lookups. A forked process must do this, because it doesn't inherit their threads."""
         self._lookups: dict[str, _Lookup] = {}
         self._lock = Lock()
 
     def look_up(self, host: str) -> Future[list[str]]:
-        """Return a future for the IP addresses of `host`. Callers share it, so it can't be cancelled."""
+        """Return a future for the host's IP addresses. It is shared, so it can't be cancelled."""
         with self._lock:
             now_s = self._now_s()
             self._lookups = {
                 name: lookup for name, lookup in self._lookups.items() if now_s < lookup.expires_s
             }
+
             if host not in self._lookups:
                 lookup = _Lookup(Future())
                 lookup.result.set_running_or_notify_cancel()
@@ -67,11 +70,11 @@ class Resolver:
 
 
 async def resolve(host: str) -> list[str]:
-    """Return the IP addresses of a host. The simulator's event loop supplies its own `resolver`.
+    """Return a host's IP addresses. The simulator's event loop supplies its own `resolver`.
 
     Raises:
-        OSError: The name is unknown, or the name server does not respond.
-        ValueError: The name is invalid.
+        OSError: If the name is unknown, or the name server doesn't respond.
+        ValueError: If the name is invalid.
     """
     if _is_ip_address(host):
         return [host]
@@ -90,15 +93,15 @@ def _is_ip_address(host: str) -> bool:
 def _start_thread(host: str, result: Future[list[str]]) -> None:
     def look_up() -> None:
         try:
-            found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
+            entries = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
         except (OSError, ValueError) as error:
             result.set_exception(error)
         else:
-            result.set_result(in_connection_order([str(address[0]) for *_, address in found]))
+            result.set_result(in_connection_order([str(address[0]) for *_, address in entries]))
 
     try:
         Thread(target=look_up, name=f"resolver-{host}", daemon=True).start()
-    except RuntimeError:  # Python starts no threads while it exits, but a producer may still have to flush
+    except RuntimeError:  # no new threads during shutdown, but a producer may still need to flush
         look_up()
 
 

@@ -1,4 +1,4 @@
-"""Authenticates a connection, with SaslHandshake and SaslAuthenticate requests."""
+"""Authenticates a connection using SaslHandshake and SaslAuthenticate requests."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -12,15 +12,16 @@ from ottla.protocol.wire.messages.sasl_handshake_request import SaslHandshakeReq
 
 
 async def authenticate(request: Callable[[Message], Awaitable[Any]], mechanism: SaslClient) -> int:
-    """Authenticate a connection. Returns the session lifetime in ms, or 0 if there is no limit.
+    """Authenticate a connection, and return the session lifetime in ms, or 0 if it is unlimited.
 
-    `request` sends a request on the connection and returns its response.
-    Raises AuthenticationFailed, Disconnected.
+    `request` must send a request on the connection and return its response. Raises AuthenticationFailed or
+    Disconnected.
     """
     handshake = await request(SaslHandshakeRequest(mechanism=mechanism.name))
     if handshake.error_code:
         text = f"The node does not support {mechanism.name}. It supports: {', '.join(handshake.mechanisms)}"
         raise authentication_failed(text)
+
     message: bytes | None = mechanism.first()
     while message is not None:
         response = await request(SaslAuthenticateRequest(auth_bytes=message))
@@ -30,5 +31,6 @@ async def authenticate(request: Callable[[Message], Awaitable[Any]], mechanism: 
             message = await asyncio.to_thread(mechanism.respond, response.auth_bytes)
         except ValueError as error:
             raise authentication_failed(f"Authentication failed: {error}") from error
+
     lifetime_ms: int = response.session_lifetime_ms
     return lifetime_ms

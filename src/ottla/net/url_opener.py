@@ -27,7 +27,7 @@ class _ProxyForOtherMachines(ProxyHandler):
 
 
 def url_opener(tls: ssl.SSLContext | None) -> OpenerDirector:
-    """Return an opener that does not follow redirects, and uses no proxy for this machine.
+    """Return an opener that doesn't follow redirects, and bypasses the proxy for this machine.
 
     A redirect could send credentials to another host, or over an unencrypted connection.
     """

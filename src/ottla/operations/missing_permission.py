@@ -1,4 +1,4 @@
-"""The error message for a missing permission."""
+"""Builds the error message for a missing permission."""
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.client.diagnostics.diagnosis import permission_advice
@@ -9,7 +9,7 @@ from ottla.protocol.authorization import Operation
 def missing_permission(
     cluster: Cluster, operation: Operation, topic: str | None = None, *, subject: str = "This change"
 ) -> str:
-    """Name a permission on a topic, or on the cluster by default, and the command that grants it."""
+    """Describe a missing permission on a topic (by default, the cluster), and how to grant it."""
     name = operation.name.title().replace("_", "")
     resource = "the cluster" if topic is None else f"the topic {topic}"
     options = ["--cluster"] if topic is None else ["--topic", topic]

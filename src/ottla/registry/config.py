@@ -1,4 +1,4 @@
-"""The configuration of a registry, with the settings of Confluent's `schema-registry.properties`."""
+"""The registry's configuration, which uses the settings from Confluent's `schema-registry.properties`."""
 
 from typing import ClassVar
 
@@ -9,7 +9,7 @@ from ottla.web.config import ServiceConfig
 
 
 class RegistryConfig(ServiceConfig):
-    """The settings that docs/schemas/registry.md describes."""
+    """The schema registry's settings, which are documented in docs/schemas/registry.md."""
 
     title = "The schema registry"
     client_prefix = "kafkastore."

@@ -1,4 +1,4 @@
-"""Authorization: the ACLs of a topic also apply to its subjects."""
+"""Authorizes access to subjects, by applying each topic's ACLs to its subjects."""
 
 import re
 from collections.abc import Iterable
@@ -15,19 +15,19 @@ RECORD can contain any letter, because it may be a JSON Schema title.
 
 
 def topic_of(subject: str) -> str | None:
-    """Return the topic of a subject.
+    """Return the topic that a subject belongs to.
 
-    A subject that is named after a record or an imported file has no topic.
+    Subjects that are named after a record or an imported file don't belong to a topic.
     """
-    found = _OF_TOPIC.fullmatch(subject)
-    return None if found is None else found[1]
+    parts = _OF_TOPIC.fullmatch(subject)
+    return None if parts is None else parts[1]
 
 
 async def require(user: User, operation: Operation, subject: str | None) -> None:
-    """Raise HttpError unless the user is authorized for the subject. None stands for all subjects.
+    """Raise HttpError unless the user is authorized for the subject. None means all subjects.
 
-    All users may read a subject that belongs to no topic, because many topics share it. Changing such a
-    subject needs the permission on a topic with the subject's name.
+    Any user may read a subject that doesn't belong to a topic, because many topics share it. Changing such a
+    subject requires the permission on a topic with the same name as the subject.
     """
     topic = subject and topic_of(subject)
     if topic is not None or operation is not Operation.DESCRIBE:

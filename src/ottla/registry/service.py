@@ -1,4 +1,4 @@
-"""Runs a registry."""
+"""Runs the schema registry service."""
 
 import socket
 from collections.abc import AsyncIterator, Sequence
@@ -17,7 +17,7 @@ from ottla.web.setup import http_service
 async def running_registry(
     config: RegistryConfig, sockets: Sequence[socket.socket] = ()
 ) -> AsyncIterator[str]:
-    """Load all schemas, listen, and yield the URL. Raises ConfigException and KafkaError."""
+    """Load all schemas, start listening, and yield the URL. Raises ConfigException or KafkaError."""
     service = replace(http_service(config), sockets=sockets, body_bytes_max=2**21)
     store = Store(config)
 

@@ -1,8 +1,8 @@
-"""Runs commands, and writes their records. Any instance can write, without a leader.
+"""Runs commands and writes their records. There is no leader, so any instance can write.
 
-All instances have the same transactional id, so starting a producer fences the producers of all other
-instances. An instance starts its producer, catches up with the topic, and then runs the command. If its
-transaction commits, then no other instance has written in between.
+All instances share one transactional id, so starting a producer fences every other instance's producer. An
+instance starts its producer, catches up with the topic, and then runs the command. If its transaction
+commits, no other instance can have written in between.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ _CLOSE_S: Final = 1
 
 
 class Store:
-    """Holds the state of a registry, and commits changes to it."""
+    """Holds the registry's state and commits changes to it."""
 
     def __init__(self, config: RegistryConfig) -> None:
         self.reader = TopicReader(config)
@@ -43,12 +43,12 @@ class Store:
         self._producer: Producer | None = None
         """The current producer. It is discarded as soon as one of its transactions fails."""
         self._turn_s = 0.0
-        """How long the last start of a producer took, with its first transaction."""
+        """How long it last took to start a producer and run its first transaction."""
         self._resumes_s = 0.0
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
-        """Load the state, and keep it current during the block. Raises ConfigException and KafkaError."""
+        """Load the state and keep it up to date within the block. Raises ConfigException or KafkaError."""
         try:
             async with self.reader.reading():
                 yield
@@ -58,11 +58,11 @@ class Store:
             await self._close_producer()
 
     async def compute(self, work: Callable[[], Result]) -> Result:
-        """Run a function that parses or compares schemas in a thread, so that it does not block look-ups."""
+        """Run schema parsing or comparison in a thread, so that it doesn't block lookups."""
         return await asyncio.get_running_loop().run_in_executor(self._thread, work)
 
     async def serialized(self, version: Version) -> str:
-        """Return a Protobuf schema as a descriptor in base64. Raises Refusal.
+        """Return a Protobuf schema as a base64-encoded descriptor. Raises Refusal.
 
         This uses a different thread than `compute`, so that a slow schema comparison does not block it.
         """
@@ -71,12 +71,13 @@ class Store:
         return str(parsed.model.serialized)
 
     async def execute(self, command: Callable[[], SubjectChange[Result]]) -> Result:
-        """Return the result of a command when its records are committed and applied. Raises Refusal."""
+        """Run a command, and return its result once its records are committed and applied. Raises Refusal."""
         applied = self.reader.applied
         change = await self.compute(command)
         failure = ""
         if not change.records:
             return change.result
+
         with suppress(TimeoutError):
             async with asyncio.timeout(self._config.timeout_ms / 1000), self._writing:
                 while True:
@@ -92,16 +93,18 @@ class Store:
                         raise self._refusal(error) from None
                     except KafkaError as error:
                         failure = f" {error}"
+
         text = (
             f"Kafka has not confirmed the change within {self._config.timeout_ms} ms. Send it again.{failure}"
         )
         raise Refusal(Code.TIMED_OUT, text)
 
     def _assert_unique(self, change: SubjectChange[Result], applied: int) -> None:
-        """Assert the invariants of ids and versions, for a change computed after `applied` records."""
+        """Assert the id and version invariants for a change that was computed after `applied` records."""
         new = change.result
         if not (change.records and isinstance(new, Version)) or applied != self.reader.applied:
-            return  # if another instance has written meanwhile, it has fenced this change
+            return  # another instance that wrote in the meantime has fenced this change
+
         replaced = self.state.version(new.subject, new.version)
         assert replaced is None or replaced.id == new.id, "a version keeps its id"
         if same_id := self.state.with_id(new.id):
@@ -111,11 +114,12 @@ class Store:
 
     @asynccontextmanager
     async def _fencing(self) -> AsyncIterator[Producer]:
-        """Yield a producer that can commit only if no other instance has written since the catch-up."""
+        """Yield a producer that can commit only if no other instance has written since we caught up."""
         loop = asyncio.get_running_loop()
         await asyncio.sleep(max(self._resumes_s - loop.time(), 0))
         started_s = loop.time()
         is_starting = self._producer is None
+
         try:
             await self.reader.check_topic()
             yield self._producer or await self._start_producer()
@@ -128,7 +132,8 @@ class Store:
             if is_starting:
                 self._turn_s = min(loop.time() - started_s, _TURN_MAX_S)
             if self._producer is None:
-                # Back off with jitter. Instances that retry at once would keep fencing each other.
+                # Back off with jitter, because instances that retry immediately would keep fencing each
+                # other.
                 self._resumes_s = loop.time() + self._turn_s * (3 + 2 * SystemEntropy().jitter())
 
     async def _start_producer(self) -> Producer:

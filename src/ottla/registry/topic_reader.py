@@ -1,4 +1,4 @@
-"""Keeps the registry's state in sync with the topic `_schemas`."""
+"""Keeps the registry's state in sync with the `_schemas` topic."""
 
 import asyncio
 import logging
@@ -21,7 +21,7 @@ from ottla.schemas.subjects.records import Record, last_id_record
 from ottla.schemas.subjects.state import State, UnknownRecord
 
 _REFRESH_S: Final = 2
-"""How long a request waits for Kafka before it uses state that may be stale."""
+"""How long a request waits for Kafka before falling back to state that may be stale."""
 _ERROR_PAUSE_S: Final = 0.5
 _SHOWN_IDS_MAX: Final = 100
 _YEAR_2020_S: Final = 1_577_836_800
@@ -29,24 +29,26 @@ _log = logging.getLogger("ottla.registry")
 
 
 class TopicReader:
-    """Applies the committed records of all instances."""
+    """Applies the records that any instance has committed to the registry's state."""
 
     def __init__(self, config: RegistryConfig) -> None:
         self.state = State(config.level)
         self.applied = 0
-        """The number of applied records, which serves as the version of the state."""
+        """The number of records applied so far, which serves as the state's version number."""
         self._config = config
         self._is_unavailable = asyncio.Event()
 
     @asynccontextmanager
     async def reading(self) -> AsyncIterator[None]:
-        """Create the topic if it is missing, and read it. Raises ConfigException and KafkaError.
+        """Read the topic within the block, creating it if needed. Raises ConfigException or KafkaError.
 
-        A restore ends the block with ClusterRestored, because the state may have schemas that are lost.
+        If the cluster is restored from a backup, the block is interrupted with ClusterRestored, because our
+        state may include schemas that were lost.
         """
         async with Admin(**self._config.client) as self._admin:
             self.topic = CompactedTopic(self._config.topic, self._admin, self._config.client)
             self._topic_id = await self._ensure_topic()
+
             async with _interruptible() as interrupt, self.topic.reading(self._apply, on_restored=interrupt):
                 watcher = asyncio.create_task(self._watch_outages())
                 try:
@@ -65,19 +67,22 @@ class TopicReader:
                     await asyncio.wait([watcher])
 
     async def refresh(self) -> bool:
-        """Catch up with the topic. Returns False if Kafka is unavailable, at once during a known outage."""
-        if not self._is_unavailable.is_set() and not await self._catches_up():
+        """Catch up with the topic.
+
+        Return False if Kafka is unavailable, without waiting in a known outage.
+        """
+        if not self._is_unavailable.is_set() and not await self._try_catch_up():
             self._is_unavailable.set()
         return not self._is_unavailable.is_set()
 
     async def catch_up(self) -> None:
-        """Apply all records that are committed now. Raises KafkaError."""
+        """Apply all records that have been committed so far. Raises KafkaError."""
         await self.topic.read_to_end(partition_count=1, awaits_transactions=False)
 
     async def check_topic(self) -> None:
-        """Raise Refusal if the topic was deleted or recreated since the start. Raises KafkaError."""
-        found = await self.topic.describe()
-        if found is None or found.id != self._topic_id:
+        """Raise Refusal if the topic has been deleted or recreated since startup. May raise KafkaError."""
+        described = await self.topic.describe()
+        if described is None or described.id != self._topic_id:
             raise Refusal(
                 Code.STORE_ERROR,
                 f"The topic {self._config.topic} was deleted, so new schemas could get ids that are in use. "
@@ -85,11 +90,11 @@ class TopicReader:
             )
 
     def _skip_lost_ids(self) -> None:
-        """After a restore, reserve the ids that lost clusters may have assigned, up to one per second."""
+        """After a restore, skip any ids that the lost cluster may have assigned, at up to one per second."""
         if is_restored(cluster_of(self._admin).view.cluster_id):
             self.state.apply(last_id_record(wall_ms() // 1000 - _YEAR_2020_S))
 
-    async def _catches_up(self) -> bool:
+    async def _try_catch_up(self) -> bool:
         with suppress(TimeoutError, KafkaError):
             async with asyncio.timeout(_REFRESH_S):
                 await self.catch_up()
@@ -99,7 +104,7 @@ class TopicReader:
     async def _watch_outages(self) -> None:
         while await self._is_unavailable.wait():
             _log.warning("%s can't be read. The registry serves the schemas that it has.", self._config.topic)
-            while not await self._catches_up():  # noqa: ASYNC110  # Kafka does not announce its return
+            while not await self._try_catch_up():  # noqa: ASYNC110  # there is no event to wait for
                 await asyncio.sleep(_ERROR_PAUSE_S)
             _log.info("%s can be read again.", self._config.topic)
             self._is_unavailable.clear()
@@ -125,22 +130,23 @@ class TopicReader:
     async def _ensure_topic(self) -> bytes:
         """Create the topic if it is missing, validate it, and return its id."""
         name = self._config.topic
-        found = await self.topic.ensure_exists(self._create_topic)
-        if len(found.partitions) != 1:
+        described = await self.topic.ensure_exists(self._create_topic)
+
+        if len(described.partitions) != 1:
             raise ConfigException(
-                f"The schema topic {name} should have only 1 partition but has {len(found.partitions)}."
+                f"The schema topic {name} should have only 1 partition but has {len(described.partitions)}."
             )
         if await self.topic.cleanup_policy() not in ("compact", None):
             raise ConfigException(
                 f"The retention policy of the schema topic {name} is incorrect, so its schemas would "
                 "expire. Set its cleanup.policy to compact."
             )
-        return found.id
+        return described.id
 
 
 @asynccontextmanager
 async def _interruptible() -> AsyncIterator[Callable[[Exception], None]]:
-    """Yield a function with which another task cancels the block, and lets it raise an error."""
+    """Yield a function that lets another task interrupt the block and make it raise an error."""
     errors: list[Exception] = []
 
     def interrupt(error: Exception) -> None:

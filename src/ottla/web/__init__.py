@@ -1,1 +1,8 @@
-"""Shared parts of HTTP services: settings, listeners, TLS, authentication, limits and clients."""
+"""The building blocks that Ottla's HTTP services share: listeners, TLS, authentication and limits.
+
+A `Service` describes where to listen and who may connect, and `serving` runs it with a list of `Route`
+objects. Each handler takes a `Request` and returns a `Response`, or raises `HttpError`. `HttpClient` and
+`RestClient` make outgoing requests.
+
+Start reading at `server.py`.
+"""

@@ -1,4 +1,4 @@
-"""Accepts the connections of an HTTP service. asyncio's own server would use one TLS context for all."""
+"""Accepts a service's connections, since asyncio's own server can't vary the TLS context among them."""
 
 import asyncio
 import logging
@@ -10,13 +10,13 @@ from ottla.web.handshakes import Handshakes
 from ottla.web.listeners import BACKLOG
 
 _ACCEPTS_PER_ITERATION: Final = 16
-"""Small enough that a client is served before a flood of later connections can evict it."""
+"""Kept small, so that a client is served before a flood of later connections can evict it."""
 _RETRY_S: Final = 1
 _log = logging.getLogger("ottla.web")
 
 
 class Acceptor:
-    """Passes the connections of a listening socket to `handshakes`, until it is closed."""
+    """Passes each connection from a listening socket to `handshakes`, until it is closed."""
 
     def __init__(self, listening: socket.socket, handshakes: Handshakes) -> None:
         listening.setblocking(False)
@@ -27,12 +27,12 @@ class Acceptor:
         self._task = asyncio.create_task(self._accept_all())
 
     async def aclose(self) -> None:
-        """Close the listening socket. Its connections stay open."""
+        """Close the listening socket, leaving accepted connections open."""
         self._is_open = False
         stop_watching(asyncio.get_running_loop(), self._listening.fileno())
         with self._listening:
             try:
-                await asyncio.sleep(0)  # cancelling would leak a socket that the loop has just accepted
+                await asyncio.sleep(0)  # cancelling now could leak a just-accepted socket
             finally:
                 self._task.cancel()
             await asyncio.wait([self._task])
@@ -49,7 +49,7 @@ class Acceptor:
         try:
             accepted, peer = await asyncio.get_running_loop().sock_accept(self._listening)
         except ConnectionError:
-            return  # the client has left already
+            return  # the client has already disconnected
         except OSError as error:  # usually too many open files
             _log.warning("Failed to accept a connection: %s", error.strerror)
             await asyncio.sleep(_RETRY_S)

@@ -1,4 +1,4 @@
-"""Logs one line for each change over HTTP: its author, action, resource and status, but never a value."""
+"""Writes an audit line for each change made over HTTP: user, action, resource and status, no values."""
 
 import json
 import logging
@@ -15,10 +15,11 @@ _log = logging.getLogger("ottla.audit")
 
 
 async def handle_audited(route: Route, request: Request) -> Response:
-    """Call the route's handler. For a change, log the outcome, also if the handler fails or is cancelled."""
+    """Call the route's handler, and log the outcome of a change even if it fails or is cancelled."""
     if route.method == "GET" or not route.is_audited:
         return await route.handler(request)
-    status = None  # stays unknown after a timeout, or if the client disconnects
+
+    status = None  # stays None after a timeout or a client disconnect
     try:
         response = await route.handler(request)
         status = response.status
@@ -44,5 +45,6 @@ def _write(request: Request, resource: str, status: int | None) -> None:
         "resource": resource,
         "status": status,
     }
-    # Unlike `info`, `handle` ignores the logger's level, which Connect's users can change over REST.
+    # Use `handle` because, unlike `info`, it ignores the logger's level, which Connect's users can change
+    # over REST.
     _log.handle(_log.makeRecord(_log.name, logging.INFO, __file__, 0, json.dumps(entry), (), None))

@@ -9,13 +9,13 @@ from urllib.parse import urlsplit
 from ottla.web.errors import HttpError
 
 HEADERS = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff", "Server": "Ottla"}
-"""The headers that every response has."""
+"""The headers that are added to every response."""
 _FOREIGN = "This service does not take requests from pages of other sites."
 _parse_address = lru_cache(maxsize=16)(ip_address)
 
 
 def check_host(host: str, names: Collection[str]) -> None:
-    """Refuse an unknown `Host` header, to prevent DNS rebinding. Raises HttpError."""
+    """Reject an unknown `Host` header, to prevent DNS rebinding. Raises HttpError."""
     try:
         name = urlsplit(f"//{host}").hostname or ""
         if name != "localhost" and name not in names:
@@ -26,9 +26,9 @@ def check_host(host: str, names: Collection[str]) -> None:
 
 
 def check_initiator(method: str, headers: Mapping[str, str], *, allows_navigation: bool) -> None:
-    """Refuse cross-site requests without `Origin`, such as for images and frames. Raises HttpError.
+    """Reject cross-site requests that have no `Origin`, such as images and frames. Raises HttpError.
 
-    A click on a link is accepted. With `allows_navigation`, so is any other top-level GET navigation.
+    Clicking a link is allowed. If `allows_navigation` is true, so is any other top-level GET navigation.
     """
     if not _is_cross_origin(headers) or "Origin" in headers:
         return
@@ -46,7 +46,7 @@ def check_origin(headers: Mapping[str, str], host: str, allowed: Collection[str]
     if (origin := headers.get("Origin")) is None:
         return {}
 
-    # Behind a proxy, our own scheme is unknown. Only the browser can tell http://HOST from https://HOST.
+    # Behind a proxy we don't know our own scheme, so only the browser can tell http://HOST from https://HOST.
     if origin.partition("://")[2].lower() == host.lower() and not _is_cross_origin(headers):
         return {}
 

@@ -28,34 +28,36 @@ def requires_authentication(settings: ClientSettings) -> bool:
 
 
 def has_http_credentials(settings: ClientSettings) -> bool:
-    """Return whether the mechanism uses a password or a token.
+    """Return whether the SASL mechanism uses a password or a token.
 
-    A service can forward only such credentials to Kafka.
+    These are the only kinds of credentials that a service can forward to Kafka.
     """
     return settings.sasl_mechanism in (*_WITH_PASSWORD, "OAUTHBEARER")
 
 
 class ClusterAuthenticator:
-    """Authenticates users at the Kafka listener that the service itself uses."""
+    """Authenticates users against the same Kafka listener that the service itself uses."""
 
     def __init__(self, settings: ClientSettings, user_claim: str = "sub") -> None:
-        """Users connect with the addresses and TLS of `settings`, but with their own credentials."""
+        """Users connect with the addresses and TLS options in `settings`, but their own credentials."""
         assert has_http_credentials(settings), "otherwise the brokers would not check the credentials"
         self._user_claim = user_claim
+
         names = [
             field.name for field in fields(ClientSettings) if field.name.startswith(("ssl_", "bootstrap_"))
         ]
         self._shared: dict[str, Any] = {name: getattr(settings, name) for name in names}
         self._shared["security_protocol"] = settings.security_protocol
         own = settings.sasl_mechanism
-        # PLAIN sends the password itself, so it is no fallback for a service that uses SCRAM.
+
+        # PLAIN sends the password itself, so never fall back to it if the service uses SCRAM.
         self._mechanisms = tuple(dict.fromkeys((own, *_SCRAM))) if own in _WITH_PASSWORD else _WITH_PASSWORD
 
     async def verify(self, credentials: Credentials) -> User:
         for settings in self._attempts(credentials):
             user = _ClusterUser(replace(settings, default_api_timeout_ms=_TIMEOUT_MS))
             if await user.load([]):
-                user.name = login_name(credentials, self._user_claim)  # only a verified token is parsed
+                user.name = login_name(credentials, self._user_claim)  # only parse a token once it's verified
                 return user
         raise unauthenticated(_ADVICE)
 
@@ -66,6 +68,7 @@ class ClusterAuthenticator:
                     **self._shared, sasl_mechanism="OAUTHBEARER", sasl_oauth_token=credentials.token
                 )
             ]
+
         account: dict[str, Any] = {"sasl_username": credentials.name, "sasl_password": credentials.password}
         mechanisms = self._mechanisms if credentials.name else ()
         return [
@@ -74,7 +77,7 @@ class ClusterAuthenticator:
 
 
 class _ClusterUser(User):
-    """A Kafka user. Its permissions are cached for the session, and no connection stays open."""
+    """A Kafka user whose permissions are cached for the session, without keeping a connection open."""
 
     settings: ClientSettings
 
@@ -96,16 +99,16 @@ class _ClusterUser(User):
         return {topic for topic in topics if operation in self._permissions.get(topic, ())}
 
     async def load(self, topics: Collection[str | None]) -> bool:
-        """Log in, and fetch these permissions. Returns False if authentication fails. Raises HttpError."""
+        """Log in and fetch these permissions. Return False if authentication fails. Raises HttpError."""
         cluster = Cluster(self.settings.addresses, self.settings, lambda _: None)
         try:
             if not topics:
-                await cluster.refresh([])  # needs no permission, so the brokers log no denial
+                await cluster.refresh([])  # needs no permission, so brokers won't log a denial
             if None in topics:
                 self._permissions[None] = await cluster.call(cluster_permissions())
             names = [topic for topic in topics if topic is not None]
-            for at in range(0, len(names), _TOPICS_PER_REQUEST):
-                call = permissions_by_topic(names[at : at + _TOPICS_PER_REQUEST])
+            for start in range(0, len(names), _TOPICS_PER_REQUEST):
+                call = permissions_by_topic(names[start : start + _TOPICS_PER_REQUEST])
                 self._permissions.update((await cluster.call(call)).items())
         except AuthenticationFailed:
             return False

@@ -1,4 +1,4 @@
-"""Lets a service in a container wait for its cluster, because containers start in any order."""
+"""Lets a containerized service wait for its cluster, because containers can start in any order."""
 
 import asyncio
 import logging
@@ -14,9 +14,10 @@ _log = logging.getLogger("ottla.web")
 
 
 async def serve_when_cluster_is_ready(serve: Callable[[], Awaitable[Result]]) -> Result:
-    """Run a service. In a container, start it again whenever it fails because of the cluster.
+    """Run a service. In a container, restart it whenever it fails because of the cluster.
 
-    A new cluster may lack brokers for the service's topics, the service's user, or that user's permissions.
+    A new cluster may not yet have enough brokers for the service's topics, or the service's user and its
+    permissions.
     """
     while True:
         try:

@@ -1,4 +1,4 @@
-"""The settings that the registry, the console and Connect's workers share."""
+"""The settings shared by the schema registry, the console and Connect workers."""
 
 from collections.abc import Mapping
 from dataclasses import field
@@ -27,39 +27,40 @@ TLS_RULES: Final = applied(CLIENT_KEYS) | prefixed(applied(_MORE_TLS_KEYS), "ssl
 
 
 class ServiceConfig(Configurable):
-    """The settings of an HTTP service that is a client of a Kafka cluster."""
+    """The settings for an HTTP service that connects to a Kafka cluster."""
 
     title: ClassVar[str]
-    """The name of the service in messages, such as "The console"."""
+    """The service's name as it appears in messages, such as "The console"."""
     client_prefix: ClassVar[str] = ""
-    """The prefix of the settings for the service's own Kafka clients."""
+    """The prefix for the settings that configure the service's own Kafka clients."""
     other_keys: ClassVar[KeyRules]
     """The rules for settings that are not attributes of this class."""
 
     properties: dict[str, str] = field(init=False, default_factory=dict)
-    """All given settings, with config provider variables resolved."""
+    """Every setting that was provided, with config provider variables resolved."""
     variable_sources: set[Source] = field(init=False, default_factory=set)
-    """The files and environment variables that these variables have read."""
+    """The files and environment variables that the config providers read."""
     bootstrap_servers: list[str] = setting(default=["localhost:9092"])
-    """Brokers for the first connection."""
+    """The brokers to use for the initial connection to the cluster."""
     listeners: list[str]
     rest_password_file: Path | None = None
-    """A file with lines `NAME: PASSWORD`.
+    """A password file with one `NAME: PASSWORD` line per user.
 
     If set, the REST interface authenticates users against this file instead of Kafka.
     """
     rest_behind_proxy: bool = False
-    """Whether a proxy protects the REST interface, so that it may run without TLS or authentication."""
+    """Whether a proxy protects the REST interface, which allows it to run without TLS or authentication."""
     proxy_addresses: list[str] = setting(default=[], check=lambda addresses: list(map(ip_network, addresses)))
     """Addresses or networks of proxies that are trusted to add the client's address to `X-Forwarded-For`."""
     access_control_allow_origin: list[str] = setting(default=[])
-    """Sites whose pages may call the REST interface, such as `https://portal.example`."""
+    """The origins whose pages may call the REST interface (CORS), such as `https://portal.example`."""
     user_claim: str = setting(default="sub", key="sasl.oauthbearer.sub.claim.name")
-    """The token claim that names the user in the log. ACLs use the brokers' claim, which can differ."""
+    """The token claim that identifies the user in logs. ACLs use the claim configured on the brokers, which
+    may differ."""
 
     @classmethod
     def of(cls, properties: Mapping[str, str]) -> Self:
-        """Check the names of the settings, and parse their values. Raises ConfigException."""
+        """Validate the settings' names and parse their values. Raises ConfigException."""
         check_keys(cls.title, properties, cls.key_rules())
         return cls.from_properties(properties)
 
@@ -78,7 +79,7 @@ class ServiceConfig(Configurable):
 
     @property
     def client(self) -> dict[str, Any]:
-        """The arguments of the service's own Kafka clients."""
+        """The keyword arguments for the service's own Kafka clients."""
         return {
             "bootstrap_servers": [server.rpartition("://")[2] for server in self.bootstrap_servers if server],
             "properties": client_properties(with_prefix(self.properties, self.client_prefix)),

@@ -1,11 +1,11 @@
-"""The error with which a service refuses a request."""
+"""The exception that a service raises to reject a request."""
 
 from collections.abc import Mapping
 from http import HTTPStatus
 
 
 class HttpError(Exception):
-    """Becomes the response `{"error_code": 404, "message": "..."}`, as in Kafka Connect."""
+    """An error that is sent as `{"error_code": 404, "message": "..."}`, as in Kafka Connect."""
 
     def __init__(self, status: int, message: str = "", headers: Mapping[str, str] | None = None) -> None:
         super().__init__(message or f"HTTP {status} {HTTPStatus(status).phrase}")

@@ -10,9 +10,9 @@ _log = logging.getLogger("ottla.web")
 
 
 class HandshakeLog:
-    """Logs each pair of address and reason once a minute, and at most 20 lines a minute.
+    """Logs each (address, reason) pair at most once a minute, and at most 20 lines a minute in total.
 
-    With only an overall limit, a load balancer's health checks would hide every real failure.
+    With only an overall limit, a load balancer's health checks would drown out every real failure.
     """
 
     def __init__(self, name: str) -> None:
@@ -21,7 +21,7 @@ class HandshakeLog:
         self._logged_s: dict[tuple[str, str], float] = {}
 
     def report(self, address: str, error: ssl.SSLError, now_s: float) -> None:
-        """Log a failure if the limits allow it. `address` has no port, and `now_s` is a monotonic time."""
+        """Log a failure if the limits allow it. `address` excludes the port, and `now_s` is monotonic."""
         self._logged_s = {pair: at_s for pair, at_s in self._logged_s.items() if now_s - at_s < _WINDOW_S}
         reason = _describe(error)
         if (address, reason) not in self._logged_s and len(self._logged_s) < _LINES_MAX:

@@ -1,4 +1,4 @@
-"""Turns accepted sockets into connections, and bounds the number of unfinished TLS handshakes."""
+"""Turns accepted sockets into connections, and limits the number of unfinished TLS handshakes."""
 
 import asyncio
 import socket
@@ -9,12 +9,12 @@ from typing import Final
 from ottla.web.handshake_log import HandshakeLog
 
 _HANDSHAKES_MAX: Final = 500
-"""Each handshake has a buffer of 256 kB. A lower limit would cut off devices that reconnect together."""
+"""Each handshake uses a 256 kB buffer. A lower limit would cut off devices that all reconnect at once."""
 _HANDSHAKE_S: Final = 10
 
 
 class Handshakes:
-    """The sockets of one listener that are not connections yet. At the limit, the oldest is evicted."""
+    """Tracks a listener's sockets until their handshakes finish. At the limit, the oldest is evicted."""
 
     def __init__(
         self,
@@ -22,7 +22,7 @@ class Handshakes:
         context: Callable[[], ssl.SSLContext] | None,
         log: HandshakeLog,
     ) -> None:
-        """`context` returns the TLS context for a new connection. It is None if the listener has no TLS."""
+        """`context` returns the TLS context for a new connection, or is None if TLS isn't used."""
         self._create_protocol = create_protocol
         self._context = context
         self._log = log
@@ -33,7 +33,7 @@ class Handshakes:
         return len(self._tasks)
 
     def start(self, accepted: socket.socket, address: str) -> "asyncio.Task[None]":
-        """Take over a socket. The task ends when the protocol has its connection, or the socket is closed."""
+        """Take ownership of a socket. The task finishes once it is connected to the protocol, or closed."""
         if len(self._tasks) >= _HANDSHAKES_MAX:
             self._tasks.pop(next(iter(self._tasks))).cancel()
         self._tasks[accepted] = asyncio.create_task(self._connect(accepted, address))
@@ -41,7 +41,7 @@ class Handshakes:
 
     async def aclose(self) -> None:
         """Close the sockets of all unfinished handshakes."""
-        await asyncio.sleep(0)  # a task that is cancelled before its first step would leak its socket
+        await asyncio.sleep(0)  # a task cancelled before its first step would leak its socket
         for task in self._tasks.values():
             task.cancel()
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)
@@ -54,9 +54,9 @@ class Handshakes:
                 ssl=self._context() if self._context else None,
                 ssl_handshake_timeout=_HANDSHAKE_S if self._context else None,
             )
-        except OSError as error:  # the client has left, or has failed the handshake
-            if isinstance(error, ssl.SSLError):  # a client that only checks the port is not worth a line
+        except OSError as error:  # the client disconnected or failed the handshake
+            if isinstance(error, ssl.SSLError):  # don't log clients that only probe the port
                 self._log.report(address, error, asyncio.get_running_loop().time())
-            error.__traceback__ = None  # a reference cycle that keeps the buffers until a garbage collection
+            error.__traceback__ = None  # break a reference cycle that would keep the buffers alive
         finally:
             self._tasks.pop(accepted, None)

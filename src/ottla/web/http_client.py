@@ -1,4 +1,4 @@
-"""Calls other instances of a service, and other servers. `aiohttp` is imported only for the first call."""
+"""An HTTP client for calling peer instances and other servers. `aiohttp` is imported on first use."""
 
 import asyncio
 import ssl
@@ -17,23 +17,23 @@ if TYPE_CHECKING:
     from aiohttp import ClientResponse, ClientSession
 
 _KEPT = ("Location", "Retry-After", "WWW-Authenticate")
-"""The response headers that are passed to callers."""
+"""The response headers that are passed on to callers."""
 _HEADER_BYTES_MAX = 2**16
 
 
 class PeerUnreachable(Exception):
-    """A server has not responded. The message has its address, but not the path of the request."""
+    """A server didn't respond. The message includes its address, but not the request path."""
 
     def __init__(self, text: str, status: int | None = None, *, may_have_arrived: bool = True) -> None:
         super().__init__(text)
         self.status = status
         """The HTTP status, if the failure happened while reading the body."""
         self.may_have_arrived = may_have_arrived
-        """False if there was no connection, so that the request has had no effect."""
+        """False if no connection was established, which means that the request had no effect."""
 
 
 class HttpClient:
-    """An HTTP client with a connection pool. It follows no redirects, and ignores `HTTP_PROXY`."""
+    """An HTTP client with a connection pool. It doesn't follow redirects, and ignores `HTTP_PROXY`."""
 
     def __init__(
         self,
@@ -44,7 +44,7 @@ class HttpClient:
         kept_headers: Sequence[str] = _KEPT,
         proxy: str | None = None,
     ) -> None:
-        """Without `allows_plain`, requests leave this machine only with TLS."""
+        """If `allows_plain` is false, requests to other machines must use TLS."""
         self._tls = tls
         self._proxy = proxy
         self._allows_plain = allows_plain
@@ -62,7 +62,7 @@ class HttpClient:
         headers: Mapping[str, str],
         body: bytes = b"",
     ) -> Response:
-        """Return the response, whatever its status. Raises PeerUnreachable."""
+        """Send a request and return the response, whatever its status. Raises PeerUnreachable."""
         from aiohttp import (
             ClientConnectorError,
             ClientError,
@@ -75,8 +75,10 @@ class HttpClient:
         url = urlsplit(base_url)
         if not (self._allows_plain or is_private(base_url)):
             raise PeerUnreachable(f"{base_url} is not asked, because it has no TLS.", may_have_arrived=False)
+
         if self._session is None:
             self._session = ClientSession(cookie_jar=DummyCookieJar(), max_field_size=_HEADER_BYTES_MAX)
+
         status = None
         may_have_arrived = True
         try:
@@ -99,7 +101,7 @@ class HttpClient:
                 return Response(status, await self._read(base_url, response), response.content_type, kept)
         except TimeoutError:
             reason = "timed out"
-        except ClientConnectorError as error:  # its message has the repr of the TLS context
+        except ClientConnectorError as error:  # its message includes the TLS context's repr
             reason = _reason(error.__cause__ or error) + (" (through the proxy)" if self._proxy else "")
             may_have_arrived = False
         except ClientHttpProxyError as error:
@@ -108,8 +110,9 @@ class HttpClient:
         except TlsError as error:
             reason = str(error)
             may_have_arrived = False
-        except (ClientError, ValueError) as error:  # its message can quote a path with a record's key
+        except (ClientError, ValueError) as error:  # its message may quote a path containing a record key
             reason = type(error).__name__
+
         raise PeerUnreachable(
             f"{base_url} does not respond: {reason}.", status, may_have_arrived=may_have_arrived
         )
@@ -140,11 +143,12 @@ def _reason(error: BaseException) -> str:
 
 
 async def own_authorization(settings: ClientSettings) -> dict[str, str]:
-    """Return the `Authorization` header with a Kafka client's credentials. Raises PeerUnreachable."""
+    """Return an `Authorization` header for a Kafka client's credentials. Raises PeerUnreachable."""
     token = settings.sasl_oauth_token
     try:
         text = await asyncio.to_thread(token) if callable(token) else token
-    except Exception as error:  # noqa: BLE001  # each library for HTTP or a cloud has its own errors
+    except Exception as error:  # noqa: BLE001  # every HTTP or cloud library has its own errors
         raise PeerUnreachable(f"sasl_oauth_token raised {type(error).__name__}: {error}") from None
+
     credentials = Credentials(settings.sasl_username or "", settings.sasl_password or "", text or "")
     return {} if credentials.authorization is None else {"Authorization": credentials.authorization}

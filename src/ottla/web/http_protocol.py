@@ -1,4 +1,4 @@
-"""Parses the requests of one connection, with limits for their headers."""
+"""Parses one connection's requests, enforcing limits on their headers."""
 
 import asyncio
 import logging
@@ -9,12 +9,12 @@ from aiohttp import EMPTY_PAYLOAD, StreamReader, web
 _SILENT = logging.Logger("aiohttp", logging.CRITICAL + 1)
 """A silent logger for aiohttp, which would otherwise log the content of malformed requests."""
 _FIELD_BYTES_MAX: Final = 2**15
-"""The limit for one header. A token can list hundreds of groups."""
+"""The size limit for one header. It is generous because a token can list hundreds of groups."""
 _HEADERS_BYTES_MAX: Final = 2 * _FIELD_BYTES_MAX
 
 
 class HttpProtocol(web.RequestHandler):
-    """aiohttp's protocol, with a limit for unfinished headers and pipelined requests."""
+    """aiohttp's protocol, with an added limit on unfinished headers and pipelined requests."""
 
     def __init__(self, server: web.Server, line_bytes_max: int) -> None:
         super().__init__(
@@ -29,7 +29,8 @@ class HttpProtocol(web.RequestHandler):
         )
         self._backlog_bytes_max = line_bytes_max + _HEADERS_BYTES_MAX
         self._backlog_bytes = 0
-        """Bytes received in a row that left headers unfinished, or several pipelined requests waiting."""
+        """How many bytes have arrived in a row while headers were unfinished or several pipelined requests
+        were waiting."""
         self._last_body: StreamReader = EMPTY_PAYLOAD
 
     def data_received(self, data: bytes) -> None:
@@ -37,6 +38,7 @@ class HttpProtocol(web.RequestHandler):
         super().data_received(data)
         if self._messages:
             _, self._last_body = self._messages[-1]
+
         is_backlog = self._progress() == before or len(self._messages) > 1
         self._backlog_bytes = self._backlog_bytes + len(data) if is_backlog else 0
         if self._backlog_bytes > self._backlog_bytes_max and self.transport is not None:

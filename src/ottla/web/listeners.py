@@ -1,4 +1,4 @@
-"""The addresses at which a service listens, and their sockets."""
+"""Parses the addresses that a service listens on, and binds their sockets."""
 
 import asyncio
 import errno
@@ -11,13 +11,14 @@ from ottla.config.config_exception import ConfigException, invalid
 from ottla.net.listening import is_loopback
 
 BACKLOG = 4096
-"""How many connections may wait to be accepted. `socket.SOMAXCONN` is only 128 in some builds of Python."""
+"""How many connections may be waiting to be accepted. We avoid `socket.SOMAXCONN`, which is only 128 in some
+Python builds."""
 _NO_SUCH_FAMILY = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT)
-"""The errors of a machine that resolves `localhost` to `::1`, but has no IPv6."""
+"""The errors raised on a machine that resolves `localhost` to `::1` but doesn't support IPv6."""
 
 
 class ListenFailed(ConfigException):
-    """The port is taken, or the host is not this machine."""
+    """The port is already in use, or the host isn't this machine."""
 
 
 class Listener(NamedTuple):
@@ -59,13 +60,13 @@ def parse_listeners(key: str, urls: list[str]) -> list[Listener]:
 
 
 async def bind(listener: Listener, sockets: ExitStack) -> list[socket.socket]:
-    """Return a socket for each address of the host. All have the same port. Raises ListenFailed."""
+    """Bind a socket for each of the host's addresses, all on the same port. Raises ListenFailed."""
     bound: list[socket.socket] = []
     try:
-        found = await asyncio.get_running_loop().getaddrinfo(
+        addresses = await asyncio.get_running_loop().getaddrinfo(
             listener.host or None, listener.port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
         )
-        for family, host in sorted({(info[0], str(info[4][0])) for info in found}):
+        for family, host in sorted({(info[0], str(info[4][0])) for info in addresses}):
             port = bound[0].getsockname()[1] if bound else listener.port
             try:
                 bound.append(sockets.enter_context(socket.create_server((host, port), family=family)))

@@ -1,4 +1,4 @@
-"""Authentication without the cluster, by password file or certificate. These users may do everything."""
+"""Authentication by password file or certificate, without the cluster. These users have full access."""
 
 import logging
 from collections.abc import Collection
@@ -15,10 +15,10 @@ _log = logging.getLogger("ottla.web")
 
 
 class PasswordFile:
-    """A file with lines such as `ana: secret` (`PropertyFileLoginModule`). Edits need no restart."""
+    """A file of lines like `ana: secret` (`PropertyFileLoginModule`). Edits apply without a restart."""
 
     def __init__(self, path: Path) -> None:
-        """Check that the file has a user. Raises ConfigException."""
+        """Check that the file defines at least one user. Raises ConfigException."""
         self._path = path
         if not any(self._read().values()):
             raise ConfigException(f"The password file {path} has no user. Add a line `NAME: PASSWORD`.")
@@ -29,6 +29,7 @@ class PasswordFile:
         except ConfigException as error:
             _log.error("%s", error)
             raise unavailable("The service can't read its password file.") from None
+
         if compare_digest(expected.encode(errors="replace"), credentials.password.encode()) and expected:
             return User(credentials.name)
         raise unauthenticated("Log in with a name and a password from the password file of this service.")
@@ -45,10 +46,10 @@ class PasswordFile:
 
 
 class CertificateAuthenticator:
-    """Authenticates users by client certificates, which the listener has already verified."""
+    """Authenticates users by their client certificates, which the listener has already verified."""
 
     def __init__(self, subjects: Collection[str] | None = None) -> None:
-        """`subjects` lists the allowed certificate subjects, such as `CN=ana`. Default: all."""
+        """`subjects` lists the allowed certificate subjects, such as `CN=ana`. None allows all."""
         self._subjects = subjects
 
     async def verify(self, credentials: Credentials) -> User:

@@ -1,4 +1,4 @@
-"""Requests and responses, as handlers see them."""
+"""The request and response types that handlers work with."""
 
 import json
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -18,26 +18,27 @@ async def _anyone(_: Credentials) -> User:
 
 @dataclass(frozen=True, kw_only=True, repr=False)
 class Request:
-    """An authenticated request, with its whole body."""
+    """An authenticated request whose body has been read in full."""
 
     method: str
     base_url: str
-    """The address of the service as the client has written it, such as `https://host:8083/base`."""
+    """The service's address as the client specified it, such as `https://host:8083/base`."""
     raw_path: str
-    """The path below the base path, with its percent escapes."""
+    """The path relative to the base path, still percent-encoded."""
     parts: Mapping[str, str]
-    """The variable parts of the path, by their names in the route."""
+    """The path parameters, keyed by their names in the route."""
     parameters: Sequence[tuple[str, str]]
-    """The query string. A name can be repeated."""
+    """The query parameters. A name can appear more than once."""
     headers: Mapping[str, str]
     body: bytes
     user: User
     credentials: Credentials = Credentials()  # noqa: RUF009  # it is frozen
-    """The credentials of `user`. Empty if the route or the service needs no authentication."""
+    """The credentials that `user` presented. Empty if the route or the service doesn't require
+    authentication."""
     address: str = ""
-    """The IP address of the client."""
+    """The client's IP address."""
     log_in: Callable[[Credentials], Awaitable[User]] = _anyone
-    """Verifies the credentials of a login form. Raises HttpError."""
+    """A function that verifies the credentials from a login form. Raises HttpError."""
 
     def parameter(self, name: str, default: str = "") -> str:
         return next((value for key, value in self.parameters if key == name), default)
@@ -47,9 +48,10 @@ class Request:
         kind = self.headers.get("Content-Type", JSON).partition(";")[0].strip().lower()
         if kind != JSON and not kind.endswith("+json"):
             raise HttpError(HTTPStatus.UNSUPPORTED_MEDIA_TYPE)
+
         try:
             value = json.loads(self.body)
-            json.dumps(value, ensure_ascii=False, allow_nan=False).encode()  # refuses NaN and lone surrogates
+            json.dumps(value, ensure_ascii=False, allow_nan=False).encode()  # rejects NaN and lone surrogates
         except json.JSONDecodeError as error:
             raise HttpError(HTTPStatus.BAD_REQUEST, f"The body is not JSON: {error}.") from None
         except (ValueError, RecursionError):
@@ -59,7 +61,7 @@ class Request:
 
 
 class Response(NamedTuple):
-    """A response with its whole body."""
+    """A response whose body is held in memory."""
 
     status: int
     body: bytes = b""
@@ -68,7 +70,7 @@ class Response(NamedTuple):
 
     @property
     def error_message(self) -> str:
-        """The message in a JSON error body, or the status if the body has another format."""
+        """The message from a JSON error body, or the HTTP status if the body is in another format."""
         try:
             return str(json.loads(self.body)["message"])
         except (ValueError, LookupError, TypeError):

@@ -1,4 +1,4 @@
-"""The response of a service to `GET /metrics`."""
+"""A service's `GET /metrics` response."""
 
 from collections.abc import Iterable
 from http import HTTPStatus
@@ -9,6 +9,6 @@ from ottla.web.messages import Response
 
 
 def metrics_response(families: Iterable[Family]) -> Response:
-    """Return `families` and the metrics of this process, for Prometheus."""
+    """Return `families` and this process's own metrics in Prometheus format."""
     text = "".join(lines([*families, *process_families()]))
     return Response(HTTPStatus.OK, text.encode(), CONTENT_TYPE)

@@ -1,4 +1,4 @@
-"""Finds the address of a client behind reverse proxies."""
+"""Determines a client's address when it connects through reverse proxies."""
 
 from collections.abc import Collection, Sequence
 from contextlib import suppress
@@ -8,7 +8,7 @@ Network = IPv4Network | IPv6Network
 
 
 def client_address(peer: str, forwarded_for: Sequence[str], proxies: Collection[Network]) -> str:
-    """Return the client's address: read `X-Forwarded-For` backwards, skipping the trusted proxies."""
+    """Return the client's address by reading `X-Forwarded-For` backwards, skipping trusted proxies."""
     address = peer
     earlier = ",".join(forwarded_for).split(",")
     with suppress(ValueError):

@@ -1,4 +1,4 @@
-"""Calls a REST interface with JSON bodies, such as that of Kafka Connect."""
+"""A client for JSON REST APIs, such as Kafka Connect's."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -10,7 +10,7 @@ from ottla.web.http_client import HttpClient, PeerUnreachable
 
 
 class UnexpectedResponse(Exception):
-    """The response is not JSON, so the address probably belongs to another program."""
+    """The response isn't JSON, so the address probably belongs to a different program."""
 
 
 class RestClient(NamedTuple):
@@ -21,9 +21,10 @@ class RestClient(NamedTuple):
     headers: Mapping[str, str]
 
     async def call(self, method: str, path: str, body: object = None, *, timeout_s: float) -> Any:
-        """Return the decoded response. Raises HttpError, PeerUnreachable and UnexpectedResponse."""
+        """Return the decoded response. Raises HttpError, PeerUnreachable or UnexpectedResponse."""
         data = b"" if body is None else json.dumps(body).encode()
         headers = {"Content-Type": "application/json", **self.headers}
+
         reasons = []
         for url in self.urls:
             try:

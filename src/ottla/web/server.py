@@ -1,4 +1,4 @@
-"""Runs a service. Each request passes the same stages.
+"""Runs an HTTP service. Every request passes through the same stages.
 
 Host and Origin -> route -> authentication -> body -> handler
 """
@@ -33,7 +33,7 @@ _log = logging.getLogger("ottla.web")
 
 @asynccontextmanager
 async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[list[Listener]]:
-    """Listen, and yield the listeners with their actual ports. Raises ConfigException."""
+    """Start listening, and yield the listeners with their actual ports. Raises ConfigException."""
     async with AsyncExitStack() as stack:
         sockets = stack.enter_context(ExitStack())
         sessions = (
@@ -43,10 +43,12 @@ async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[li
         )
         if sessions is not None:
             stack.push_async_callback(sessions.aclose)
+
         listeners = []
         for listener in service.listeners:
             server = _Stages(service, listener, routes, sessions).server
             stack.push_async_callback(server.aclose)
+
             context = None
             if listener.scheme == "https":
                 from ottla.web.tls import listener_context  # imports cryptography
@@ -55,14 +57,17 @@ async def serving(service: Service, routes: Sequence[Route]) -> AsyncIterator[li
                 context = service.tls_context or listener_context(service.tls)
             handshakes = Handshakes(server, context, HandshakeLog(service.name))
             stack.push_async_callback(handshakes.aclose)
+
             bound = service.sockets or await bind(listener, sockets)
             for sock in bound:
                 stack.push_async_callback(Acceptor(sock, handshakes).aclose)
             listeners.append(listener._replace(port=bound[0].getsockname()[1]))
+
             if lacks := service.weakness(listener):
                 _log.warning(
                     "%s at %s is open to other machines without %s.", service.name, listeners[-1].url, lacks
                 )
+
         yield listeners
 
 
@@ -91,12 +96,13 @@ class _Stages:
             response = self._refusal(
                 request, HttpError(HTTPStatus.INTERNAL_SERVER_ERROR, "Request timed out")
             )
-        except Exception as error:  # noqa: BLE001  # it costs only this request
+        except Exception as error:  # noqa: BLE001  # only this request fails
             # Log only the stack: the error message could quote a password or a record.
             frames = "".join(format_tb(error.__traceback__))
             _log.error("%s has failed with %s at\n%s", self._service.name, type(error).__name__, frames)
             text = f"The request has failed with {type(error).__name__}. The log of the service has details."
             response = self._refusal(request, HttpError(HTTPStatus.INTERNAL_SERVER_ERROR, text))
+
         headers |= {**response.headers, **({"Content-Type": response.content_type} if response.body else {})}
         return web.Response(status=response.status, body=response.body or None, headers=headers)
 
@@ -110,6 +116,7 @@ class _Stages:
         if (self._listener.is_local or service.checks_every_host) and not service.is_behind_proxy:
             browsers.check_host(host, service.host_names)
         browsers.check_initiator(request.method, request.headers, allows_navigation=service.allows_navigation)
+
         headers = browsers.check_origin(request.headers, host, service.allowed_origins)
         if headers and request.method not in ("OPTIONS", *service.allowed_methods):
             raise HttpError(HTTPStatus.FORBIDDEN, f"Pages of other sites may not use {request.method}.")
@@ -122,11 +129,13 @@ class _Stages:
             raise HttpError(HTTPStatus.NOT_FOUND)
         raw_path = raw_path.removeprefix(base_path)
         route, parts = find_route(self._routes, request.method, raw_path)
+
         credentials = Credentials() if route.is_public else self._credentials(request)
         forwarded_for = request.headers.getall("X-Forwarded-For", ())
         address = client_address(request.remote or "", forwarded_for, self._service.proxies)
         log_in = partial(self._user, address)
         user = ANYONE if route.is_public else await log_in(credentials)
+
         bytes_max = route.body_bytes_max or self._service.body_bytes_max
         return await handle_audited(
             route,
@@ -153,6 +162,7 @@ class _Stages:
             return Credentials()
         if (find := self._service.browser_credentials) and (found := find(request.headers)):
             return found
+
         subject = ""
         tls = request.get_extra_info("ssl_object")
         if tls is not None and (certificate := tls.getpeercert(binary_form=True)):

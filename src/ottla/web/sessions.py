@@ -10,13 +10,14 @@ from ottla.web.errors import HttpError
 from ottla.web.users import Authenticator, Credentials, User
 
 SESSION_S: Final = 30
-"""A changed password or permission takes effect after this time."""
+"""How long credentials are cached, and therefore how long a changed password or permission can take to
+apply."""
 _ENTRIES_MAX: Final = 10_000
 _log = logging.getLogger("ottla.web")
 
 
 class _FailureBudget:
-    """A token bucket for each key: it allows `burst` failures at once, and then one per `interval_s`."""
+    """A per-key token bucket that allows `burst` failures at once, and then one per `interval_s`."""
 
     def __init__(self, burst: int, interval_s: int) -> None:
         self._burst = burst
@@ -43,7 +44,7 @@ class _Session(NamedTuple):
 class Sessions:
     """A cache of verified credentials.
 
-    An attempt counts as failed until it succeeds, which limits parallel guesses.
+    Each attempt is counted as a failure until it succeeds, which limits parallel guessing.
     """
 
     def __init__(self, authenticator: Authenticator) -> None:
@@ -51,7 +52,7 @@ class Sessions:
         self._sessions: dict[Credentials, _Session] = {}
         """The cached sessions, oldest first."""
         self._by_name = _FailureBudget(burst=5, interval_s=5)
-        """The failure budget of each pair of client address and user name.
+        """The failure budget for each combination of client address and user name.
 
         The address is included so that an attacker at another address can't lock a user out.
         """
@@ -61,9 +62,11 @@ class Sessions:
         """Return the user with these credentials, from the cache if possible. Raises HttpError."""
         if credentials.authorization is None:
             return await self._authenticator.verify(credentials)  # there is no password or token to guess
+
         name = (address, hash(credentials.name))
         if credentials.name:
-            self._by_name.check(name)  # before the cache, which would confirm a correct guess
+            self._by_name.check(name)  # check first, or a cache hit would confirm a correct guess
+
         self._expire()
         if credentials not in self._sessions:
             self._by_name.spend(name)
@@ -74,6 +77,7 @@ class Sessions:
                 lambda task: task.cancelled() or task.exception()
             )  # the client may be gone
             self._sessions[credentials] = _Session(user, _now_s() + SESSION_S)
+
         return await asyncio.shield(self._sessions[credentials].user)
 
     async def aclose(self) -> None:

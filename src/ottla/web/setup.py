@@ -1,4 +1,4 @@
-"""Sets up the listeners, TLS and authentication of a service from its configuration."""
+"""Sets up a service's listeners, TLS and authentication from its configuration."""
 
 from ipaddress import ip_network
 from pathlib import Path
@@ -21,13 +21,14 @@ from ottla.web.users import Authenticator
 def http_service(
     config: ServiceConfig, key: str = "listeners", *, tls_prefix: str = "", password_file: Path | None = None
 ) -> Service:
-    """Return the service at the listeners in the setting `key`. Raises ConfigException.
+    """Build a service for the listeners in the setting `key`. Raises ConfigException.
 
     If the cluster requires authentication, then so does the service.
     """
     listeners = parse_listeners(key, getattr(config, key.replace(".", "_")))
     has_tls = any(listener.scheme == "https" for listener in listeners)
     tls = tls_settings(config.properties, tls_prefix) if has_tls else None
+
     authenticator = _authenticator(config, config.rest_password_file or password_file, tls)
     if (
         authenticator is None
@@ -40,6 +41,7 @@ def http_service(
             f"Set rest.password.file, or {tls_prefix}ssl.client.auth=required. "
             f"If a proxy protects {config.title.lower()}, set rest.behind.proxy=true."
         )
+
     return Service(
         name=config.title,
         listeners=listeners,

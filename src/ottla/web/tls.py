@@ -1,4 +1,4 @@
-"""TLS of listeners, with Kafka's settings `ssl.*`."""
+"""TLS for HTTP listeners, configured through Kafka's `ssl.*` settings."""
 
 import ssl
 from collections.abc import Callable, Mapping
@@ -14,17 +14,19 @@ _CLIENT_AUTH = ("required", "requested", "none")
 
 
 def tls_settings(properties: Mapping[str, str], prefix: str) -> TlsSettings:
-    """Parse the settings `PREFIXssl.*`, or `ssl.*` if none has the prefix. Raises ConfigException."""
+    """Parse the `PREFIXssl.*` settings, or `ssl.*` if there aren't any. Raises ConfigException."""
     if not any(key.startswith(f"{prefix}ssl.") for key in properties):
         prefix = ""
-    given = {
+    values = {
         key.removeprefix(prefix): text.strip() for key, text in properties.items() if key.startswith(prefix)
     }
-    settings: dict[str, Any] = {field: given[key] for key, field in CLIENT_KEYS.items() if key in given}
+
+    settings: dict[str, Any] = {field: values[key] for key, field in CLIENT_KEYS.items() if key in values}
     for key in ("enabled.protocols", "cipher.suites"):
-        if names := given.get(f"ssl.{key}"):
+        if names := values.get(f"ssl.{key}"):
             settings[key.replace(".", "_")] = tuple(name.strip() for name in names.split(","))
-    if (client_auth := given.get("ssl.client.auth", "none").lower()) not in _CLIENT_AUTH:
+
+    if (client_auth := values.get("ssl.client.auth", "none").lower()) not in _CLIENT_AUTH:
         raise invalid(
             f"{prefix}ssl.client.auth", client_auth, f"String must be one of: {', '.join(_CLIENT_AUTH)}"
         )
@@ -32,7 +34,7 @@ def tls_settings(properties: Mapping[str, str], prefix: str) -> TlsSettings:
 
 
 def listener_context(settings: TlsSettings) -> CurrentContext:
-    """Return a function that gives each new connection the current context. Raises ConfigException.
+    """Return a function that supplies the current context for each connection. Raises ConfigException.
 
     TLS sessions belong to their context, so a client can't resume one after the trust store has changed.
     """
@@ -43,6 +45,7 @@ def listener_context(settings: TlsSettings) -> CurrentContext:
             "Client certificates need a trust store, or any certificate of a public authority could log in. "
             "Set ssl.truststore.location."
         )
+
     try:
         return CurrentContext(server_context, lambda: settings)
     except TlsError as error:
@@ -50,6 +53,6 @@ def listener_context(settings: TlsSettings) -> CurrentContext:
 
 
 def peer_context(settings: TlsSettings) -> Callable[[], ssl.SSLContext]:
-    """Return a factory of TLS contexts for outgoing requests. It reads no file before its first call."""
+    """Return a TLS context factory for outgoing requests. No files are read until it is first called."""
     current = cache(lambda: CurrentContext(client_context, lambda: settings))
     return lambda: current()()  # noqa: PLW0108  # `current` must not be called yet

@@ -1,4 +1,4 @@
-"""Reads the tokens of users. The brokers verify them, so their signatures need no check here."""
+"""Reads the claims in users' tokens. Signatures aren't checked here, because the brokers verify them."""
 
 from contextlib import suppress
 from typing import Any, NamedTuple
@@ -8,14 +8,14 @@ from ottla.web.users import Credentials
 
 
 class Person(NamedTuple):
-    """The owner of a token. Unlike a name, this pair is unique and stable (OpenID Connect Core, 5.7)."""
+    """A token's owner. Unlike a name, this pair is unique and stable (OpenID Connect Core, 5.7)."""
 
     issuer: str
     sub: str
 
 
 def _claims(credentials: Credentials) -> dict[str, Any]:
-    """Return the claims of a JWT. They are empty for a password or an opaque token."""
+    """Return a JWT's claims, or an empty dict for a password or an opaque token."""
     if not credentials.token:
         return {}
     import jwt  # imports cryptography
@@ -26,13 +26,13 @@ def _claims(credentials: Credentials) -> dict[str, Any]:
 
 
 def login_name(credentials: Credentials, claim: str) -> str:
-    """Return the user name that goes with a password, or that a token has in `claim`."""
+    """Return the user name from a token's `claim`, or the one that was sent with a password."""
     claims = _claims(credentials)
     return str(claims.get(claim) or claims.get("sub") or credentials.name)
 
 
 def person_of(credentials: Credentials) -> Person | None:
-    """Return the owner of a verified token, or None for a password or a token without these claims."""
+    """Return a verified token's owner, or None for a password or a token without those claims."""
     match _claims(credentials):
         case {"iss": str(issuer), "sub": str(sub)} if sub:
             return Person(issuer, sub)
@@ -40,7 +40,7 @@ def person_of(credentials: Credentials) -> Person | None:
 
 
 def issued_at_s(credentials: Credentials) -> float:
-    """Return when a token was issued, in seconds since 1970, or 0 if that is unknown."""
+    """Return when a token was issued, in seconds since the Unix epoch, or 0 if that is unknown."""
     issued_s = _claims(credentials).get("iat")
     return issued_s if isinstance(issued_s, int | float) else 0
 

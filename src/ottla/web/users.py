@@ -1,4 +1,4 @@
-"""Credentials, users, and the interface of authentication methods."""
+"""Credentials, users, and the interface that authentication methods implement."""
 
 import binascii
 from base64 import b64decode, b64encode
@@ -14,27 +14,28 @@ from ottla.web.errors import HttpError
 
 @dataclass(frozen=True, repr=False)
 class Credentials:
-    """The password, token or client certificate of a request."""
+    """The password, token or client certificate that came with a request."""
 
     name: str = ""
     password: str = ""
     token: str = ""
     subject: str = ""
-    """The subject of a client certificate that TLS has verified."""
+    """The subject of the client certificate, which TLS has already verified."""
 
     @property
     def authorization(self) -> str | None:
-        """The value of the header `Authorization`."""
+        """The value for an `Authorization` header that carries these credentials."""
         if self.token:
             return f"Bearer {self.token}"
         return f"Basic {b64encode(f'{self.name}:{self.password}'.encode()).decode()}" if self.name else None
 
 
 def read_credentials(authorization: str, subject: str) -> Credentials:
-    """Return the credentials of a request. A malformed header is ignored."""
+    """Parse a request's credentials, ignoring a malformed header."""
     scheme, _, text = authorization.strip().partition(" ")
     if scheme.lower() == "bearer" and text.isascii() and text.isprintable():
         return Credentials(token=text.strip(), subject=subject)
+
     try:
         pair = b64decode(text.strip(), validate=True).decode() if scheme.lower() == "basic" else ""
     except (binascii.Error, ValueError):
@@ -44,17 +45,17 @@ def read_credentials(authorization: str, subject: str) -> Credentials:
 
 
 def password_credentials(name: str, password: str, subject: str = "") -> Credentials:
-    """Return credentials with a name and a password. An incomplete or invalid pair is ignored."""
-    if not name or not password or "\0" in name + password:  # NUL is the separator of SASL/PLAIN
+    """Return credentials for a name and password, ignoring a pair that is incomplete or invalid."""
+    if not name or not password or "\0" in name + password:  # SASL/PLAIN uses NUL as its separator
         return Credentials(subject=subject)
     return Credentials(name, password, subject=subject)
 
 
 class User:
-    """A user who may do everything, because the service can't ask the cluster for permissions."""
+    """A user with full access, for services that can't ask the cluster about permissions."""
 
     settings: ClientSettings | None = None
-    """The settings of a Kafka client that authenticates as this user."""
+    """The settings for a Kafka client that authenticates as this user."""
 
     def __init__(self, name: str = "ANONYMOUS") -> None:
         """`name` is the identity that the authenticator has verified."""

@@ -1,4 +1,4 @@
-"""Runs a backup: makes restore points, begins new series, deletes old ones, and outlasts outages."""
+"""Runs a backup: creates restore points, rotates and expires series, and retries during outages."""
 
 import asyncio
 import logging
@@ -32,7 +32,7 @@ from ottla.server.core.tiering.records import RemoteSegmentMetadata
 
 _log = logging.getLogger("ottla.backup")
 _SERIES_MS: Final = 30 * 86_400_000
-"""The length of a series if nothing is deleted."""
+"""How long a series lasts when the backup is kept forever."""
 _ROUNDS_PER_LISTING: Final = 120
 _STEPS_OF_SINGLE_RUN: Final = 32
 _WARN_AFTER_S: Final = 10.0
@@ -41,25 +41,30 @@ _GIVE_UP_AFTER_S: Final = 60.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BackupOptions:
-    """How a backup runs."""
+    """The options that control a backup run."""
 
     follows: bool = False
     interval_s: float = 5.0
     keep_ms: int | None = None
-    """The age at which a series is deleted, counted from its beginning. None keeps everything."""
+    """How long to keep a series, measured from when it started. None keeps every series forever."""
     needs_new_base: bool = False
     excluded: frozenset[str] = frozenset()
-    """The topics to leave out."""
+    """The topics to exclude from the backup."""
     mirror: MirrorStores | None = None
-    """Without a mirror, a tiered topic is copied and restored like any other topic."""
+    """The stores for mirroring tiered storage. If None, tiered topics are copied and restored like any other
+    topic."""
     excess_bytes_min: int = 16 * 1024 * 1024
-    """A compacted partition is copied again when its copy exceeds its log by half, and by this size."""
+    """A compacted partition is recopied once its copy is larger than its log by both 50% and this many
+    bytes."""
     controller_settings: ClientSettings | None = None
     progress: ProgressCallback = no_progress
 
 
 class Backup:
-    """One process that writes to a repository. `on_point` gets the manifest of each new restore point."""
+    """A backup process that writes to a repository.
+
+    `on_point` is called with the manifest of each new restore point.
+    """
 
     def __init__(
         self,
@@ -76,7 +81,7 @@ class Backup:
         self._clocks = Clocks(cluster)
         self._began_ms = 0
         self._current: Manifest | None = None
-        """A manifest of the series that gets the restore points. Only earlier series can expire."""
+        """A manifest from the series that is receiving restore points. Only older series may expire."""
         self._mirror = options.mirror and Mirror(
             cluster, repository, options.mirror, excluded=options.excluded, keep_ms=options.keep_ms
         )
@@ -85,30 +90,33 @@ class Backup:
         self._omissions: list[str] = []
         self._expiry_warning: str | None = None
         self._problem = ""
-        """The last logged reason for which no restore point can be made."""
+        """The most recently logged reason why a restore point couldn't be created."""
 
     async def run(self) -> None:
-        """Make one restore point, or follow the cluster until the task is cancelled. Raises BackupError."""
+        """Create one restore point, or follow the cluster until cancelled. Raises BackupError."""
         options = self._options
         background = []
-        if self._cluster.view.cluster_id:  # or another cluster would be reported as replaced
+        if self._cluster.view.cluster_id:  # otherwise a different cluster would be reported as replaced
             check_cluster_id(self._cluster.view, self._repository.cluster_id)
-        with suppress(StoreUnavailable):  # the work below reports it
+        with suppress(StoreUnavailable):  # the tasks below will report the outage
             await self._repository.check_writable(series=0)
             if self._mirror:
                 await self._mirror.claim()
+
         if options.follows:
             background.append(self._keep_expiring())
         if self._mirror and options.follows:
             background.append(self._mirror.follow(options.interval_s))
         elif self._mirror:
             await self._mirror.catch_up(_STEPS_OF_SINGLE_RUN, options.progress)
+
         tasks = [asyncio.create_task(work) for work in (self._write(), *background)]
         try:
-            await next(iter(asyncio.as_completed(tasks)))  # background work ends only with an error
+            await next(iter(asyncio.as_completed(tasks)))  # background tasks only finish if they fail
         finally:
             for task in tasks:
                 task.cancel()
+
         await self._expire()
 
     async def _write(self) -> None:
@@ -119,22 +127,24 @@ class Backup:
                 self._clocks.last_point_ms = current.point_ms if current else 0
                 await self._clocks.refresh()
                 self._began_ms = self._began_ms or self._clocks.now_ms()
+
                 if conflict and any(
                     last and last.writer_began_ms < self._began_ms for last in (current, unfinished)
                 ):
                     break
                 conflict = None
+
                 self._current = current
                 if not self._options.follows:
-                    with suppress(StoreUnavailable):  # `run` tries again after the restore point, and raises
-                        await self._expire()  # makes room in a full store
-                await self._continue(current, unfinished)
+                    with suppress(StoreUnavailable):  # `run` retries after the restore point, and raises then
+                        await self._expire()  # free up space in case the store is full
+                await self._continue_series(current, unfinished)
                 if not self._options.follows:
                     return
             except ConcurrentWriter as error:
                 _log.warning("Another backup has written to this URL.")
                 conflict = error
-            except (StoreUnavailable, DamagedObject) as error:  # the next attempt replaces a damaged series
+            except (StoreUnavailable, DamagedObject) as error:  # the next attempt replaces a corrupt series
                 if not self._options.follows:
                     raise
                 self._report(str(error))
@@ -142,7 +152,10 @@ class Backup:
         raise conflict
 
     async def _last_manifests(self) -> tuple[Manifest | None, Manifest | None]:
-        """Return the ends of the newest series with a restore point, and of a newer, unfinished base."""
+        """Return the last manifests of the current series and of a newer, unfinished base.
+
+        The current series is the newest one that contains a restore point. Either result may be None.
+        """
         unfinished = None
         try:
             async with aclosing(last_manifests(self._repository)) as manifests:
@@ -155,22 +168,25 @@ class Backup:
             _log.warning("%s The backup is starting a new base.", damage)
         return None, unfinished
 
-    async def _continue(self, current: Manifest | None, unfinished: Manifest | None) -> None:
-        """Add restore points to the current series, until a new base has replaced it."""
+    async def _continue_series(self, current: Manifest | None, unfinished: Manifest | None) -> None:
+        """Keep adding restore points to the current series until a new base replaces it."""
         if current is None:
             await self._copy_base(unfinished)
             return
+
         base: asyncio.Task[None] | None = None
         with closing(self._open(current)) as series:
             try:
                 for round_number in count(1):
                     if base is not None and base.done():
                         break
+
                     next_s = asyncio.get_running_loop().time() + self._options.interval_s
                     await self._verify(current, round_number)
                     await self._add_point(series, no_progress if base else self._options.progress)
                     if base is None and (unfinished or self._needs_successor(current)):
                         base = asyncio.create_task(self._copy_base(unfinished))
+
                     if not self._options.follows:
                         break
                     await asyncio.sleep(next_s - asyncio.get_running_loop().time())
@@ -183,7 +199,10 @@ class Backup:
                 self._listing = None
 
     async def _verify(self, last: Manifest, round_number: int) -> None:
-        """Check the next part of a series, at a bounded rate. Damage makes the series need a successor."""
+        """Verify the next part of a series, at a limited rate.
+
+        If an object is corrupt, the series is marked for replacement by a new base.
+        """
         if last.damage:
             return
         try:
@@ -191,17 +210,18 @@ class Backup:
             steps = 1 if self._options.follows else _STEPS_OF_SINGLE_RUN
             await verify_next(self._repository, last, steps)
         except DamagedObject as damage:
-            await self._repository.check_present(last.series)  # an unmounted store is not damaged
+            # Don't mistake an unmounted store for corruption.
+            await self._repository.check_present(last.series)
             last.damage = f"{damage} Restore points may depend on it until a new base is complete."
 
     def _check_listing(self, last: Manifest, round_number: int) -> None:
-        """Periodically list the series in the background, and raise the error of a finished listing.
+        """Periodically list the series in the background, and re-raise any error from that task.
 
-        A month's objects can take minutes to list, and restore points must not wait for that.
+        Listing a month's objects can take minutes, which must not delay restore points.
         """
         listing = self._listing
         if listing is None and round_number % _ROUNDS_PER_LISTING == 0:
-            # `last` advances before its next objects are stored, so the listing gets a copy.
+            # Pass a copy, because `last` advances before its next objects are stored.
             self._listing = asyncio.create_task(self._repository.check_listing(replace(last)))
         elif listing is not None and listing.done():
             self._listing = None
@@ -212,13 +232,18 @@ class Backup:
             number = max(await self._repository.series(), default=0) + 1
             last = Manifest(number, series_began_ms=self._clocks.now_ms(), writer_began_ms=self._began_ms)
             await self._repository.append(last, b"")
+
         with closing(self._open(last)) as series:
             await self._add_point(series, self._options.progress)
         if not self._options.follows:  # otherwise the previous series is still being written
             self._current = last
 
     async def _keep_expiring(self) -> None:
-        """Delete old series in the background. That can take minutes, and a full store needs it most."""
+        """Delete old series in a background loop.
+
+        This runs separately from the writer because it can take minutes, and because it matters most when the
+        store is full.
+        """
         while True:
             await asyncio.sleep(self._options.interval_s)
             try:
@@ -232,12 +257,14 @@ class Backup:
         is_same_cluster = self._cluster.view.cluster_id == self._repository.cluster_id
         if not (keep_ms and self._current and is_same_cluster) or self._clocks.problem:
             return
+
         try:
             warning = await expire(
                 self._repository, self._current, keep_ms, self._clocks.now_ms(), self._expire_mirror
             )
         except StoreUnavailable as error:
             raise StoreUnavailable(f"Old copies can't be deleted. {error}") from None
+
         if warning and warning != self._expiry_warning:
             _log.warning("%s", warning)
         self._expiry_warning = warning
@@ -245,28 +272,30 @@ class Backup:
     async def _expire_mirror(self) -> None:
         if self._mirror is None:
             return
+
         listed: dict[bytes, RemoteSegmentMetadata] = {}
         try:
             async for last in last_manifests(self._repository):
                 listed |= {copy.id: copy for copy in (await self._repository.history(last)).copies}
             await self._mirror.expire(listed.values())
         except DamagedObject:
-            pass  # the deletion of the damaged series will try again
+            pass  # retried when the corrupt series is deleted
         except KafkaError as error:
             raise StoreUnavailable(str(error)) from None
 
-    def _overdue_erasure(self, last: Manifest) -> list[str]:
-        """Return why erased records stay in the backup for longer than `--keep`, if they do."""
+    def _erasure_warnings(self, last: Manifest) -> list[str]:
+        """Return a warning if erased records are staying in the backup for longer than `--keep`."""
         keep_ms = self._options.keep_ms
         if keep_ms and last is self._current and self._clocks.now_ms() - last.series_began_ms > keep_ms:
             return ["The newest full copy is older than --keep, so erased records stay in the backup."]
         return [self._expiry_failure] if self._expiry_failure else []
 
     def _needs_successor(self, last: Manifest) -> bool:
-        """Return whether a new base must replace the series of `last`."""
+        """Return whether the series that ends with `last` must be replaced by a new base."""
         options = self._options
         if last.damage or (options.needs_new_base and last.series_began_ms < self._began_ms):
             return True
+
         length_ms = _SERIES_MS if options.keep_ms is None else options.keep_ms // SERIES_PER_KEEP
         now_ms = self._clocks.now_ms()
         is_from_future = last.point_ms > now_ms + TOLERANCE_MS  # both clocks were wrong
@@ -288,11 +317,13 @@ class Backup:
 
     async def _add_point(self, series: Series, progress: ProgressCallback) -> None:
         await self._retry_point(series, progress)
+
         omissions = series.manifest.restore_point.omissions
         for omission in omissions:
             if omission not in self._omissions:
                 _log.warning("%s", omission)
         self._omissions = omissions
+
         if self._problem:
             _log.warning("The backup is creating restore points again.")
             self._problem = ""
@@ -302,10 +333,11 @@ class Backup:
         loop = asyncio.get_running_loop()
         failing_s = 0.0
         failures = 0
+
         while True:
             began_s = loop.time()
             try:
-                return await series.add_point(progress, self._overdue_erasure(series.manifest))
+                return await series.add_point(progress, self._erasure_warnings(series.manifest))
             except ClusterRestored:
                 raise BackupError("The cluster was restored. Start its backup with a new URL.") from None
             except (UnstableCluster, Disconnected, CallTimedOut, ApiError) as error:
@@ -317,9 +349,10 @@ class Backup:
                         if isinstance(error, Disconnected | CallTimedOut)
                         else str(error)
                     )
+
             failures += 1
             await self._cluster.back_off(failures)
-            failing_s += min(loop.time() - began_s, _WARN_AFTER_S)  # a long attempt has copied records
+            failing_s += min(loop.time() - began_s, _WARN_AFTER_S)  # a long attempt still made progress
 
     def _report(self, problem: str) -> None:
         if problem != self._problem:

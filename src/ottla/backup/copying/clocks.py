@@ -1,4 +1,4 @@
-"""Compares the clock of the backup's machine with that of the cluster. Neither is trusted alone."""
+"""Cross-checks the backup host's clock against the cluster's, because either one may be wrong."""
 
 import asyncio
 from contextlib import suppress
@@ -16,7 +16,10 @@ _TIMEOUT_MS: Final = 2_000
 
 
 class Clocks:
-    """The time for dates and deletions. The cluster's time is that of its active controller."""
+    """Supplies the time that is used to date restore points and to expire old series.
+
+    The cluster's time is read from its active controller.
+    """
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -25,10 +28,13 @@ class Clocks:
         self._read_ms: int | None = None
         """The cluster's time at the monotonic time `_read_s`."""
         self.last_point_ms = 0
-        """The time of the latest restore point, which decides between clocks that differ."""
+        """The time of the latest restore point, used as a tie-breaker when the clocks disagree."""
 
     async def refresh(self) -> None:
-        """Read the cluster's clock if that is due. Without a controller, the last reading runs on."""
+        """Read the cluster's clock if a new reading is due.
+
+        While no controller is available, the time is extrapolated from the last reading.
+        """
         if self.problem or self._now_s() >= self._read_s + _READING_AGE_MAX_S:
             with suppress(KafkaError):
                 quorum = await self._cluster.call(describe_quorum(), _TIMEOUT_MS)
@@ -37,12 +43,13 @@ class Clocks:
 
     @property
     def problem(self) -> str | None:
-        """Why the time is not certain, or None if both clocks agree."""
+        """The reason why the time can't be trusted, or None if both clocks agree."""
         if (cluster_ms := self._cluster_ms) is None:
             return (
                 "The backup can't read the cluster's clock, so it won't delete old copies. It needs an "
                 "active controller, and Describe on the cluster."
             )
+
         if abs(ahead_ms := wall_ms() - cluster_ms) <= TOLERANCE_MS:
             return None
         return (
@@ -51,10 +58,14 @@ class Clocks:
         )
 
     def now_ms(self) -> int:
-        """Return the time. Of clocks that differ, it is the first one that is not behind the last point."""
+        """Return the current time.
+
+        If the clocks disagree, use the earlier one, unless it is behind the last restore point.
+        """
         cluster_ms = self._cluster_ms
         if cluster_ms is None or self.problem is None:
             return wall_ms()
+
         earlier_ms, later_ms = sorted((cluster_ms, wall_ms()))
         if not self.last_point_ms:
             return cluster_ms

@@ -1,4 +1,4 @@
-"""Reads SCRAM credentials and delegation tokens. No admin API returns them, only the metadata log."""
+"""Reads SCRAM credentials and delegation tokens from the metadata log, as no admin API returns them."""
 
 from collections.abc import Iterable
 from typing import Any, Final
@@ -21,20 +21,23 @@ _FETCH_BYTES: Final = 1024 * 1024
 
 
 class Credentials:
-    """Follows the metadata log on the active controller. This needs CLUSTER_ACTION on the cluster."""
+    """Follows the active controller's metadata log, which requires CLUSTER_ACTION on the cluster."""
 
     def __init__(self, cluster: Cluster, settings: ClientSettings) -> None:
-        """`settings` are those for the controllers' listener."""
+        """Use `settings` to connect to the controller listener."""
         self._cluster = cluster
         self._settings = settings
         self._position = EpochAndOffset(epoch=0, offset=0)
         self.records: dict[object, Message] = {}
 
     async def refresh(self) -> None:
-        """Read the new committed records. Raises KafkaError."""
+        """Read any newly committed records. Raises KafkaError."""
         quorum = await self._cluster.call(describe_quorum())
-        addresses = [(at.host, at.port) for at in quorum.endpoints.get(quorum.leader_id, ())]
+        addresses = [
+            (endpoint.host, endpoint.port) for endpoint in quorum.endpoints.get(quorum.leader_id, ())
+        ]
         controller = Cluster(addresses, self._settings, notify=lambda _: None)
+
         try:
             while (position := self._position).offset < quorum.high_watermark:
                 await self._fetch(controller, quorum.leader_epoch, quorum.high_watermark)
@@ -44,19 +47,21 @@ class Credentials:
             await controller.close()
 
     async def _fetch(self, controller: Cluster, epoch: int, high_watermark: int) -> None:
-        wanted = FetchPartition(
+        partition = FetchPartition(
             current_leader_epoch=epoch,
             fetch_offset=self._position.offset,
             last_fetched_epoch=self._position.epoch,
             partition_max_bytes=_FETCH_BYTES,
         )
-        topic = FetchTopic(topic=METADATA_TOPIC, topic_id=METADATA_TOPIC_ID, partitions=[wanted])
+        topic = FetchTopic(topic=METADATA_TOPIC, topic_id=METADATA_TOPIC_ID, partitions=[partition])
         response = await controller.request(ANYONE, FetchRequest(max_bytes=_FETCH_BYTES, topics=[topic]))
+
         fetched = _only_partition(response, response.responses)
         if fetched.snapshot_id.end_offset >= 0:
             snapshot = EpochAndOffset(fetched.snapshot_id.epoch, fetched.snapshot_id.end_offset)
             self.records = await _read_snapshot(controller, epoch, snapshot)
             self._position = snapshot
+
         for batch in read_batches(fetched.records or b""):
             if batch.end_offset <= high_watermark:
                 _replay(() if batch.is_control else read_metadata_records(batch), self.records)
@@ -65,9 +70,10 @@ class Credentials:
 
 async def _read_snapshot(controller: Cluster, epoch: int, snapshot: EpochAndOffset) -> dict[object, Message]:
     snapshot_id = snapshots.SnapshotId(end_offset=snapshot.offset, epoch=snapshot.epoch)
-    wanted = snapshots.PartitionSnapshot(current_leader_epoch=epoch, snapshot_id=snapshot_id)
-    topic = snapshots.TopicSnapshot(name=METADATA_TOPIC, partitions=[wanted])
+    partition = snapshots.PartitionSnapshot(current_leader_epoch=epoch, snapshot_id=snapshot_id)
+    topic = snapshots.TopicSnapshot(name=METADATA_TOPIC, partitions=[partition])
     request = snapshots.FetchSnapshotRequest(max_bytes=_FETCH_BYTES, topics=[topic])
+
     reader = SnapshotReader()
     credentials: dict[object, Message] = {}
     while True:
@@ -75,8 +81,8 @@ async def _read_snapshot(controller: Cluster, epoch: int, snapshot: EpochAndOffs
         fetched = _only_partition(response, response.topics)
         for records in reader.feed(fetched.unaligned_records):
             _replay(records, credentials)
-        wanted.position += len(fetched.unaligned_records)
-        if wanted.position >= fetched.size:
+        partition.position += len(fetched.unaligned_records)
+        if partition.position >= fetched.size:
             return credentials
 
 

@@ -1,4 +1,4 @@
-"""The partition leaders of a cluster, and requests to them. Nothing here is retried."""
+"""Tracks a cluster's partition leaders and sends requests to them, without retrying."""
 
 from collections.abc import Iterable
 from contextlib import suppress
@@ -26,7 +26,7 @@ _CONTROLLER_TIMEOUT_MS: Final = 2_000
 
 
 class Leaders:
-    """One broker's view of the cluster. All methods raise Disconnected and UnstableCluster."""
+    """One broker's view of the cluster. Any method may raise Disconnected or UnstableCluster."""
 
     def __init__(self, cluster: Cluster, connection_name: str) -> None:
         self._cluster = cluster
@@ -35,20 +35,22 @@ class Leaders:
         self.view = ClusterView()
 
     async def refresh(self) -> None:
-        """Read the view again. Brokers take turns, because the view of a fenced broker stays stale."""
+        """Refresh the view, rotating through the brokers because a fenced broker's view stays stale."""
         sources: list[CallTarget] = [ANYONE, *map(Node, self._cluster.view.nodes)]
         self._refreshes += 1
         response = await self._cluster.request(
             sources[self._refreshes % len(sources)], metadata_request(None)
         )
+
         self._cluster.view.update(response, everything=True)
         self.view = ClusterView()
         self.view.update(response)
 
     async def confirm(self) -> None:
-        """Check that all brokers still share the view.
+        """Check that every broker still agrees with the view.
 
-        Then no earlier response came from a deposed leader, and no transaction has an unknown partition.
+        If so, no earlier response came from a deposed leader, and no transaction involves a partition that we
+        don't know about.
         """
         responses = await gather_all(self.request(node, metadata_request(None)) for node in self.view.nodes)
         for response in responses:
@@ -69,39 +71,40 @@ class Leaders:
     async def offsets(
         self, partitions: Iterable[TopicPartition], timestamp: int = LATEST
     ) -> dict[TopicPartition, int]:
-        """Return the high watermarks of partitions, or with EARLIEST their start offsets."""
+        """Return the partitions' high watermarks, or their start offsets if `timestamp` is EARLIEST."""
         offsets = {}
 
         async def ask(leader: int, led: list[TopicPartition]) -> None:
             call = list_offsets(leader, dict.fromkeys(led, timestamp))
-            for partition, found in call.read(await self.request(leader, call.request)).items():
-                if found.error:
-                    raise UnstableCluster(f"The leader of {partition} responded with {found.error.name}.")
-                offsets[partition] = found.offset
+            for partition, result in call.read(await self.request(leader, call.request)).items():
+                if result.error:
+                    raise UnstableCluster(f"The leader of {partition} responded with {result.error.name}.")
+                offsets[partition] = result.offset
 
         await gather_all(ask(leader, led) for leader, led in self.group(partitions).items())
         return offsets
 
     async def epoch_end(self, partition: TopicPartition, epoch: int) -> int:
-        """Return the offset at which a leader epoch ends in the leader's log, or -1 if the log lacks it."""
-        asked = OffsetForLeaderPartition(
+        """Return the end offset of a leader epoch, or -1 if the epoch isn't in the leader's log."""
+        query = OffsetForLeaderPartition(
             partition=partition.partition,
             current_leader_epoch=self.view.leader_epoch(partition),
             leader_epoch=epoch,
         )
-        topics = [OffsetForLeaderTopic(topic=partition.topic, partitions=[asked])]
+        topics = [OffsetForLeaderTopic(topic=partition.topic, partitions=[query])]
         request = OffsetForLeaderEpochRequest(replica_id=-1, topics=topics)
-        found = (await self.request(self.view.leader(partition), request)).topics[0].partitions[0]
-        if error := error_code(found.error_code):
+
+        result = (await self.request(self.view.leader(partition), request)).topics[0].partitions[0]
+        if error := error_code(result.error_code):
             raise UnstableCluster(f"The leader of {partition} responded with {error.name}.")
-        return int(found.end_offset) if found.leader_epoch == epoch else -1
+        return int(result.end_offset) if result.leader_epoch == epoch else -1
 
     async def log_sizes(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-        """Return the bytes of the leaders' logs."""
+        """Return the size in bytes of each partition's log on its leader."""
         sizes: dict[TopicPartition, int] = {}
         for leader, led in self.group(partitions).items():
             call = describe_log_dirs(leader, led)
-            with suppress(AuthorizationFailed):  # the restore point names the missing permission
+            with suppress(AuthorizationFailed):  # the restore point reports the missing permission
                 for log_dir in call.read(await self.request(leader, call.request)):
                     sizes |= {
                         at: replica.size for at, replica in log_dir.replicas.items() if not replica.is_future
@@ -111,15 +114,17 @@ class Leaders:
     async def intended_replicas(
         self, partitions: Iterable[TopicPartition]
     ) -> dict[TopicPartition, tuple[int, ...]]:
-        """Return the replicas of partitions, without those that a running reassignment will remove."""
+        """Return each partition's replicas, excluding any that an ongoing reassignment will remove."""
         views = {
             partition: self.view.topics[partition.topic].partitions[partition.partition]
             for partition in partitions
         }
+
         moves: dict[TopicPartition, Reassignment] = {}
-        if any(len(view.isr) < len(view.replicas) for view in views.values()):  # as during each move
-            with suppress(KafkaError):  # restore points must go on without a controller
+        if any(len(view.isr) < len(view.replicas) for view in views.values()):  # true during any reassignment
+            with suppress(KafkaError):  # keep creating restore points without a controller
                 moves = await self._cluster.call(list_reassignments(), _CONTROLLER_TIMEOUT_MS)
+
         return {
             partition: tuple(
                 broker
@@ -135,9 +140,9 @@ class Leaders:
 
 
 def no_leader(partition: TopicPartition) -> UnstableCluster:
-    """Return the error for a partition without a leader that a restore point needs."""
-    way_out = "" if is_internal(partition.topic) else f", or add --exclude {partition.topic}"
-    return UnstableCluster(f"The partition {partition} has no leader. Start its brokers{way_out}.")
+    """Return the error to raise when a restore point needs a partition that has no leader."""
+    alternative = "" if is_internal(partition.topic) else f", or add --exclude {partition.topic}"
+    return UnstableCluster(f"The partition {partition} has no leader. Start its brokers{alternative}.")
 
 
 def _leadership(view: ClusterView) -> tuple[set[int], dict[tuple[bytes, int], int]]:

@@ -1,4 +1,4 @@
-"""Copies the batches of partitions unchanged, and notices where a log no longer continues its copy."""
+"""Copies record batches verbatim, and detects when a log has diverged from its copy."""
 
 import asyncio
 import logging
@@ -36,11 +36,12 @@ _ROUND_BYTES: Final = 8 * 1024 * 1024
 _LEADERS_PER_ROUND: Final = 8
 _GAPS_KEPT: Final = 100
 _STORE_WAIT_MS: Final = 3_000
-"""How long a fetch waits for tiered storage. Without `min_bytes`, it never waits for new records."""
+"""How long a fetch may wait for tiered storage. It never waits for new records, because `min_bytes` isn't
+set."""
 
 
 class LogCopier:
-    """Extends the copies in a manifest. After Disconnected and UnstableCluster, it can be used again."""
+    """Extends a manifest's partition copies. It remains usable after Disconnected or UnstableCluster."""
 
     def __init__(
         self,
@@ -50,7 +51,7 @@ class LogCopier:
         history: SeriesHistory | None,
         excess_bytes_min: int,
     ) -> None:
-        """Without `history`, a tiered topic is copied like any other topic."""
+        """If `history` is None, tiered topics are copied like any other topic."""
         self._clocks = clocks
         self._history = history
         self._excess_bytes_min = excess_bytes_min
@@ -59,7 +60,7 @@ class LogCopier:
         self._manifest = writer.manifest
         self._delete_retention_ms: Mapping[str, int] = {}
         self._new_copies: set[int] = set()
-        """Ids of the copies that this process has begun, and that have not caught up yet."""
+        """The ids of copies that this process started and that haven't caught up yet."""
 
     async def catch_up(self, metadata: ClusterMetadata, progress: ProgressCallback) -> None:
         """Copy the topics in `metadata` up to their current ends, and forget all other topics."""
@@ -74,12 +75,13 @@ class LogCopier:
         replicas = await self._leaders.intended_replicas(partitions)
         now_ms = self._clocks.now_ms()
         starts = await self._leaders.offsets(online, EARLIEST)
-        known = {topic.id: topic for topic in self._manifest.topics.values()}
+
+        topics_by_id = {topic.id: topic for topic in self._manifest.topics.values()}
         ids = {name: view.topic_id(name) for name in sorted(delete_retention_ms)}
-        if known.keys() - ids.values():
+        if topics_by_id.keys() - ids.values():
             self._manifest.point_before_deletion = self._manifest.point_number
         self._manifest.topics = {
-            name: known.get(id_) or TopicCopy(id_, [], list(self._manifest.absent_topics.steps))
+            name: topics_by_id.get(id_) or TopicCopy(id_, [], list(self._manifest.absent_topics.steps))
             for name, id_ in ids.items()
         }
         for partition in partitions:
@@ -87,13 +89,16 @@ class LogCopier:
             if partition.partition == len(copies):
                 copies.append(self._new_copy(0))
             copies[partition.partition].replicas = replicas[partition]
+
         for partition in online:
             self._advance_start(partition, starts[partition])
             if self._manifest.copy_of(partition).has_history and partition.topic not in metadata.tiered:
-                self._begin_again(partition, starts[partition])
+                self._restart_copy(partition, starts[partition])
+
         await self._follow_compaction([at for at in online if at.topic in metadata.compacted])
         if self._history:
             await self._history.update([at for at in online if at.topic in metadata.tiered])
+
         await self.copy(await self._leaders.offsets(online), progress=progress)
         for partition in online:
             self._manifest.copy_of(partition).caught_up_ms = now_ms
@@ -102,9 +107,10 @@ class LogCopier:
     async def copy(
         self, ends: Offsets, window: Window | None = None, progress: ProgressCallback = no_progress
     ) -> None:
-        """Copy all batches below `ends`. With a `window`, the batches must not be compacted yet."""
-        missing = self._missing(ends)
+        """Copy all batches below `ends`. If a `window` is given, they must not have been compacted."""
+        missing = self._count_missing(ends)
         total = sum(missing.values())
+
         while missing:
             groups = list(islice(self._leaders.group(missing).items(), _LEADERS_PER_ROUND))
             bytes_max = _ROUND_BYTES // len(groups)
@@ -112,24 +118,26 @@ class LogCopier:
                 self._fetch(leader, {partition: ends[partition] for partition in led}, bytes_max, window)
                 for leader, led in groups
             )
+
             if self._writer.is_full:
                 await self._writer.flush()
             await asyncio.sleep(max(throttles_ms) / 1000)
+
             before = missing
-            missing = self._missing({partition: ends[partition] for partition in missing})
+            missing = self._count_missing({partition: ends[partition] for partition in missing})
             if missing == before and not any(throttles_ms):
                 raise UnstableCluster(f"The leader of {min(missing)} is not serving its latest records.")
             progress(total - sum(missing.values()), total)
 
     async def _follow_compaction(self, partitions: list[TopicPartition]) -> None:
-        """Copy compacted logs again that have become much shorter than their copies, which load slowly."""
-        large = [at for at in partitions if self._manifest.copy_of(at).size > self._excess_bytes_min]
+        """Recopy compacted logs that are now much smaller than their copies, to keep restores fast."""
+        large = [part for part in partitions if self._manifest.copy_of(part).size > self._excess_bytes_min]
         for partition, size in (await self._leaders.log_sizes(large)).items():
             copy = self._manifest.copy_of(partition)
             if copy.size - size > max(size // 2, self._excess_bytes_min):
-                self._begin_again(partition, copy.log_start_offset)
+                self._restart_copy(partition, copy.log_start_offset)
 
-    def _missing(self, ends: Offsets) -> dict[TopicPartition, int]:
+    def _count_missing(self, ends: Offsets) -> dict[TopicPartition, int]:
         """Return the number of missing offsets for each partition that needs a fetch."""
         return {
             partition: end - copy.end_offset
@@ -139,7 +147,7 @@ class LogCopier:
         }
 
     async def _fetch(self, leader: int, ends: Offsets, bytes_max: int, window: Window | None) -> int:
-        """Fetch once from a leader. Return the time in ms for which its quota throttles the backup."""
+        """Send one fetch to a leader, and return the throttle time in ms that its quota imposes."""
         topics = [
             FetchTopic(
                 topic=name,
@@ -149,6 +157,7 @@ class LogCopier:
             for name, indexes in by_topic(ends).items()
         ]
         names = {topic.topic_id: topic.topic for topic in topics}
+
         request = FetchRequest(max_wait_ms=_STORE_WAIT_MS, max_bytes=bytes_max, topics=topics)
         response = await self._leaders.request(leader, request)
         for topic in response.responses:
@@ -181,29 +190,32 @@ class LogCopier:
             _log.warning(
                 "The cluster has lost records from %s. Earlier restore points still contain them.", partition
             )
-            self._begin_again(partition, fetched.log_start_offset)
+            self._restart_copy(partition, fetched.log_start_offset)
             raise UnstableCluster(f"The log of {partition} was truncated.")
         if error:
             raise UnstableCluster(f"The leader of {partition} responded with {error.name}.")
+
         copy.leader_epoch = self._leaders.view.leader_epoch(partition)
         data = memoryview(fetched.records or b"")
-        found = _valid_batches(partition, data)
-        if not found or end <= copy.end_offset:
+        valid_batches = _valid_batches(partition, data)
+        if not valid_batches or end <= copy.end_offset:
             return
-        wanted = [(position, header) for position, header in found if header.base_offset < end]
-        new_end = end if len(wanted) < len(found) else wanted[-1][1].last_offset + 1
+
+        wanted = [(position, header) for position, header in valid_batches if header.base_offset < end]
+        new_end = end if len(wanted) < len(valid_batches) else wanted[-1][1].last_offset + 1
         if sum(header.record_count for _, header in wanted) < new_end - copy.end_offset:
-            if window:  # a record after the restore point may have replaced the removed record
+            if window:  # the record may have been superseded by one after the restore point
                 raise UnstableCluster(
                     f"The newest records of {partition} were compacted before they could be copied."
                 )
-            if partition.topic == TRANSACTION_STATE_TOPIC:  # the removed states may name any partition
+            if partition.topic == TRANSACTION_STATE_TOPIC:  # the removed states could involve any partition
                 for _, other in self._manifest.copies():
                     other.may_lack_commit = True
             if self._may_miss_tombstones(partition):
-                self._begin_again(partition, fetched.log_start_offset)
+                self._restart_copy(partition, fetched.log_start_offset)
                 return
             copy.has_gaps = True
+
         copy.end_offset = new_end
         if wanted:
             self._append(partition, data, wanted, window)
@@ -222,11 +234,13 @@ class LogCopier:
                 track_transactions(self._manifest, partition, data[position:], header, window)
             if partition.topic in POSITION_TOPICS:
                 note_positions(self._manifest, partition, data[position:], header)
+
         position, last = wanted[-1]
         copy.last_batch_epoch = last.leader_epoch
         producer_id = max(header.producer_id for _, header in wanted)
         self._manifest.producer_id_max = max(self._manifest.producer_id_max, producer_id)
-        if not is_state:  # a restored cluster has no open transactions, so it needs no states
+
+        if not is_state:  # restores leave no transactions open, so states aren't stored
             self._manifest.topics[partition.topic].note_step(self._manifest.number + 1)
             self._writer.add(copy, data[: position + last.size])
 
@@ -243,17 +257,19 @@ class LogCopier:
         copy.start_offset = max(copy.start_offset, start)
         if start < copy.end_offset:
             return
+
         is_expected = not self._manifest.point_count or is_repartition_topic(partition.topic)
         if start > copy.end_offset and not is_expected:
             gap = Gap(partition, copy.end_offset, start)
             _log.warning("%s", gap)
             self._manifest.gaps = [*self._manifest.gaps, gap][-_GAPS_KEPT:]
+
         copy.end_offset = start
         copy.last_batch_epoch = -1
         copy.open_transactions.clear()
 
-    def _begin_again(self, partition: TopicPartition, start: int) -> None:
-        """Replace the copy of a partition by an empty one. `start` is -1 if the leader has not named it."""
+    def _restart_copy(self, partition: TopicPartition, start: int) -> None:
+        """Replace a partition's copy with an empty one. `start` is -1 if the leader didn't report it."""
         new = self._new_copy(max(start, 0))
         old = self._manifest.copy_of(partition)
         new.replicas = old.replicas
@@ -276,9 +292,9 @@ class LogCopier:
 
 def _valid_batches(partition: TopicPartition, data: memoryview) -> list[tuple[int, BatchHeader]]:
     try:
-        found = list(batches(data))
-        for position, header in found:
+        parsed = list(batches(data))
+        for position, header in parsed:
             validate(data, position, header)
     except CorruptBatch as damage:
         raise UnstableCluster(f"The leader of {partition} has a damaged batch: {damage}") from None
-    return found
+    return parsed

@@ -1,4 +1,4 @@
-"""Reads what a cluster has besides its logs: features, configurations, ACLs, quotas and users."""
+"""Reads the cluster state that lives outside the logs: features, configs, ACLs, quotas and users."""
 
 from collections.abc import Collection, Iterator, Sequence, Set
 from contextlib import contextmanager, suppress
@@ -43,29 +43,31 @@ _ABSENT_TOPIC: Final = "0-absent-topic-that-the-backup-asks-for"
 
 
 class ClusterMetadata:
-    """The result of one reading."""
+    """A snapshot of the cluster's metadata, which `read` fills in."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self.records: list[Message] = []
-        """The records of the metadata log that would create the same state."""
+        """Metadata log records that would recreate the same state."""
         self.omissions: list[str] = []
         self.delete_retention_ms: dict[str, int] = {}
-        """How long tombstones stay, for each topic that the backup may read."""
+        """How long tombstones are retained, for each topic that the backup is allowed to read."""
         self.tiered: set[str] = set()
         self.compacted: set[str] = set()
 
     async def read(self, visible: Collection[str], excluded: Set[str], credentials: Credentials) -> None:
-        """Read everything that the backup is allowed to read, and name the rest. Raises KafkaError."""
+        """Read everything that the ACLs allow, and report the rest as omissions. Raises KafkaError."""
         topics = sorted(set(visible) - excluded)
         features = (await self._cluster.call(describe_features())).finalized
         if metadata_version.FEATURE not in features:
             raise BackupError("The cluster has no metadata.version. Backups require a KRaft cluster.")
         self.records += feature_records(features[metadata_version.FEATURE], features)
+
         if await self._cluster.call(hidden_topics([_ABSENT_TOPIC])):
             self._omit("the topics that it can't see", Operation.DESCRIBE, "--topic", "*")
         for start in range(0, len(topics), _TOPICS_PER_REQUEST):
             await self._read_topics(topics[start : start + _TOPICS_PER_REQUEST])
+
         with self._if_allowed("the cluster's configuration and quotas", Operation.DESCRIBE_CONFIGS):
             await self._read_configs([ALL_BROKERS])
             await self._read_quotas()
@@ -74,25 +76,28 @@ class ClusterMetadata:
                 with suppress(UnsupportedVersion):  # before KIP-1142
                     names = await self._cluster.call(list_config_resources(kind))
                     await self._read_configs([ConfigResource(kind, name) for name in names])
+
         with self._if_allowed("the ACLs", Operation.DESCRIBE):
             acls = await self._cluster.call(describe_acls(AclFilter()))
-            await self._name_hidden_topics(acls, excluded)
+            await self._report_hidden_topics(acls, excluded)
             for acl in acls:
                 acl_id = sha256(repr(acl).encode()).digest()[:16]
                 self.records.append(AccessControlEntryRecord(id=acl_id, **acl._asdict()))
+
         with self._if_allowed("the users", Operation.DESCRIBE):
             if await self._cluster.call(describe_credentials()):
                 await self._read_users(credentials)
 
-    async def _name_hidden_topics(self, acls: Sequence[Acl], excluded: Set[str]) -> None:
-        """Ask for the name in each ACL of a topic, because an ACL can hide its topics from the backup."""
-        of_topics = [acl for acl in acls if acl.resource_type == ResourceType.TOPIC]
-        prefixes = {acl.resource_name for acl in of_topics if acl.pattern_type == PatternType.PREFIXED}
-        names = sorted({acl.resource_name for acl in of_topics} - excluded - {"*"})
+    async def _report_hidden_topics(self, acls: Sequence[Acl], excluded: Set[str]) -> None:
+        """Probe each topic name in the ACLs, because an ACL can hide topics from the backup."""
+        topic_acls = [acl for acl in acls if acl.resource_type == ResourceType.TOPIC]
+        prefixes = {acl.resource_name for acl in topic_acls if acl.pattern_type == PatternType.PREFIXED}
+        names = sorted({acl.resource_name for acl in topic_acls} - excluded - {"*"})
+
         for start in range(0, len(names), _TOPICS_PER_REQUEST):
             for name in await self._cluster.call(hidden_topics(names[start : start + _TOPICS_PER_REQUEST])):
                 subject = f"the topics that begin with {name}" if name in prefixes else f"the topic {name}"
-                # No command is suggested, because an allow ACL would not override a deny ACL.
+                # Don't suggest a command, because an allow ACL wouldn't override a deny ACL.
                 self.omissions.append(
                     f"The backup lacks {subject}, which an ACL hides from it. "
                     "Grant it Read and DescribeConfigs there."
@@ -104,13 +109,14 @@ class ClusterMetadata:
             if not allowed:
                 raise UnstableCluster(f"The topic {topic} is being created or deleted.")
             if Operation.READ not in allowed:
-                harm = (
+                consequence = (
                     ", so transactions may be only partly restored"
                     if topic == TRANSACTION_STATE_TOPIC
                     else ""
                 )
-                self._omit(f"the topic {topic}{harm}", Operation.READ, "--topic", topic)
+                self._omit(f"the topic {topic}{consequence}", Operation.READ, "--topic", topic)
                 continue
+
             self.delete_retention_ms[topic] = LogConfig().delete_retention_ms
             if Operation.DESCRIBE_CONFIGS in allowed:
                 configured.append(ConfigResource(ConfigResourceType.TOPIC, topic))
@@ -118,6 +124,7 @@ class ClusterMetadata:
                 self._omit(
                     f"the configuration of the topic {topic}", Operation.DESCRIBE_CONFIGS, "--topic", topic
                 )
+
         await self._read_configs(configured)
 
     async def _read_configs(self, resources: Sequence[ConfigResource]) -> None:
@@ -130,6 +137,7 @@ class ClusterMetadata:
                     self.tiered.add(name)
                 if entry.name == "cleanup.policy" and "compact" in (entry.value or ""):
                     self.compacted.add(name)
+
                 if not _is_restored(kind, entry):
                     continue
                 if entry.value is None:
@@ -164,7 +172,7 @@ class ClusterMetadata:
 
     @contextmanager
     def _if_allowed(self, subject: str, operation: Operation, *resources: str) -> Iterator[None]:
-        """Report `subject` as missing if `operation` is denied on the cluster or on other resources."""
+        """Record `subject` as an omission if the block fails because `operation` is denied."""
         try:
             yield
         except ApiError as error:
@@ -180,7 +188,9 @@ class ClusterMetadata:
 
 def _is_restored(kind: ConfigResourceType, entry: ConfigEntry) -> bool:
     if entry.source is _OWN_SOURCES[kind]:
-        return "replication.throttled" not in entry.name  # throttles belong to a running reassignment
-    # A topic keeps a retention that it has from a broker's file, or new brokers could delete its records.
+        return "replication.throttled" not in entry.name  # throttles only apply to an ongoing reassignment
+
+    # Preserve retention settings inherited from a broker's config file. Otherwise the new brokers could
+    # delete the topic's records.
     is_unusual = entry.value != _RETENTION_DEFAULTS.get(entry.name, entry.value)
     return is_unusual and entry.source is not ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG

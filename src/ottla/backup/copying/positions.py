@@ -1,4 +1,4 @@
-"""Notes in the manifest which topics the copied positions of groups refer to. This module is pure."""
+"""Records in the manifest which topics the copied group positions refer to. This module is pure."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -16,7 +16,7 @@ from ottla.server.core.groups import records as group_records
 from ottla.server.core.shares.coordinator import records as share_records
 
 _OFFSET_MAX: Final = 2**62
-"""A group may commit any number, but a log needs room after its end."""
+"""A group can commit any offset, but a restored log needs room to grow beyond it."""
 
 
 class _Position(NamedTuple):
@@ -29,11 +29,12 @@ class _Position(NamedTuple):
 def note_positions(
     manifest: Manifest, partition: TopicPartition, batch: memoryview, header: BatchHeader
 ) -> None:
-    """Update the topics that the next batch of a partition of `POSITION_TOPICS` concerns."""
+    """Update the topics that are referenced by the next batch from one of the `POSITION_TOPICS`."""
     copy = manifest.copy_of(partition)
     if header.is_control:
         _note_marker(manifest, copy)
         return
+
     for record in records(batch, 0, header):
         for name, index, offset in _positions(manifest, partition.topic, record):
             if header.is_transactional and name not in copy.topics_in_transactions:
@@ -41,8 +42,8 @@ def note_positions(
             topic = manifest.topics.get(name, manifest.absent_topics)
             topic.note_step(manifest.number + 1)
             if 0 <= index < len(topic.partitions):
-                read = topic.partitions[index]
-                read.position_max = max(read.position_max, min(offset, _OFFSET_MAX))
+                source = topic.partitions[index]
+                source.position_max = max(source.position_max, min(offset, _OFFSET_MAX))
 
 
 def _note_marker(manifest: Manifest, copy: PartitionCopy) -> None:

@@ -64,19 +64,19 @@ class Commit:
 
 @dataclass(slots=True, eq=False)
 class Marker:
-    """A commit marker at `offset`, whose transaction began at `first_offset` of the same partition."""
+    """A commit marker at `offset`, for a transaction that started at `first_offset` in that partition."""
 
     producer: ProducerIdAndEpoch
     partition: TopicPartition
     first_offset: int
     offset: int
     consumed: GroupOffsets
-    """The offsets of groups that the marker commits."""
+    """The group offsets that this marker commits."""
     has_unknown_offsets: bool = False
-    """Whether it also commits offsets that were written before the window began."""
+    """Whether the marker also commits offsets that were written before the window started."""
 
     def depends_on(self, other: "Marker") -> bool:
-        """Return whether this transaction has read the other's records, or continues from its offsets."""
+        """Return whether this transaction read `other`'s records or resumed from its offsets."""
         follows = other.partition == self.partition and other.offset < self.offset
         return any(
             (partition == other.partition and offset > other.first_offset)
@@ -93,20 +93,22 @@ def markers_to_roll_back(
     A transaction whose commit was decided before the first sample is never rolled back.
 
     Args:
-        markers: All commit markers of a window that begins before the first sample, and ends after the last.
-        commits: All commits that were under way in that window, in the order of their log.
+        markers: Every commit marker in a window that starts before the first sample and ends after the last.
+        commits: Every commit that was in progress during that window, in log order.
     """
-    # A transactional id gets a new producer id when its epochs are exhausted.
+    # A transactional id is assigned a new producer id when it runs out of epochs.
     names = {commit.producer.id: commit.transactional_id for commit in commits}
     producers: dict[str | int, tuple[list[Marker], list[Commit]]] = {}
     for marker in markers:
         producers.setdefault(names.get(marker.producer.id, marker.producer.id), ([], []))[0].append(marker)
     for commit in commits:
         producers.setdefault(commit.transactional_id, ([], []))[1].append(commit)
+
     boundaries = {
         name: sorted(set(_boundaries(own_markers, own_commits, samples)), key=len, reverse=True)
         for name, (own_markers, own_commits) in producers.items()
     }
+
     while all(boundaries.values()):
         rolled_back = {marker for remaining in boundaries.values() for marker in remaining[-1]}
         dependents = {
@@ -125,11 +127,12 @@ def markers_to_roll_back(
 def _boundaries(
     markers: list[Marker], commits: list[Commit], samples: Sequence[Sample]
 ) -> Iterator[frozenset[Marker]]:
-    """Yield the known boundaries of one producer."""
+    """Yield one producer's known boundaries."""
     partitions = {marker.partition for marker in markers}
     for sample in samples:
         if partitions <= sample.ends.keys() and not any(commit.overlaps(sample) for commit in commits):
             yield frozenset(marker for marker in markers if marker.offset >= sample.ends[marker.partition])
+
     id_order = {commit.producer.id: index for index, commit in enumerate(commits)}
 
     def order(producer: ProducerIdAndEpoch) -> tuple[int, int]:

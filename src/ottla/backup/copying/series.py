@@ -1,4 +1,7 @@
-"""Adds restore points to one series: catch up, read a cut, copy up to the cut, and find its recovery line."""
+"""Adds restore points to a series.
+
+Each attempt catches up with the cluster, reads a cut, copies up to that cut, and finds its recovery line.
+"""
 
 import asyncio
 from collections.abc import Iterator
@@ -30,18 +33,19 @@ from ottla.protocol.wire.metadata_records import encode_metadata_record
 from ottla.server.core.tiering.spans import Span
 
 _CAUGHT_UP_S: Final = 1.0
-"""The backup has caught up if it copies all new records within this time."""
+"""The backup counts as caught up once it can copy all new records within this time."""
 _METADATA_SHARE: Final = 0.1
-"""The share of its time that the backup spends on describing the configurations of a large cluster."""
+"""The fraction of its time that the backup may spend describing a large cluster's configuration."""
 _METADATA_AGE_MAX_S: Final = 60.0
 _SAMPLING_MIN_S: Final = 0.02
 _SAMPLING_MAX_S: Final = 1.0
 _NEVER_COPIED: Final = {STATUS_PARTITION.topic, REMOTE_LOG_METADATA_TOPIC}
-"""A restore writes its own remote log metadata, with the segments that the mirror has."""
+"""Topics that are never backed up. A restore writes its own remote log metadata, based on the segments in the
+mirror."""
 
 
 class Series:
-    """Continues a series after its last manifest."""
+    """Appends restore points to a series, starting after its last manifest."""
 
     def __init__(
         self,
@@ -63,7 +67,7 @@ class Series:
         self._credentials = credentials
         self._clocks = clocks
         self._excluded = excluded
-        # While a new base is copied, its large responses must not delay the previous series.
+        # Use separate connections, so that a new base's large responses don't delay the previous series.
         self._leaders = Leaders(cluster, connection_name=f"series-{last.series % 2}")
         self._writer = SeriesWriter(repository, last)
         self._history = (
@@ -72,7 +76,7 @@ class Series:
             else SeriesHistory(mirror, self._leaders, repository, last, is_only_series=is_only_series)
         )
         self._holes_without_mirror: dict[int, list[Span]] | None = None
-        """Missing history that earlier runs found. A run without the mirror can't change it."""
+        """Holes in the history that earlier runs found. They can't change during a run without the mirror."""
         self._copier = LogCopier(self._leaders, self._writer, clocks, self._history, excess_bytes_min)
         self._metadata = ClusterMetadata(cluster)
         self._metadata_topics: dict[str, bytes] = {}
@@ -81,7 +85,7 @@ class Series:
         self._sampling_s = _SAMPLING_MIN_S
 
     async def add_point(self, progress: ProgressCallback, warnings: list[str]) -> None:
-        """Try once to add a restore point. After UnstableCluster or a client's error, try again."""
+        """Make one attempt to add a restore point. Retry after UnstableCluster or a client error."""
         if self._history is None and self._holes_without_mirror is None:
             self._holes_without_mirror = await self._load_holes()
 
@@ -91,12 +95,14 @@ class Series:
         offline = [partition for partition in copies if self._leaders.view.leader(partition) == NO_LEADER]
         online = [partition for partition in copies if self._leaders.view.leader(partition) != NO_LEADER]
         self._check_may_lag(offline)
+
         window = Window(self.manifest)
         cut = await read_cut(self._leaders, online, self._busy, self._sampling_s)
         time_ms = self._clocks.now_ms()
         await self._leaders.confirm()
         await self._copier.copy(cut.ends, window)
-        self._check_may_lag(offline)  # the last states may name them
+        self._check_may_lag(offline)  # the states just copied may involve them
+
         markers = markers_to_roll_back(window.markers, window.commits, cut.samples)
         busy = {marker.partition for marker in window.markers} | {
             commit.partition for commit in window.commits
@@ -110,6 +116,7 @@ class Series:
             )
         self._busy = busy
         self._sampling_s = max(0.8 * self._sampling_s, _SAMPLING_MIN_S)
+
         point = RestorePoint(
             brokers=sorted(
                 {broker for copy in copies.values() for broker in copy.replicas}.union(
@@ -131,6 +138,7 @@ class Series:
             point.rolled_back.setdefault(copies[partition].id, []).append(offset)
         for partition in online:
             copies[partition].may_lack_commit = False
+
         await self._writer.write_point(point, time_ms)
         self._clocks.last_point_ms = self.manifest.point_ms
 
@@ -143,13 +151,13 @@ class Series:
         try:
             return find_holes(self.manifest, await self._repository.history(self.manifest))
         except DamagedObject:
-            return {}  # restore points must continue, and each still warns that its history is unchecked
+            return {}  # keep going: each restore point still warns that its history is unchecked
 
     def _check_may_lag(self, offline: list[TopicPartition]) -> None:
-        """Raise UnstableCluster unless a restore point can have these partitions as they were last copied.
+        """Raise UnstableCluster unless a restore point can use these partitions' stale copies.
 
-        That keeps transactions whole if none has touched them since. A base needs all partitions, because it
-        replaces the series that has their records.
+        Transactions stay atomic as long as none has touched these partitions since they were last copied. A
+        base needs every partition, because it replaces the series that holds their records.
         """
         for partition in offline:
             copy = self.manifest.copy_of(partition)
@@ -162,15 +170,15 @@ class Series:
                 raise no_leader(partition)
 
     def _omissions(self, offline: list[TopicPartition]) -> list[str]:
-        of_leaders = [
+        leaderless = [
             f"The backup is missing the newest records of the topic {topic}. These partitions have no "
             f"leader: {', '.join(map(str, indexes))}."
             for topic, indexes in by_topic(offline).items()
         ]
-        doubts = filter(None, [self._clocks.problem, self.manifest.damage])
-        return [*self._metadata.omissions, *of_leaders, *self._omissions_of_history(), *doubts]
+        warnings = filter(None, [self._clocks.problem, self.manifest.damage])
+        return [*self._metadata.omissions, *leaderless, *self._history_omissions(), *warnings]
 
-    def _omissions_of_history(self) -> Iterator[str]:
+    def _history_omissions(self) -> Iterator[str]:
         if self._history:
             yield from self._history.omissions()
         elif any(copy.has_history for _, copy in self.manifest.copies()):
@@ -181,7 +189,7 @@ class Series:
             yield from describe_holes(self.manifest, self._holes_without_mirror or {})
 
     async def _catch_up(self, progress: ProgressCallback) -> None:
-        """Copy in rounds, until a round is short, or no longer much shorter than the round before."""
+        """Copy in rounds, until a round is either quick or not much quicker than the previous one."""
         loop = asyncio.get_running_loop()
         previous_s = inf
         while True:
@@ -189,6 +197,7 @@ class Series:
             self._check_identity()
             await self._leaders.confirm()  # a stale view would make the backup forget new topics
             await self._refresh_metadata()
+
             began_s = loop.time()
             await self._copier.catch_up(self._metadata, progress)
             duration_s = loop.time() - began_s
@@ -197,7 +206,7 @@ class Series:
             previous_s = duration_s
 
     async def _refresh_metadata(self) -> None:
-        """Read the metadata again, unless that is slow and the topics are the same."""
+        """Re-read the metadata if the topics have changed or a refresh is due."""
         loop = asyncio.get_running_loop()
         topics = {name: topic.id for name, topic in self._leaders.view.topics.items()}
         if topics != self._metadata_topics or loop.time() >= self._metadata_due_s:
@@ -211,12 +220,16 @@ class Series:
             )
 
     def _check_identity(self) -> None:
-        """Refuse another cluster. In containers, different clusters often have the same default id."""
+        """Check that this is still the same cluster.
+
+        The cluster id isn't enough, because containerized clusters often share a default id.
+        """
         view = self._leaders.view
-        known = self.manifest.topics
-        has_lost_all_topics = any(map(is_internal, known)) and not any(
-            view.topic_id(name) == topic.id for name, topic in known.items()
+        copied_topics = self.manifest.topics
+        has_lost_all_topics = any(map(is_internal, copied_topics)) and not any(
+            view.topic_id(name) == topic.id for name, topic in copied_topics.items()
         )
+
         check_cluster_id(view, self._cluster_id)
         if has_lost_all_topics:
             raise UnstableCluster(
@@ -226,7 +239,7 @@ class Series:
 
 
 def check_cluster_id(view: ClusterView, backup_of: str) -> None:
-    """Raise BackupError unless the brokers belong to the cluster that the URL has the backup of."""
+    """Raise BackupError unless the brokers belong to the cluster that is backed up at the URL."""
     if view.cluster_id != backup_of:
         raise BackupError(
             f"The URL contains the backup of the cluster {backup_of}, but this is the cluster "

@@ -1,4 +1,4 @@
-"""Lets a series leave the history of tiered partitions to the mirror."""
+"""Lets a series rely on the mirror for the older records in tiered partitions."""
 
 import asyncio
 from collections import defaultdict
@@ -22,12 +22,15 @@ from ottla.server.core.tiering.records import PartitionId, RemoteSegmentMetadata
 from ottla.server.core.tiering.spans import Span
 
 _LIST_BYTES_PER_S: Final = 1000
-"""Each change writes the whole list again, so a long list changes less often."""
+"""Limits how often a long list is updated, because every change rewrites the whole list."""
 _INTERVAL_MAX_S: Final = 3600
 
 
 class SeriesHistory:
-    """The list of mirrored segments of one series. It only grows, so the last list serves all points."""
+    """Maintains the list of mirrored segments that a series relies on.
+
+    The list only grows, so its latest version is valid for every restore point in the series.
+    """
 
     def __init__(
         self,
@@ -38,7 +41,11 @@ class SeriesHistory:
         *,
         is_only_series: bool,
     ) -> None:
-        """A base waits for the whole mirror, unless it is the only series. Then it names what it lacks."""
+        """Continue the history of the series that ends with `last`.
+
+        A base normally waits for the mirror to be complete. If it is the only series, it goes ahead and
+        reports what is missing.
+        """
         self._mirror = mirror
         self._leaders = leaders
         self._repository = repository
@@ -49,11 +56,11 @@ class SeriesHistory:
         self._listed: dict[bytes, RemoteSegmentMetadata] = {}
         self._prefixes: dict[int, RemotePrefix] = {}
         self._holes: dict[int, list[Span]] = {}
-        """By copy id, the offsets that neither the series nor its list has."""
+        """The offsets that are covered by neither the series nor its segment list, keyed by copy id."""
         self._due_s = -inf
         self._interval_s = 0.0
         self._awaits_mirror = False
-        """Whether the list lacks copies that the mirror was still about to get."""
+        """Whether the list is missing segments that the mirror had yet to receive."""
         mirror.in_use[last.series] = self._listed.values()
 
     def close(self) -> None:
@@ -64,24 +71,28 @@ class SeriesHistory:
         yield from describe_holes(self._manifest, self._holes)
 
     async def update(self, partitions: list[TopicPartition]) -> None:
-        """Move the starts of these tiered partitions over their mirrored segments, if that is due.
+        """Advance these tiered partitions' start offsets past their mirrored segments, when due.
 
-        Call this before the catch-up, so that no listed segment is newer than the next restore point.
+        Call this before catching up, so that no listed segment is newer than the next restore point.
 
         Raises:
             UnstableCluster: A base must wait for the mirror.
         """
         if not (partitions or self._manifest.history_object or self._prefixes):
             return
+
         await self._load()
         now_s = asyncio.get_running_loop().time()
         local_starts = await self._leaders.offsets(partitions, EARLIEST_LOCAL)
         is_base = not self._manifest.point_count
-        is_behind = any(self._manifest.copy_of(at).end_offset < start for at, start in local_starts.items())
+        is_behind = any(
+            self._manifest.copy_of(part).end_offset < start for part, start in local_starts.items()
+        )
         has_completed = self._awaits_mirror and self._mirror.is_available and not self._mirror.pending
         if not (is_base or is_behind or has_completed or now_s >= self._due_s):
             return
-        self._due_s = -inf  # after a failure, no manifest may be written before the list
+
+        self._due_s = -inf  # if this fails, write the list before any further manifest
         await self._mirror.refresh()
         for partition, local_start in local_starts.items():
             await self._advance(partition, local_start)
@@ -89,6 +100,7 @@ class SeriesHistory:
                 raise UnstableCluster(
                     " ".join(["A full copy is waiting for the mirror.", *self._mirror.problems()])
                 )
+
         await self._write()
         self._awaits_mirror = any(self._holes.values()) and bool(
             self._mirror.pending or not self._mirror.is_available
@@ -108,6 +120,7 @@ class SeriesHistory:
         self._prefixes = {copy_id: self._prefixes[copy_id] for copy_id in tiered}
         count = self._mirror.catalog.partition_count or self._written.metadata_partitions
         history = MirroredHistory(list(self._listed.values()), dict(self._prefixes), count)
+
         if history != self._written or not self._manifest.history_object:
             size = await self._repository.write_history(self._manifest, history)
             self._interval_s = min(size / _LIST_BYTES_PER_S, _INTERVAL_MAX_S)
@@ -120,14 +133,17 @@ class SeriesHistory:
         prefix = None
         if copy.start_offset < local_start or (copy.has_history and copy.lacks_producers):
             prefix = await self._find_prefix(partition, max(local_start, copy.start_offset))
+
         mirrored = [
             remote
             for remote in self._mirror.copies[partition_id].values()
             if remote.end_offset > copy.log_start_offset
         ]
         self._listed.update((remote.id, remote) for remote in mirrored)
+
         is_first_base = self._is_only_series and not self._manifest.point_count
-        # Only a later base replaces a series that may have read the missing records from a broker's disk.
+        # Only a later base needs to wait, because the series that it replaces may have read the missing
+        # records from a broker's disk.
         is_later_base = not (self._is_only_series or self._manifest.point_count)
         waits_for_store = is_later_base and self._mirror.misses_topic(partition_id)
         if prefix and ((is_behind and is_first_base) or not _holes(mirrored, prefix, copy.start_offset)):
@@ -137,14 +153,15 @@ class SeriesHistory:
             # The cluster has lost the missing segments, so there is nothing to wait for.
             self._start_after(copy, prefix or _prefix_without_producers(mirrored, local_start), last_epoch=-1)
             copy.lacks_producers = prefix is None
-        elif copy.has_history and copy.lacks_producers:  # segments that arrive late reveal more epochs
+        elif copy.has_history and copy.lacks_producers:  # late segments reveal more epochs
             listed = (remote for remote in self._listed.values() if remote.partition == partition_id)
             self._prefixes[copy.id] = _prefix_without_producers(listed, copy.start_offset)
+
         if copy.has_history:
             self._holes[copy.id] = _holes(mirrored, self._prefixes[copy.id], copy.log_start_offset)
 
     async def _find_prefix(self, partition: TopicPartition, local_start: int) -> RemotePrefix | None:
-        """Return the shortest mirrored prefix that reaches the leader's disk, as a new follower would."""
+        """Return the shortest mirrored prefix that reaches the leader's local log, as a follower would."""
         mirrored = self._mirror.copies[self._manifest.id_of(partition)].values()
         reaching = [remote for remote in mirrored if remote.end_offset >= local_start]
         for remote in sorted(reaching, key=lambda remote: remote.end_offset):
@@ -160,6 +177,7 @@ class SeriesHistory:
         self._prefixes[copy.id] = prefix
         copy.start_offset = prefix.end
         producers = producer_snapshots.decode(prefix.producer_snapshot)
+
         if copy.end_offset < prefix.end:
             copy.end_offset = prefix.end
             copy.last_batch_epoch = last_epoch
@@ -168,12 +186,13 @@ class SeriesHistory:
                 for producer in producers
                 if producer.transaction_start != NO_OFFSET
             }
+
         ids = (producer.producer_id for producer in producers)
         self._manifest.producer_id_max = max([self._manifest.producer_id_max, *ids])
 
 
 def find_holes(manifest: Manifest, history: MirroredHistory) -> dict[int, list[Span]]:
-    """Return, by copy id, the offsets that are neither in a series nor in its list of mirrored segments."""
+    """Return the offsets covered by neither a series nor its mirrored segments, keyed by copy id."""
     listed = defaultdict[PartitionId, list[RemoteSegmentMetadata]](list)
     for remote in history.copies:
         listed[remote.partition].append(remote)
@@ -189,7 +208,7 @@ def find_holes(manifest: Manifest, history: MirroredHistory) -> dict[int, list[S
 
 
 def describe_holes(manifest: Manifest, holes_by_copy: dict[int, list[Span]]) -> Iterator[str]:
-    """Yield a warning for each partition with missing history that has not expired yet."""
+    """Yield a warning for each partition that is missing history that hasn't expired yet."""
     for partition, copy in manifest.copies():
         if holes := [hole for hole in holes_by_copy.get(copy.id, ()) if hole.end > copy.log_start_offset]:
             yield (
@@ -203,9 +222,9 @@ def _holes(copies: Iterable[RemoteSegmentMetadata], prefix: RemotePrefix, start:
 
 
 def _prefix_without_producers(copies: Iterable[RemoteSegmentMetadata], end: int) -> RemotePrefix:
-    """Return what the other copies reveal of a prefix whose last segment is lost.
+    """Reconstruct a prefix whose last segment is lost, as far as the other segments allow.
 
-    Its epochs begin at offset 0, because a broker takes missing offsets before the first epoch for expired.
+    The epochs start at offset 0, because a broker treats missing offsets before the first epoch as expired.
     """
     epochs = [EpochStart(0, 0)]
     for entry in sorted({entry for copy in copies for entry in copy.epochs if entry.start_offset < end}):

@@ -1,4 +1,4 @@
-"""Packs chunks of many partitions into the objects of a series."""
+"""Packs chunks from many partitions into a series' data objects."""
 
 import asyncio
 from typing import Final
@@ -11,7 +11,7 @@ _IDLE_INTERVAL_MS: Final = 5 * 60_000
 
 
 class SeriesWriter:
-    """Appends to a series, with one upload in the background. After an error, the writer is unusable."""
+    """Appends to a series, uploading one object at a time in the background. Unusable after an error."""
 
     def __init__(self, repository: Repository, last: Manifest) -> None:
         self._repository = repository
@@ -20,13 +20,14 @@ class SeriesWriter:
         self._upload: asyncio.Task[None] | None = None
         self._last_content: object = None
         self.manifest = last
-        """The next manifest. Its copies include the chunks that are not written yet."""
+        """The next manifest to write. Its copies include chunks that haven't been written yet."""
 
     def add(self, copy: PartitionCopy, batches: memoryview) -> None:
-        """Add the batches with which `copy` now ends."""
+        """Buffer the batches that were just appended to `copy`."""
         self._chunks.append(Chunk(copy.id, len(batches), copy.end_offset))
-        # A view would keep its whole fetch response in memory, which `is_full` doesn't count. That adds up
-        # while responses mostly contain transaction states, which the backup reads but doesn't store.
+        # Copy the bytes, since a view would keep the whole fetch response in memory without `is_full`
+        # counting it. That adds up when responses consist mostly of transaction states, which the backup
+        # reads but doesn't store.
         self._batches.append(bytes(batches))
         copy.size += len(batches)
         self.manifest.series_bytes += len(batches)
@@ -36,14 +37,15 @@ class SeriesWriter:
         return sum(map(len, self._batches)) >= _OBJECT_BYTES_MIN
 
     async def flush(self) -> None:
-        """Start to write the chunks that were added, if there are any."""
+        """Start uploading any buffered chunks."""
         if self._chunks:
             await self._write(None)
 
     async def write_point(self, point: RestorePoint, time_ms: int) -> None:
         """Write all chunks and a restore point, and wait until they are durable.
 
-        If the last point has the same content and is recent, only check that the store still has it.
+        If the previous restore point is recent and has the same content, just check that it is still in the
+        store.
         """
         manifest = self.manifest
         manifest.confirmed_ms = time_ms
@@ -51,16 +53,18 @@ class SeriesWriter:
         if content == self._last_content and 0 <= time_ms - manifest.point_ms < _IDLE_INTERVAL_MS:
             await self._repository.check_is_last(manifest)
             return
+
         self._last_content = content
-        manifest.point_ms = max(time_ms, manifest.point_ms + 1)  # also if the clock was set back
+        manifest.point_ms = max(time_ms, manifest.point_ms + 1)  # increases even if the clock was set back
         manifest.first_point_ms = manifest.first_point_ms or manifest.point_ms
         manifest.point_number = manifest.number + 1
         manifest.point_count += 1
+
         await self._write(point)
         await self._finish_upload()
 
     def close(self) -> None:
-        """Abandon the upload."""
+        """Cancel any upload in progress."""
         if self._upload is not None:
             self._upload.cancel()
 
@@ -79,7 +83,7 @@ class SeriesWriter:
 
 
 def _extent(manifest: Manifest) -> object:
-    """Return what a restore takes from a manifest, as a value to compare."""
+    """Return the parts of a manifest that affect a restore, as a comparable value."""
     return (
         manifest.series_bytes,
         manifest.history_object,

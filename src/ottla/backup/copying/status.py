@@ -1,4 +1,4 @@
-"""Reports restore points to the cluster, for `ottla status`, the console and its alert."""
+"""Publishes the backup's status to the cluster, for `ottla status`, the console and its alert."""
 
 import asyncio
 import json
@@ -23,10 +23,10 @@ _REPLICAS: Final = 3
 
 
 class StatusReporter:
-    """Writes to the status topic. A failure is logged once, and does not stop the backup."""
+    """Writes to the status topic. Failures are logged once and don't stop the backup."""
 
     def __init__(self, producer: Producer, *, follows: bool) -> None:
-        """`producer` should give up on a record after `TIMEOUT_MS`."""
+        """`producer` should be configured to time out after `TIMEOUT_MS`."""
         self._producer = producer
         self._age_max_ms = _FOLLOWING_AGE_MAX_MS if follows else _NIGHTLY_AGE_MAX_MS
         self._is_failing = False
@@ -35,7 +35,7 @@ class StatusReporter:
         self._omissions: list[str] = []
 
     async def problem(self) -> str | None:
-        """Return why the backup's container is unhealthy, or None."""
+        """Return the reason why the backup should fail its container health check, or None."""
         if asyncio.get_running_loop().time() - self._reported_s > _HEALTHY_AGE_MAX_S:
             return "The backup has not created a restore point in the last minute."
         return next(iter(self._omissions), None)
@@ -46,7 +46,7 @@ class StatusReporter:
         await self._send(BackupStatus(manifest.confirmed_ms, self._age_max_ms, len(self._omissions)))
 
     async def report_replacement(self) -> None:
-        """Let the cluster's status say that a restored cluster has taken its place."""
+        """Report that this cluster has been replaced by a restored one."""
         await self._send(BackupStatus(wall_ms(), self._age_max_ms, omissions=1, is_replaced=True))
 
     async def _send(self, status: BackupStatus) -> None:
@@ -60,7 +60,9 @@ class StatusReporter:
                     await create_topic(
                         cluster, topic, 1, replicas, configs={"cleanup.policy": "compact"}, exist_ok=True
                     )
-                # Brokers would refuse the timestamp of a clock that is ahead, and the alert would not fire.
+
+                # Use the status time. If our clock is ahead, brokers would reject the record's timestamp, and
+                # the alert wouldn't fire.
                 value = json.dumps(status._asdict())
                 await self._producer.send(
                     topic, value, key="latest", partition=0, timestamp_ms=status.time_ms

@@ -1,4 +1,4 @@
-"""Follows the transactions in the copied batches. This module is pure."""
+"""Tracks the transactions in the copied batches. This module is pure."""
 
 from collections.abc import Iterable
 from contextlib import suppress
@@ -20,10 +20,10 @@ from ottla.server.core.transactions.transaction_metadata import TransactionMetad
 
 
 class Window:
-    """The commits and commit markers in the last batches before a restore point."""
+    """Collects the commits and commit markers from the final batches before a restore point."""
 
     def __init__(self, manifest: Manifest) -> None:
-        """Begin at the current ends of the copies."""
+        """Start the window at the copies' current end offsets."""
         self._starts = {partition: copy.end_offset for partition, copy in manifest.copies()}
         self._consumed: dict[tuple[TopicPartition, int], GroupOffsets] = {}
         self._unfinished = {
@@ -37,7 +37,7 @@ class Window:
     def add_state(
         self, partition: TopicPartition, offset: int, name: str, committing: TransactionMetadata | None
     ) -> None:
-        """Add a record of a transactional id. `committing` is its new state, if that is PrepareCommit."""
+        """Add a transactional id's state record. `committing` is the new state if it is PrepareCommit."""
         if committing is None:
             if commit := self._unfinished.pop(name, None):
                 commit.completed_at = offset
@@ -50,7 +50,7 @@ class Window:
             self.commits.append(commit)
 
     def add_offsets(self, partition: TopicPartition, batch: memoryview, header: BatchHeader) -> None:
-        """Add a transactional batch of `__consumer_offsets`."""
+        """Add a transactional batch from `__consumer_offsets`."""
         consumed = self._consumed.setdefault((partition, header.producer_id), {})
         for record in records(batch, 0, header):
             with suppress(UnsupportedVersion):  # coordinators skip unknown records too
@@ -82,7 +82,7 @@ def track_transactions(
     header: BatchHeader,
     window: Window | None,
 ) -> None:
-    """Update the unfinished transactions of `manifest` and `window` with the next batch of a partition."""
+    """Update the open transactions in `manifest` and `window` from a partition's next batch."""
     copy = manifest.copy_of(partition)
     if partition.topic == TRANSACTION_STATE_TOPIC:
         for record in records(batch, 0, header):
@@ -96,7 +96,7 @@ def track_transactions(
             if window:
                 window.add_state(partition, record.offset, name, committing)
     elif header.is_control:
-        # A marker without records, such as a repeated one, has no effect.
+        # A marker that doesn't close any records, such as a duplicate, has no effect.
         first_offset = copy.open_transactions.pop(header.producer_id, None)
         if window and first_offset is not None:
             window.add_marker(partition, batch, header, first_offset)

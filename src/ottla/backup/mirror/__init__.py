@@ -1,1 +1,1 @@
-"""The mirror: a copy of the tiered storage of a cluster, which the brokers of the second site can use."""
+"""The mirror: a copy of a cluster's tiered storage, for use by the brokers at the recovery site."""

@@ -1,7 +1,7 @@
-"""Records in a mirror which backup it belongs to. Another backup would delete segments that this one lists.
+"""Records which backup owns a mirror, so that another backup can't delete segments that it needs.
 
-The claims are numbered objects that never change, and the last one counts. So of two backups that claim a
-mirror at once, only one succeeds. Reads raise StoreUnavailable, and BackupError for a damaged claim.
+Claims are immutable, numbered objects, and the highest number wins. If two backups claim a mirror at the same
+time, only one of them succeeds. Reads may raise StoreUnavailable, or BackupError if a claim is corrupt.
 """
 
 from collections.abc import Sequence
@@ -23,7 +23,7 @@ CLAIMS: Final = "claims"
 
 
 class Claim(msgspec.Struct, frozen=True):
-    """From `time_ms` on, the mirror belongs to this backup, which has this `--keep`."""
+    """A record that a backup, running with the given `--keep`, has owned the mirror since `time_ms`."""
 
     number: int
     cluster_id: str
@@ -33,7 +33,7 @@ class Claim(msgspec.Struct, frozen=True):
 
 
 class Claimant:
-    """One process of a backup, which claims its mirror once, and then checks that it still has it."""
+    """Claims the mirror once for a backup process, and then checks that the claim still holds."""
 
     def __init__(
         self, store: ObjectStore, repository: Repository, keep_ms: int | None, *, takes_over: bool
@@ -46,15 +46,17 @@ class Claimant:
 
     async def check(self) -> None:
         """Raise BackupError unless the mirror belongs to this backup. The first call tries to claim it."""
-        own = mirror_owner(self._repository.cluster_id)
-        # Later, an empty mirror is a share that is no longer mounted.
+        expected_owner = mirror_owner(self._repository.cluster_id)
+        # Only initialize the mirror on the first call. After that, an empty mirror means that the share is no
+        # longer mounted.
         if not self._has_claimed and not await top_names(self._store):
-            await self._store.create(OWNER, own.encode())
-        if (owner := await read_owner(self._store)) != own:
+            await self._store.create(OWNER, expected_owner.encode())
+        if (owner := await read_owner(self._store)) != expected_owner:
             raise BackupError(
-                f"The mirror does not belong to {own}: its owner is {owner or 'not named'}. Mount the right "
+                f"The mirror does not belong to {expected_owner}: its owner is {owner or 'not named'}. Mount the right "
                 "store, or start the backup with an empty directory or prefix as --mirror."
             )
+
         last = await _last_claim(self._store)
         if await self._should_claim(last):
             await self._append(number=last.number + 1 if last else 1)
@@ -68,8 +70,8 @@ class Claimant:
         self._has_claimed = True
 
     async def is_shared(self) -> bool:
-        """Return whether the restore points of an earlier backup may still need the mirror."""
-        claims = [await _read(self._store, key) for key in await _keys(self._store)]
+        """Return whether an earlier backup's restore points may still need the mirror."""
+        claims = [await _read(self._store, key) for key in await _claim_keys(self._store)]
         return wall_ms() < _shared_until_ms(claims, self._repository.id)
 
     async def _should_claim(self, last: Claim | None) -> bool:
@@ -92,7 +94,7 @@ class Claimant:
 
 
 async def is_mirror_of(store: ObjectStore, cluster_id: str, key_prefix: str = "") -> bool:
-    """Return whether a store is the mirror of a cluster's backup, or was that until a hand-over."""
+    """Return whether a store is a cluster's backup mirror, or was until it was handed over."""
     owner = await read_owner(store, key_prefix + OWNER)
     if owner == mirror_owner(cluster_id):
         return True
@@ -101,7 +103,7 @@ async def is_mirror_of(store: ObjectStore, cluster_id: str, key_prefix: str = ""
 
 
 def _shared_until_ms(claims: Sequence[Claim], backup_id: str) -> float:
-    """Return when the `--keep` of all other backups has passed since they lost the mirror."""
+    """Return the time by which every previous owner's `--keep` will have elapsed since it lost the mirror."""
     ends_ms = [
         successor.time_ms + (claim.keep_ms or inf)
         for claim, successor in pairwise(claims)
@@ -111,11 +113,11 @@ def _shared_until_ms(claims: Sequence[Claim], backup_id: str) -> float:
 
 
 async def _last_claim(store: ObjectStore, key_prefix: str = "") -> Claim | None:
-    keys = await _keys(store, key_prefix)
+    keys = await _claim_keys(store, key_prefix)
     return await _read(store, keys[-1]) if keys else None
 
 
-async def _keys(store: ObjectStore, key_prefix: str = "") -> list[str]:
+async def _claim_keys(store: ObjectStore, key_prefix: str = "") -> list[str]:
     directory = key_prefix + CLAIMS
     return [f"{directory}/{name}" for name in await store.names(directory) if name.isdecimal()]
 

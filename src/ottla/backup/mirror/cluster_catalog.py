@@ -1,4 +1,4 @@
-"""Follows the remote log metadata of a cluster, as a client."""
+"""Follows a cluster's remote log metadata as an ordinary client."""
 
 import asyncio
 from collections.abc import Iterator
@@ -19,7 +19,7 @@ _UNAVAILABLE = f"A partition of {REMOTE_LOG_METADATA_TOPIC} is unavailable."
 
 
 class ClusterCatalog:
-    """The remote segments that `__remote_log_metadata` lists."""
+    """The remote segments listed in `__remote_log_metadata`."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
@@ -30,16 +30,16 @@ class ClusterCatalog:
 
     @property
     def partition_count(self) -> int:
-        """The number of partitions of the topic, or 0 if it was not found yet."""
+        """The topic's partition count, or 0 if the topic hasn't been found yet."""
         return len(self._catalogs)
 
     def copies(self) -> Iterator[RemoteSegmentMetadata]:
-        """Yield all copies that may have objects."""
+        """Yield every remote segment that may have objects in the store."""
         for catalog in self._catalogs:
             yield from _copies(catalog)
 
     def pop_changed(self) -> Iterator[RemoteSegmentMetadata]:
-        """Yield the copies in those partitions of the topic that had new records since the last call."""
+        """Yield the segments from the metadata partitions that have changed since the last call."""
         while self._changed:
             yield from _copies(self._catalogs[self._changed.pop()])
 
@@ -52,7 +52,7 @@ class ClusterCatalog:
             try:
                 await self._read(await Leaders.of(self._cluster, REMOTE_LOG_METADATA_TOPIC))
             except NotFound:
-                pass  # the brokers create the topic for their first copy
+                pass  # brokers only create the topic when they first upload a segment
             except PeerUnavailable as error:
                 raise UnstableCluster(str(error)) from None
 
@@ -62,10 +62,12 @@ class ClusterCatalog:
         ends = await leaders.offsets(indexes, LATEST)
         if not 0 < len(indexes) == len(starts) == len(ends):
             raise UnstableCluster(_UNAVAILABLE)
+
         if (leaders.topic.id, len(indexes)) != (self._topic_id, self.partition_count):
             self._topic_id = leaders.topic.id
             self._catalogs = [Catalog() for _ in indexes]
             self._changed.clear()
+
         for index, catalog in enumerate(self._catalogs):
             while (position := max(catalog.next_offset, starts[index].offset)) < ends[index].offset:
                 fetched = (await leaders.fetch({index: position}, is_committed_only=False)).get(index)

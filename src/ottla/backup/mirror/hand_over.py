@@ -1,4 +1,4 @@
-"""Ends the drill of a restored cluster: makes it the owner of the mirror, and stops the old backup."""
+"""Completes a failover: makes the restored cluster the mirror's owner, and stops the old backup."""
 
 import os
 
@@ -23,20 +23,26 @@ from ottla.server.runtime.tiering.objects import only_part, read_owner
 
 
 class HandOver:
-    """Call `check`, and then `run` or `erase`. All can be repeated, and raise KafkaError."""
+    """Hands the old backup and mirror over to a restored cluster.
+
+    Call `check` first, and then `run` or `erase`. All three are safe to repeat, and may raise KafkaError.
+    """
 
     def __init__(self, cluster: Cluster, backup: Repository | None, mirror: ObjectStore | None) -> None:
-        """`cluster` is the restored cluster. Its original may have had no mirror, or have lost its backup."""
+        """Prepare a hand-over to the restored `cluster`.
+
+        Either store may be None, since the original cluster may have had no mirror, or lost its backup.
+        """
         self._cluster = cluster
         self._backup = backup
         self._mirror = mirror
         self.cluster_id = ""
 
     async def check(self, *, erases: bool = False) -> None:
-        """Raise BackupError unless the cluster was restored from these stores. Changes nothing.
+        """Raise BackupError unless the cluster was restored from these stores. This is read-only.
 
-        With `erases`, the cluster must also have a complete backup of its own. IncompleteBackup means that
-        all other checks have passed.
+        If `erases` is true, the cluster must also have a complete backup of its own. IncompleteBackup is
+        raised only if all the other checks pass.
         """
         view = await self._cluster.refresh(None)
         self.cluster_id = view.cluster_id or ""
@@ -44,6 +50,7 @@ class HandOver:
             raise BackupError(
                 f"The cluster {self.cluster_id} was not restored. Specify a broker in the new cluster."
             )
+
         topics = {name: topic.id for name, topic in view.topics.items()}
         is_done = True
         if self._backup and await self._backup.successor() != self.cluster_id:
@@ -54,6 +61,7 @@ class HandOver:
             await self._check_mirror(
                 self._mirror, {f"{name}-{uuid_text(id_)}" for name, id_ in topics.items()}
             )
+
         if erases and not is_done:
             raise BackupError(
                 "The stores have not been handed over yet. Run the command without --erase first."
@@ -68,9 +76,9 @@ class HandOver:
             await self._mirror.put(OWNER, only_part(self.cluster_id.encode()))
 
     async def erase(self) -> None:
-        """Delete all series of the old backup, and the remote segments that the cluster does not list."""
+        """Delete every series in the old backup, and any remote segments that the cluster doesn't list."""
         if self._mirror:
-            keys = await segment_keys(self._mirror)  # first, because brokers list a copy before its upload
+            keys = await segment_keys(self._mirror)  # first: brokers list a segment before uploading it
             catalog = ClusterCatalog(self._cluster)
             await catalog.catch_up()
             if keys and not catalog.partition_count:
@@ -78,16 +86,21 @@ class HandOver:
                     f"The cluster has no topic {REMOTE_LOG_METADATA_TOPIC}. Nothing was erased."
                 )
             await delete_all(self._mirror, keys - {key for copy in catalog.copies() for key in keys_of(copy)})
+
         if self._backup:
             for series in await self._backup.series():
                 await self._backup.delete(series)
 
     async def _check_new_backup(self, view: ClusterView) -> None:
-        """A restore leaves out the status topic, so a status is from a backup of the restored cluster."""
+        """Check that the restored cluster has a recent, complete backup of its own.
+
+        The status topic is never restored, so any status must come from the new cluster's backup.
+        """
         status = None
         if view.partitions_of(STATUS_PARTITION.topic):
             leader = view.leader(STATUS_PARTITION)
             status = await fetch_backup_status(self._cluster, None if leader == NO_LEADER else leader)
+
         if status is None:
             raise BackupError(
                 "The old backup is still needed: the new cluster shows no restore point. Start its backup. "
@@ -108,7 +121,8 @@ class HandOver:
 
     async def _check_backup(self, backup: Repository, topic_ids: set[bytes]) -> None:
         if successor := await backup.successor():
-            raise _taken("backup", successor)
+            raise _handed_over_error("backup", successor)
+
         copied = {topic.id async for last in last_manifests(backup) for topic in last.topics.values()}
         if backup.cluster_id == self.cluster_id or (copied and not copied & topic_ids):
             raise BackupError(
@@ -119,15 +133,17 @@ class HandOver:
     async def _check_mirror(self, mirror: ObjectStore, topic_directories: set[str]) -> None:
         owner = await read_owner(mirror)
         if owner and is_restored(owner):
-            raise _taken("mirror", owner)
+            raise _handed_over_error("mirror", owner)
+
         names = set(await top_names(mirror)) - {OWNER, CLAIMS}
         if not owner:
-            is_accepted = not names or owner == ""  # an interrupted hand-over has emptied the object
+            is_accepted = not names or owner == ""  # an interrupted hand-over left it empty
         elif self._backup:
             is_accepted = owner == mirror_owner(self._backup.cluster_id)
         else:
             is_old_mirror = owner.startswith(mirror_owner("")) and owner != mirror_owner(self.cluster_id)
             is_accepted = is_old_mirror and (not names or bool(names & topic_directories))
+
         if not is_accepted:
             raise BackupError(
                 "The store is neither empty nor the mirror that this cluster was restored with: its owner is "
@@ -136,10 +152,10 @@ class HandOver:
 
 
 async def store_warnings(cluster: Cluster, mirror_url: str) -> list[str]:
-    """Return a warning for each broker whose store has another URL than the mirror.
+    """Return a warning for each broker whose tiered storage URL differs from the mirror's.
 
-    That is no reason to refuse, because machines can mount one share at different paths. A broker is left
-    out if it does not respond, or does not show its URL.
+    A mismatch isn't an error, because machines can mount the same share at different paths. Brokers that
+    don't respond or don't reveal their URL are skipped.
     """
     brokers = [ConfigResource(ConfigResourceType.BROKER, str(node)) for node in sorted(cluster.view.nodes)]
     results = await call_each(cluster, (describe_configs([broker], names=[URL]) for broker in brokers))
@@ -149,15 +165,15 @@ async def store_warnings(cluster: Cluster, mirror_url: str) -> list[str]:
         for described in filter(None, results)
         for broker, entries in described.items()
         for entry in entries
-        if entry.value and _normalized(entry.value) != _normalized(mirror_url)
+        if entry.value and _normalize_url(entry.value) != _normalize_url(mirror_url)
     ]
 
 
-def _normalized(url: str) -> str:
+def _normalize_url(url: str) -> str:
     return url.rstrip("/") if url.startswith("s3://") else os.path.realpath(url.removeprefix("file://"))
 
 
-def _taken(store: str, successor: str) -> BackupError:
+def _handed_over_error(store: str, successor: str) -> BackupError:
     return BackupError(
         f"The {store} was already handed over to the cluster {successor}, which may have deleted history "
         "since. To replace that cluster, stop it permanently, empty the object `owner` in the mirror, "

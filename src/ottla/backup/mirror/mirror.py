@@ -1,4 +1,4 @@
-"""Copies each remote segment once from the cluster's store to the mirror, and keeps the mirror intact."""
+"""Copies each remote segment from the cluster's store to the mirror once, and keeps it intact."""
 
 import asyncio
 import logging
@@ -34,7 +34,7 @@ _BLOCKS_PER_STEP: Final = 8
 
 
 class MirrorStores(NamedTuple):
-    """The store of the cluster with a broker's settings for it, and the mirror."""
+    """The cluster's tiered store, the broker settings needed to read it, and the mirror's store."""
 
     settings: StoreSettings
     source: ObjectStore
@@ -44,7 +44,7 @@ class MirrorStores(NamedTuple):
 
 
 class Mirror:
-    """The mirror of one backup. Failures of the stores and of the cluster only show in `problems`."""
+    """Maintains a backup's mirror. Store and cluster failures are only reported through `problems`."""
 
     def __init__(
         self,
@@ -58,13 +58,14 @@ class Mirror:
         """Raises ConfigException if the key pairs can't be read."""
         self.catalog = ClusterCatalog(cluster)
         self.copies = defaultdict[PartitionId, dict[bytes, RemoteSegmentMetadata]](dict)
-        """The copies in the mirror that the cluster or a series of this process has listed, by their ids."""
+        """The mirrored segments that the cluster or one of this process's series has listed, keyed by
+        partition and id."""
         self.pending: dict[PartitionId, list[RemoteSegmentMetadata]] = {}
-        """The copies that wait for their transfer, oldest first."""
+        """The segments waiting to be transferred, oldest first."""
         self.in_use: dict[int, Iterable[RemoteSegmentMetadata]] = {}
-        """By series, the copies that its next restore points will list."""
+        """The segments that each series' upcoming restore points will list."""
         self.outage = ""
-        """Why the last attempt to use the stores has failed, if it has."""
+        """The reason why the last attempt to use the stores failed, or an empty string."""
         self._cluster = cluster
         self._cluster_id = repository.cluster_id
         self._claimant = Claimant(stores.target, repository, keep_ms, takes_over=stores.takes_over)
@@ -74,15 +75,16 @@ class Mirror:
         self._source = open_tier(stores.settings, stores.source)
         self._target = open_tier(stores.settings._replace(key_prefix=""), stores.target)
         self._seen: set[bytes] = set()
-        """The ids of the copies in `copies`, `pending` and `_failures`."""
+        """The ids of all segments in `copies`, `pending` and `_failures`."""
         self._failures: dict[RemoteSegmentMetadata, str] = {}
         self._undecryptable: set[RemoteSegmentMetadata] = set()
-        """The copies in `pending` and `_failures` whose key pair this process lacks."""
+        """The segments in `pending` and `_failures` that this process has no key pair for."""
         self._absent: set[PartitionId] = set()
-        """The partitions whose topic had no object in the cluster's store at their last failure."""
+        """The partitions whose topic was entirely missing from the cluster's store when a transfer last
+        failed."""
         self._unverified: list[RemoteSegmentMetadata] = []
         self._verified_blocks = 0
-        """How much of the last copy in `_unverified` was read."""
+        """The number of blocks read so far from the last segment in `_unverified`."""
         self._listed_s = -inf
         self._clock = asyncio.get_running_loop().time
         self._progress_s = self._clock()
@@ -92,53 +94,56 @@ class Mirror:
         return self._listed_s > -inf and not self.outage
 
     def problems(self) -> list[str]:
-        """Return a sentence for each reason why the mirror lacks history."""
-        found = []
+        """Return a message for each reason why history is missing from the mirror."""
+        problems = []
         if self.outage or self._clock() - self._progress_s > _STALLED_S:
-            found.append(f"The history is not mirrored. {self.outage or 'A store is not responding.'}")
+            problems.append(f"The history is not mirrored. {self.outage or 'A store is not responding.'}")
         if self._failures:
             count = len(self._failures)
-            found.append(
+            problems.append(
                 f"The mirror is missing {count} of the remote segments. {min(self._failures.values())}"
             )
+
         if not self._undecryptable.isdisjoint(self._failures):
-            found.append(
+            problems.append(
                 "Full copies are waiting for a key pair. Add it to the --tier file, and restart the backup."
             )
         if any(copy.partition in self._absent for copy in self._failures):
-            found.append(
+            problems.append(
                 "Full copies are waiting because the --tier store has no segments for a tiered topic. "
                 "Check its URL, prefix and mount. If the segments are lost permanently, delete their "
                 "records."
             )
-        return found
+        return problems
 
     def misses_topic(self, partition: PartitionId) -> bool:
-        """Return whether a transfer has failed in a store without the topic, which may be the wrong store."""
+        """Return whether a transfer failed with the topic absent, which suggests the wrong store."""
         return partition in self._absent and any(copy.partition == partition for copy in self._failures)
 
     def expects_more(self, partition: PartitionId) -> bool:
-        """Return whether the mirror may lack segments of a partition that the cluster has not lost."""
+        """Return whether the cluster may still hold segments of this partition that aren't mirrored."""
         lacks_key = any(copy.partition == partition for copy in self._undecryptable)
         return not self.is_available or partition in self.pending or lacks_key
 
     async def follow(self, interval_s: float) -> None:
-        """Work until the task is cancelled."""
+        """Keep the mirror up to date until the task is cancelled."""
         while True:
             await self.catch_up(verified_steps=1)
             await asyncio.sleep(interval_s)
 
     async def catch_up(self, verified_steps: int, progress: ProgressCallback = no_progress) -> None:
-        """Verify about 8 MiB per step, and transfer all new copies, the newest of each partition first."""
+        """Verify about 8 MiB per step, then transfer all new segments, newest first in each partition."""
         async with self._attempt():
             await self._check_owner()
             if self._clock() - self._listed_s >= _LISTING_INTERVAL_S:
-                await self._list()
+                await self._reconcile()
             await self._verify(verified_steps * _BLOCKS_PER_STEP)
+
             await self._find_new()
             if self._failures:
                 await self._transfer(next(iter(self._failures)))
             self._note_progress()
+
             completed = 0
             while self.pending:
                 completed += await self._transfer_newest()
@@ -147,20 +152,20 @@ class Mirror:
                 await self._find_new()
 
     async def refresh(self) -> None:
-        """Add the cluster's newest copies to `pending`."""
+        """Add the cluster's newest segments to `pending`."""
         if self.is_available:
             async with self._attempt():
                 await self._find_new()
 
     def adopt(self, copies: Iterable[RemoteSegmentMetadata]) -> None:
-        """Add the copies that a series lists. Later series keep them even if the cluster loses its list."""
+        """Track the segments that a series lists, so later series keep them if the cluster loses track."""
         for copy in copies:
             if copy.id not in self._seen:
                 self._seen.add(copy.id)
                 self.copies[copy.partition][copy.id] = copy
 
     async def prefix(self, copy: RemoteSegmentMetadata) -> RemotePrefix | None:
-        """Return the state of a log after a mirrored copy, or None if the mirror can't serve the copy now."""
+        """Return the log's state at the end of a mirrored segment, or None if it can't be read now."""
         async with self._attempt(), asyncio.timeout(_PREFIX_TIMEOUT_S):
             try:
                 return await self._target.prefix(copy, start=0)
@@ -169,7 +174,7 @@ class Mirror:
         return None
 
     async def expire(self, listed: Iterable[RemoteSegmentMetadata]) -> None:
-        """Delete the copies that are neither `listed` nor in the cluster. Raises KafkaError."""
+        """Delete the segments that are neither in `listed` nor in the cluster. Raises KafkaError."""
         await self._check_owner()
         if await self._claimant.is_shared():
             _log.warning(
@@ -178,9 +183,11 @@ class Mirror:
                 CLAIMS,
             )
             return
+
         keys = await segment_keys(self._store)
         await self.catalog.catch_up()
         await self._check_owner()  # again, because a listing can take minutes
+
         kept = {
             copy.id: copy
             for copies in (listed, self.catalog.copies(), *self.in_use.values())
@@ -190,10 +197,16 @@ class Mirror:
             if copy.id not in kept:
                 del self.copies[copy.partition][copy.id]
                 self._seen.discard(copy.id)
+
         await delete_all(self._store, keys - {key for copy in kept.values() for key in keys_of(copy)})
 
     async def claim(self) -> None:
-        """Raise BackupError unless the mirror is, or now becomes, this backup's. Raises StoreUnavailable."""
+        """Claim the mirror for this backup, if it hasn't been claimed already.
+
+        Raises:
+            BackupError: If the mirror belongs to another backup.
+            StoreUnavailable: If the store can't be reached.
+        """
         await self._claimant.check()
 
     async def _check_owner(self) -> None:
@@ -215,8 +228,8 @@ class Mirror:
     def _mirrored(self) -> list[RemoteSegmentMetadata]:
         return [copy for copies in self.copies.values() for copy in copies.values()]
 
-    async def _list(self) -> None:
-        """Find out from the objects which copies the mirror has, and try all failed copies again."""
+    async def _reconcile(self) -> None:
+        """List the mirror to find out which segments it really holds, and retry all failed transfers."""
         keys = await segment_keys(self._store)
         await self.catalog.catch_up()
         self.adopt(filter(self._is_wanted, self.catalog.copies()))
@@ -233,7 +246,10 @@ class Mirror:
         return copy.state is CopyState.FINISHED and copy.partition.topic not in self._excluded
 
     def _repair(self, copy: RemoteSegmentMetadata, damage: CorruptRemoteSegment) -> None:
-        """Transfer an unreadable copy again. Damage to its wrapped key looks like a missing key pair."""
+        """Queue an unreadable segment to be transferred again.
+
+        A corrupt wrapped key can't be distinguished from a missing key pair.
+        """
         if isinstance(damage, UndecryptableCopy) and copy.id in self.copies[copy.partition]:
             self._undecryptable.add(copy)
         self._transfer_again([copy])
@@ -247,12 +263,13 @@ class Mirror:
             insort(self.pending.setdefault(copy.partition, []), copy, key=_end)
 
     async def _transfer_newest(self) -> int:
-        """Transfer the newest pending copies of each partition, and return their number."""
+        """Transfer each partition's newest pending segments, and return how many there were."""
         slots = asyncio.Semaphore(_CONCURRENT_COPIES)
 
         async def transfer(copy: RemoteSegmentMetadata) -> None:
             async with slots:
                 await self._transfer(copy)
+
             waiting = self.pending[copy.partition]
             del waiting[waiting.index(copy, bisect_left(waiting, copy.end_offset, key=_end))]
             if not waiting:
@@ -272,9 +289,10 @@ class Mirror:
                 self._absent.discard(copy.partition)
             else:
                 self._absent.add(copy.partition)
+
             await self.catalog.catch_up()
-            self._failures.pop(copy, None)  # so that the failures take turns
-            if not self.catalog.is_finished(copy):  # it has expired
+            self._failures.pop(copy, None)  # move it to the back, so that retries rotate
+            if not self.catalog.is_finished(copy):  # the segment has expired
                 self._undecryptable.discard(copy)
                 return
             self._failures[copy] = str(damage)
@@ -286,10 +304,14 @@ class Mirror:
             self.copies[copy.partition][copy.id] = copy
 
     async def _verify(self, blocks: int) -> None:
-        """Read the next blocks. A pass begins at a random copy, so that short runs reach all copies too."""
+        """Verify the next `blocks` blocks.
+
+        Each pass starts at a random segment, so that short runs also cover every segment eventually.
+        """
         if not self._unverified and (copies := self._mirrored()):
             first = current_ports().entropy.below(len(copies))
             self._unverified = copies[first:] + copies[:first]
+
         while self._unverified and blocks > 0:
             copy = self._unverified[-1]
             try:
@@ -303,6 +325,7 @@ class Mirror:
             except CorruptRemoteSegment as damage:
                 self._repair(copy, damage)
                 blocks -= 1
+
             self._unverified.pop()
             self._verified_blocks = 0
 

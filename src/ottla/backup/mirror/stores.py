@@ -1,4 +1,4 @@
-"""Reads tiered storage outside of a broker. The functions raise StoreUnavailable."""
+"""Reads tiered storage from outside a broker. These functions may raise StoreUnavailable."""
 
 from ottla.host.object_stores.urls import store_at
 from ottla.host.ports import ObjectStore
@@ -13,19 +13,19 @@ _DELETIONS_MAX = 1000
 
 
 def open_tier(settings: StoreSettings, store: ObjectStore | None = None) -> Objects:
-    """Return a reader of the store that `settings` name, or of `store`. Also raises ConfigException."""
+    """Return a reader for `store`, or else for the store in `settings`. May raise ConfigException."""
     unlimited = Throttle(windows=1, window_ms=1000)
     store = store or store_at(settings.url, settings.s3_options)
     return Objects(store, settings, Clock(), uploads=unlimited, downloads=unlimited, cluster_id="")
 
 
 def mirror_owner(cluster_id: str) -> str:
-    """Return the owner of a cluster's mirror. It is no cluster id, so no broker changes the mirror."""
+    """Return the owner name for a cluster's mirror. It isn't a cluster id, so brokers won't write there."""
     return f"the backup of {cluster_id}"
 
 
 async def top_names(store: ObjectStore) -> list[str]:
-    """Return the names at the root of a store, without those that a new file system has."""
+    """Return a store's top-level names, ignoring dotfiles and `lost+found`."""
     return [name for name in await store.names("") if not name.startswith((".", "lost+found"))]
 
 
@@ -35,17 +35,17 @@ def keys_of(copy: RemoteSegmentMetadata) -> list[str]:
 
 
 async def has_topic(store: ObjectStore, key_prefix: str, copy: RemoteSegmentMetadata) -> bool:
-    """Return whether a store has anything in the directory of a copy's topic."""
+    """Return whether a store contains anything in the directory for a segment's topic."""
     directory, _partition, _name = object_key(key_prefix, copy, "").rsplit("/", 2)
     return bool(await store.names(directory))
 
 
 async def segment_keys(store: ObjectStore) -> set[str]:
-    """Return the keys of all objects of remote segments."""
+    """Return the key of every object that belongs to a remote segment."""
     return {
         f"{topic}/{index}/{name}"
         for topic in await store.names("")
-        if "-" in topic  # before its id
+        if "-" in topic  # a hyphen separates the topic's name from its id
         for index in filter(str.isdecimal, await store.names(topic))
         for name in await store.names(f"{topic}/{index}")
         if name.endswith((MANIFEST, INDEXES, LOG))

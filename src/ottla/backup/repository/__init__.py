@@ -1,1 +1,1 @@
-"""How a backup is stored. docs/server/backup-format.md describes the format."""
+"""The storage format for backups, which is described in docs/server/backup-format.md."""

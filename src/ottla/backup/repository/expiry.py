@@ -19,23 +19,26 @@ async def expire(
     now_ms: int,
     expire_mirror: Callable[[], Awaitable[None]] | None = None,
 ) -> str | None:
-    """Delete the series that precede that of `current`, and began more than `keep_ms` ago.
+    """Delete the series that precede `current` and started more than `keep_ms` ago.
 
-    A series has only records that the cluster still had when the series began, or got later. After a pause of
-    the backup, its successor is young. The series then stays until that one has a quarter of `keep_ms`.
+    A series contains only records that were in the cluster when it started, or that arrived later. If the
+    backup was paused, the next series may still be very recent. In that case, the old series is kept until
+    its successor is a quarter of `keep_ms` old.
 
     Returns:
-        A warning if such a deletion is coming, and will leave less than half of `keep_ms`.
+        A warning if such a deletion is coming up and will leave less than half of `keep_ms` covered.
     """
     assert current.point_count, "the last restore point is never deleted"
+
     warning = None
     successor_ms = current.series_began_ms
     for series in await repository.series():
         if series >= current.series:
             continue
         began_ms = successor_ms
-        with suppress(DamagedObject):  # then the series expires with its successor
+        with suppress(DamagedObject):  # a corrupt series expires along with its successor
             began_ms = min(began_ms, (await repository.manifest(series, 0)).series_began_ms)
+
         expiry_ms = max(began_ms + keep_ms, successor_ms + keep_ms // SERIES_PER_KEEP)
         if expiry_ms < now_ms:
             await repository.check_writable(series)

@@ -1,8 +1,8 @@
-"""The manifest: the state of a backup after one more data object, and possibly a restore point.
+"""The manifest, which records a backup's state after each data object and restore point.
 
 A *series* is a base copy of all partitions, followed by increments. Its manifests are numbered from 0. A
-restore point needs the earlier objects of its own series, and the mirrored segments that it lists. Times are
-in ms since 1970.
+restore point depends on the earlier objects in its own series, and on the mirrored segments that it lists.
+Times are in milliseconds since the Unix epoch.
 """
 
 import zlib
@@ -17,47 +17,49 @@ from ottla.server.core.log.remote_prefix import RemotePrefix
 from ottla.server.core.tiering.records import PartitionId, RemoteSegmentMetadata
 
 POSITION_TOPICS: Final = (GROUP_METADATA_TOPIC, SHARE_GROUP_STATE_TOPIC)
-"""The topics that hold the positions of groups."""
+"""The topics that store group positions."""
 TIERED: Final = "remote.storage.enable"
-"""The setting of a tiered topic."""
+"""The topic setting that enables tiered storage."""
 _RANGES_MAX: Final = 16
 Packed = TypeVar("Packed", bound=Struct)
 
 
 class PartitionCopy(Struct, array_like=True):
-    """How far a partition is copied."""
+    """Tracks how much of a partition has been copied."""
 
     id: int
-    """Unique in the series. A partition that must be copied again gets a new id."""
+    """Unique within the series. A partition is assigned a new id whenever it has to be recopied."""
     start_offset: int
-    """The first offset that a restore writes to the disks."""
+    """The first offset that a restore writes to disk."""
     end_offset: int
     caught_up_ms: int
-    """When the copy began, or when it last had all records of the partition."""
+    """When the copy was started, or when it was last fully caught up with the partition."""
     replicas: tuple[int, ...] = ()
     leader_epoch: int = -1
-    """The epoch of the last leader that has confirmed that its log continues this copy."""
+    """The epoch of the last leader to confirm that its log hasn't diverged from this copy."""
     last_batch_epoch: int = -1
     open_transactions: dict[int, int] = field(default_factory=dict)
-    """The first offset of each transaction that has no marker yet, by producer id."""
+    """The first offset of each transaction that has no marker yet, keyed by producer id."""
     committing: dict[str, int] = field(default_factory=dict)
-    """Only for `__transaction_state`: the producer id of each transactional id in the state PrepareCommit."""
+    """Maps each transactional id in the PrepareCommit state to its producer id. Used only for
+    `__transaction_state`."""
     topics_in_transactions: list[str] = field(default_factory=list)
-    """Only for `__consumer_offsets`: the topics whose offsets the open transactions may commit."""
+    """The topics for which open transactions may commit offsets. Used only for `__consumer_offsets`."""
     position_max: int = 0
-    """The highest offset up to which a group has read the partition."""
+    """The highest offset that any group has reached in this partition."""
     may_lack_commit: bool = False
-    """Whether a transaction may have committed records that the last restore point does not have."""
+    """Whether a transaction may have committed records that aren't in the last restore point."""
     log_start_offset: int = 0
-    """The first offset of the partition. The mirror has the records from here up to `start_offset`."""
+    """The partition's first offset. Records from here up to `start_offset` are in the mirror."""
     began_after: int = 0
-    """The number of the last manifest that was written before this copy began."""
+    """The number of the last manifest written before this copy was started."""
     size: int = 0
-    """The bytes of all its chunks."""
+    """The total size of the copy's chunks, in bytes."""
     has_gaps: bool = False
-    """Whether compaction had removed records before they were copied."""
+    """Whether compaction removed any records before they could be copied."""
     lacks_producers: bool = False
-    """Whether the producers at `start_offset` are unknown, because the segment before it is not mirrored."""
+    """Whether the producer state at `start_offset` is unknown because the preceding segment isn't
+    mirrored."""
 
     @property
     def has_history(self) -> bool:
@@ -65,26 +67,28 @@ class PartitionCopy(Struct, array_like=True):
 
 
 class TopicCopy(Struct, array_like=True):
-    """A topic's id, and its partitions in the order of their numbers."""
+    """A topic's id and its partition copies, ordered by partition number."""
 
     id: bytes
     partitions: list[PartitionCopy]
     steps: list[tuple[int, int]] = field(default_factory=list)
-    """Ranges of manifest numbers, with both ends. They cover all batches of the topic, and its positions."""
+    """Inclusive ranges of manifest numbers that cover all the topic's batches and all group positions in
+    it."""
 
     def note_step(self, number: int) -> None:
-        """Add a manifest to `steps`. If there are too many ranges, join the two that are closest."""
+        """Add a manifest to `steps`, merging the two closest ranges if there are too many."""
         if self.steps and self.steps[-1][1] >= number - 1:
             self.steps[-1] = self.steps[-1][0], number
             return
+
         self.steps.append((number, number))
         if len(self.steps) > _RANGES_MAX:
-            at = min(range(1, len(self.steps)), key=lambda at: self.steps[at][0] - self.steps[at - 1][1])
-            self.steps[at - 1 : at + 1] = [(self.steps[at - 1][0], self.steps[at][1])]
+            i = min(range(1, len(self.steps)), key=lambda i: self.steps[i][0] - self.steps[i - 1][1])
+            self.steps[i - 1 : i + 1] = [(self.steps[i - 1][0], self.steps[i][1])]
 
 
 class Chunk(Struct, array_like=True):
-    """Consecutive batches of one partition. A data object is the concatenation of its chunks."""
+    """Consecutive batches from one partition. A data object is a concatenation of chunks."""
 
     copy_id: int
     size: int
@@ -92,18 +96,20 @@ class Chunk(Struct, array_like=True):
 
 
 class MirroredHistory(Struct):
-    """What the restore points of a series need to know of the mirror."""
+    """The information about the mirror that a series' restore points depend on."""
 
     copies: list[RemoteSegmentMetadata] = field(default_factory=list)
-    """The remote segments. Those of deleted records and topics stay listed, for earlier restore points."""
+    """The remote segments. Segments of deleted records and topics stay listed, because earlier restore points
+    need them."""
     prefixes: dict[int, RemotePrefix] = field(default_factory=dict)
-    """By copy id, the leader epochs and the producers at the `start_offset` of each copy with history."""
+    """The leader epochs and producer state at `start_offset` for each copy with mirrored history, keyed by
+    copy id."""
     metadata_partitions: int = 50
-    """The number of partitions of `__remote_log_metadata`."""
+    """The partition count of `__remote_log_metadata`."""
 
 
 class Gap(Struct, frozen=True):
-    """Offsets that the cluster deleted before the backup had copied them."""
+    """A range of offsets that the cluster deleted before the backup could copy them."""
 
     partition: TopicPartition
     start_offset: int
@@ -117,73 +123,77 @@ class Gap(Struct, frozen=True):
 
 
 class RestorePoint(Struct):
-    """What a restore needs in addition to the copied batches."""
+    """Everything that a restore needs in addition to the copied batches."""
 
     brokers: list[int]
     metadata: list[bytes]
-    """Features, configurations, ACLs, quotas and credentials, as records of the metadata log."""
+    """Features, configurations, ACLs, quotas and credentials, encoded as metadata log records."""
     omissions: list[str]
-    """One sentence for each thing that the backup was not able to read."""
+    """A message for each thing that the backup couldn't read."""
     position_ends: dict[int, int]
-    """For `POSITION_TOPICS`, by copy id: non-transactional batches from this offset on are left out."""
+    """The offset from which a restore skips non-transactional batches in the `POSITION_TOPICS`, keyed by copy
+    id."""
     rolled_back: dict[int, list[int]]
-    """By copy id, the offsets of commit markers whose transactions a restore aborts."""
+    """The offsets of the commit markers that a restore turns into aborts, keyed by copy id."""
     excluded: list[str] = field(default_factory=list)
-    """The topics that the user has left out."""
+    """The topics that the user excluded."""
     raised_ends: dict[int, int] = field(default_factory=dict)
-    """By copy id, the ends of partitions without a leader. Groups may have read beyond their copies."""
+    """The raised end offsets of leaderless partitions, keyed by copy id. Groups may have read beyond what was
+    copied."""
 
 
 class Manifest(Struct):
-    """One step of a series. It is written after its data object, and never changes."""
+    """One step in a series. A manifest is written after its data object, and is never modified."""
 
     series: int
     series_began_ms: int
     number: int = 0
     writer_began_ms: int = 0
-    """When the writing process started. Of two concurrent writers, the later one exits."""
+    """When the writing process started. If two writers conflict, the one that started later exits."""
     topics: dict[str, TopicCopy] = field(default_factory=dict)
     absent_topics: TopicCopy = field(default_factory=lambda: TopicCopy(b"", []))
-    """The `steps` with positions in topics that the series did not have yet. A new topic starts with them."""
+    """Tracks the `steps` that contain positions for topics not yet in the series. A new topic inherits these
+    steps."""
     copy_count: int = 0
     producer_id_max: int = -1
     series_bytes: int = 0
-    """The size of all chunks of the series so far."""
+    """The total size of the series' chunks so far."""
     gaps: list[Gap] = field(default_factory=list)
-    """The latest gaps of the series."""
+    """The most recent gaps in the series."""
     data_object_count: int = 0
     verified_count: int = 0
-    """The number of manifests that the current pass of the verification has read, with their data."""
+    """How many manifests, along with their data, the current verification pass has read."""
     damage: str = ""
-    """Describes a damaged object of the series, once one was found."""
+    """A description of a corrupt object in the series, if one has been found."""
     data_object: str = ""
     chunks: list[Chunk] = field(default_factory=list)
     history_object: str = ""
-    """The path of the latest `MirroredHistory` of the series. Without one, no restored topic is tiered."""
+    """The path of the series' latest `MirroredHistory`. If it is empty, no topic is restored as tiered."""
     point: RestorePoint | None = None
     point_count: int = 0
     first_point_ms: int = 0
     point_ms: int = 0
-    """The time of the latest restore point of the series so far, or 0."""
+    """The time of the latest restore point in the series so far, or 0."""
     confirmed_ms: int = 0
-    """When the cluster last had exactly the content of that restore point."""
+    """The last time at which the cluster was known to match the latest restore point exactly."""
     point_number: int = 0
-    """The number of the manifest with that restore point."""
+    """The number of the manifest that contains the latest restore point."""
     point_before_deletion: int = 0
-    """The `point_number` at the latest deletion of a topic, or 0. A search for a topic jumps there."""
+    """The `point_number` when a topic was last deleted, or 0. A search for a deleted topic jumps straight
+    there."""
 
     def unchanged_end(self, copy: PartitionCopy) -> int:
-        """Return the offset up to which the restore point has the batches of a copy as they were copied."""
+        """Return the offset below which a restore leaves the copy's batches unmodified."""
         point = self.restore_point
         end: int = point.position_ends.get(copy.id, copy.end_offset)
         return min([end, *point.rolled_back.get(copy.id, [])])
 
     def restored_end(self, copy: PartitionCopy) -> int:
-        """Return the offset from which on a restored partition differs from that of the lost cluster."""
+        """Return the offset at which a restored partition starts to differ from the original."""
         return self.restore_point.raised_ends.get(copy.id, copy.end_offset)
 
     def restored_ends(self) -> dict[str, list[int]]:
-        """Return the restored ends of each topic that is not internal, in the order of its partitions."""
+        """Return the restored end offsets for each non-internal topic, in partition order."""
         return {
             name: list(map(self.restored_end, topic.partitions))
             for name, topic in sorted(self.topics.items())
@@ -191,7 +201,7 @@ class Manifest(Struct):
         }
 
     def steps_of(self, topics: Iterable[str], after: int = 0) -> list[int]:
-        """Return the numbers of the manifests after `after` that a restore of these topics must read."""
+        """Return the manifest numbers above `after` that must be read to restore these topics."""
         numbers = [after]
         for first, last in sorted(steps for name in topics for steps in self.topics[name].steps):
             numbers += range(max(first, numbers[-1] + 1), last + 1)
@@ -209,7 +219,7 @@ class Manifest(Struct):
         return PartitionId(partition.topic, self.topics[partition.topic].id, partition.partition)
 
     def remote_copies(self, history: MirroredHistory) -> list[RemoteSegmentMetadata]:
-        """Return the listed segments that have records of this manifest's partitions."""
+        """Return the listed segments that contain records from this manifest's partitions."""
         copies = {self.id_of(partition): copy for partition, copy in self.copies()}
         return [
             remote
@@ -230,5 +240,5 @@ def pack(value: Struct) -> bytes:
 
 
 def unpack(content: bytes, kind: type[Packed]) -> Packed:
-    """Decode the result of `pack`. Raises zlib.error if it is damaged."""
+    """Decode the result of `pack`. Raises zlib.error if the data is corrupt."""
     return msgpack.decode(zlib.decompress(content), type=kind)

@@ -1,4 +1,4 @@
-"""Finds the restore points of a backup."""
+"""Finds the restore points in a backup."""
 
 import logging
 from collections.abc import AsyncGenerator, Callable, Collection, Iterable
@@ -13,14 +13,15 @@ _log = logging.getLogger("ottla.backup")
 
 
 def time_text(time_ms: int) -> str:
-    """Format a time so that `--at` reads it back exactly."""
+    """Format a time so that `--at` parses it back to the same millisecond."""
     return f"{datetime.fromtimestamp(time_ms // 1000, UTC):%Y-%m-%dT%H:%M:%S}.{time_ms % 1000:03}Z"
 
 
 async def last_manifests(repository: Repository, at_ms: int | None = None) -> AsyncGenerator[Manifest]:
     """Yield the last manifest of each series up to `at_ms`, newest first.
 
-    With `at_ms`, a damaged manifest ends its series with a warning. Otherwise it raises DamagedObject.
+    If `at_ms` is given, a corrupt manifest is logged and treated as the end of its series. Otherwise it
+    raises DamagedObject.
     """
     for series in await repository.series():
         length = await (repository.length(series) if at_ms is None else _length_at(repository, series, at_ms))
@@ -29,7 +30,7 @@ async def last_manifests(repository: Repository, at_ms: int | None = None) -> As
 
 
 async def restore_points(repository: Repository, lasts: Iterable[Manifest]) -> AsyncGenerator[Manifest]:
-    """Yield the restore points of the series that end with `lasts`, newest first."""
+    """Yield the restore points, newest first, from the series whose last manifests are `lasts`."""
     for last in lasts:
         numbers = range(last.point_number, 0, -1)
         async with aclosing(repository.read(last.series, numbers, needed={})) as manifests:
@@ -43,18 +44,19 @@ async def restore_points(repository: Repository, lasts: Iterable[Manifest]) -> A
 async def find_point(
     repository: Repository, at_ms: int | None = None, topics: Collection[str] = ()
 ) -> Manifest:
-    """Return the latest restore point up to `at_ms` that has all `topics`. Raises BackupError."""
+    """Return the latest restore point up to `at_ms` that contains all `topics`. Raises BackupError."""
     async with aclosing(last_manifests(repository, at_ms)) as lasts:
         async for last in lasts:
             if found := await _search(repository, last, lambda point: point.topics.keys() >= set(topics)):
                 return found
+
     with_topic = f" with the topic{'s' * (len(topics) > 1)} {', '.join(topics)}" if topics else ""
     up_to = "" if at_ms is None else f" at or before {time_text(at_ms)}"
     raise BackupError(f"The backup has no restore point{with_topic}{up_to}.")
 
 
 async def find_predecessor(repository: Repository, manifest: Manifest, topic: str) -> Manifest | None:
-    """If `topic` was deleted and created again in this series, return the old topic's last restore point."""
+    """If `topic` was deleted and recreated in this series, return the old topic's last restore point."""
     new = manifest.topics[topic]
     return await _search(repository, manifest, lambda point: point.topics.get(topic, new).id != new.id)
 
@@ -62,7 +64,7 @@ async def find_predecessor(repository: Repository, manifest: Manifest, topic: st
 async def _search(
     repository: Repository, last: Manifest, is_wanted: Callable[[Manifest], bool]
 ) -> Manifest | None:
-    """Search the latest restore point of `last`, and then the point before each deletion of a topic."""
+    """Search backwards from `last`: its latest restore point, then the one before each topic deletion."""
     number = last.point_number
     while number:
         point = await repository.manifest(last.series, number)
@@ -74,7 +76,7 @@ async def _search(
 
 
 async def _length_at(repository: Repository, series: int, at_ms: int) -> int:
-    """Return how many manifests of a series precede its first restore point after `at_ms`."""
+    """Return how many of a series' manifests come before its first restore point after `at_ms`."""
     low = 0
     high = await repository.length(series)
     while low < high:
@@ -84,6 +86,7 @@ async def _length_at(repository: Repository, series: int, at_ms: int) -> int:
         except DamagedObject as damage:
             _log.warning("%s Only earlier restore points of its series can be used.", damage)
             is_later = True
+
         if is_later:
             high = middle
         else:

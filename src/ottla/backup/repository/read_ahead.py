@@ -1,4 +1,4 @@
-"""Reads several objects at a time, because a series has many small objects, and a store may be far away."""
+"""Reads objects concurrently, because a series has many small objects and the store may be remote."""
 
 import asyncio
 from collections import deque
@@ -11,11 +11,11 @@ READS_MAX: Final = 16
 _BYTES_MAX: Final = 32 * 1024 * 1024
 Result = TypeVar("Result")
 Read = tuple[int, Callable[[], Awaitable[Result]]]
-"""The size of an object in bytes, and the function that reads it."""
+"""An object's size in bytes, and a function that reads the object."""
 
 
 async def read_ahead(reads: "AsyncGenerator[Read[Result]]") -> AsyncGenerator[Result]:
-    """Yield the results in order. An error is raised only after all earlier results."""
+    """Yield the results in order. An error is raised only after all earlier results are yielded."""
     running = deque[tuple[int, asyncio.Future[Result]]]()
     failure = None
     try:
@@ -28,6 +28,7 @@ async def read_ahead(reads: "AsyncGenerator[Read[Result]]") -> AsyncGenerator[Re
                 pass
             except KafkaError as error:
                 failure = error
+
             if not running:
                 break
             yield await running.popleft()[1]
@@ -35,5 +36,6 @@ async def read_ahead(reads: "AsyncGenerator[Read[Result]]") -> AsyncGenerator[Re
         for _, task in running:
             task.cancel()
         await reads.aclose()
+
     if failure:
         raise failure

@@ -1,4 +1,4 @@
-"""Reads and writes the objects of one cluster's backup."""
+"""Reads and writes the objects that make up a cluster's backup."""
 
 import asyncio
 import os
@@ -27,15 +27,15 @@ _CONCURRENT: Final = "Another backup is writing to this URL, so this one stops."
 class _Header(msgspec.Struct):
     version: int
     salt: bytes | None = None
-    """None if the backup is not encrypted."""
+    """The key derivation salt, or None if the backup isn't encrypted."""
     cluster_id: bytes = b""
-    """Sealed like an object, so that it reveals a wrong key."""
+    """The cluster id, sealed like any other object so that a wrong key can be detected."""
     nonce: bytes = b""
-    """Distinguishes the backups of one cluster, also without a salt."""
+    """A random value that distinguishes backups of the same cluster, even when there is no salt."""
 
 
 class Repository:
-    """The backup of one cluster. All methods raise StoreUnavailable, and reads also DamagedObject."""
+    """A cluster's backup. Any method may raise StoreUnavailable, and reads may raise DamagedObject."""
 
     def __init__(
         self, store: ObjectStore, header: bytes, sealing: Encryption | Checksums, cluster_id: str
@@ -45,19 +45,20 @@ class Repository:
         self._sealing = sealing
         self.cluster_id = cluster_id
         self.id = sha256(header).hexdigest()[:32]
-        """Identifies the backup, also after a move to another URL."""
+        """A unique id for the backup, which stays the same if it moves to another URL."""
         self.remembers_lengths = False
-        """Whether `length` looks only for later manifests, because a listing can take many requests."""
+        """Whether `length` only probes for newer manifests, since a full listing can take many requests."""
         self._lengths: dict[int, int] = {}
         self.on_damage: Callable[[DamagedObject], None] | None = None
-        """If set, `read` passes the errors of damaged objects here, and leaves these objects out."""
+        """If set, `read` skips corrupt objects and passes their errors to this callback."""
 
     @classmethod
     async def open(cls, store: ObjectStore, secret: bytes | None) -> Self:
-        """Open an existing backup. `secret` is None without encryption. Raises BackupError."""
+        """Open an existing backup. Pass None as `secret` if it isn't encrypted. Raises BackupError."""
         content = await store.get(_HEADER)
         if content is None:
             raise BackupError(f"No backup found at this URL: {_HEADER} is missing.")
+
         header = _decode_header(content)
         if header.salt and not secret:
             raise BackupError(
@@ -68,6 +69,7 @@ class Repository:
                 "The backup is not encrypted, although you provided a key. If you made it with a key, "
                 "someone has replaced it. Otherwise omit the key."
             )
+
         sealing = _sealing(secret, header.salt)
         cluster_id = sealing.unseal(_HEADER, header.cluster_id)
         if cluster_id is None:
@@ -76,7 +78,7 @@ class Repository:
 
     @classmethod
     async def open_or_create(cls, store: ObjectStore, secret: bytes | None, cluster_id: str) -> Self:
-        """Open a backup. In an empty store, create it for this cluster first. Raises BackupError."""
+        """Open a backup, first creating one for this cluster if the store is empty. Raises BackupError."""
         names = [name for name in await store.names("") if not name.startswith((".", "lost+found"))]
         if not names:
             salt = os.urandom(16) if secret else None
@@ -87,6 +89,7 @@ class Repository:
             raise BackupError(
                 f"The URL contains {names[0]}, but no backup. Choose an empty directory or prefix."
             )
+
         return await cls.open(store, secret)
 
     async def series(self) -> list[int]:
@@ -100,17 +103,19 @@ class Repository:
                 if await self._store.get(_manifest_path(series, length)) is None:
                     self._lengths[series] = length
                     return length
+
         names = await self._store.names(f"{series:06}/manifests")
         self._lengths[series] = max((int(name) + 1 for name in names if name.isdecimal()), default=0)
         return self._lengths[series]
 
     async def check_listing(self, last: Manifest) -> None:
-        """Raise DamagedObject if the store lists fewer objects than the series had up to `last`."""
+        """Raise DamagedObject if the store lists fewer objects than were written up to `last`."""
         for kind, count in (("manifests", last.number + 1), ("data", last.data_object_count)):
             directory = f"{last.series:06}/{kind}"
             prefixes = {name.partition("-")[0] for name in await self._store.names(directory)}
             if sum(prefix.isdecimal() and int(prefix) <= last.number for prefix in prefixes) < count:
                 raise DamagedObject(f"An object in {directory} is missing.")
+
         if last.history_object:
             await self.content(last.history_object)
 
@@ -132,8 +137,8 @@ class Repository:
     ) -> AsyncGenerator[tuple[Manifest, bytes]]:
         """Yield manifests with their data objects, in the order of `numbers`.
 
-        `needed` has the first needed offset by copy id. A data object without such offsets is not read, and
-        is yielded as empty. By default, all data objects are read.
+        `needed` maps copy ids to the first offset that the caller needs. Data objects without any needed
+        offsets aren't read, and are yielded as empty bytes. By default, every data object is read.
         """
 
         async def manifest_reads() -> "AsyncGenerator[Read[Manifest | None]]":
@@ -151,12 +156,12 @@ class Repository:
                         yield size, partial(self._unless_damaged, partial(with_data, manifest, size))
 
         async with aclosing(read_ahead(data_reads())) as objects:
-            async for found in objects:
-                if found is not None:
-                    yield found
+            async for item in objects:
+                if item is not None:
+                    yield item
 
     async def write_history(self, manifest: Manifest, history: MirroredHistory) -> int:
-        """Write a new list, which the next manifests will name. Return its size in bytes."""
+        """Write a new segment list for later manifests to refer to, and return its size in bytes."""
         path = f"{manifest.series:06}/history/{manifest.number:010}-{os.urandom(8).hex()}"
         content = pack(history)
         await self.check_writable(manifest.series)
@@ -165,7 +170,7 @@ class Repository:
         return len(content)
 
     def report_damage(self, damage: DamagedObject) -> None:
-        """Pass the error to `on_damage`, or else raise it."""
+        """Pass the error to `on_damage`, or raise it if no callback is set."""
         if self.on_damage is None:
             raise damage
         self.on_damage(damage)
@@ -178,11 +183,11 @@ class Repository:
             return None
 
     def append(self, manifest: Manifest, *data: Buffer) -> asyncio.Task[None]:
-        """Start to write one object of `data`, and then `manifest` as it is now.
+        """Start writing `data` as one object, followed by a snapshot of `manifest`.
 
-        The task raises ConcurrentWriter.
+        The returned task raises ConcurrentWriter if another process wrote that manifest first.
         """
-        # A killed or concurrent writer may have left a data object with the same number.
+        # Add a random suffix, in case a killed or concurrent writer left an object with the same number.
         data_path = f"{manifest.series:06}/data/{manifest.number:010}-{os.urandom(8).hex()}"
         manifest.data_object = data_path if data else ""
         manifest.data_object_count += bool(data)
@@ -200,17 +205,22 @@ class Repository:
         return asyncio.create_task(write())
 
     async def delete(self, series: int, before_last: Callable[[], Awaitable[None]] | None = None) -> None:
-        """Delete a series. Its first manifest goes after `before_last`, so an interruption repeats both."""
+        """Delete a series.
+
+        The first manifest is deleted last, after `before_last` has run, so that both steps are repeated if
+        the deletion is interrupted.
+        """
         first = _manifest_path(series, 0)
         for directory in (f"{series:06}/{kind}" for kind in ("manifests", "data", "history")):
             paths = [f"{directory}/{name}" for name in reversed(await self._store.names(directory))]
             await self._store.delete([path for path in paths if path != first])
+
         if before_last:
             await before_last()
         await self._store.delete([first])
 
     async def successor(self) -> str | None:
-        """Return the id of the restored cluster that this backup was handed over to, if there is one."""
+        """Return the id of the restored cluster that this backup was handed over to, if any."""
         content = await self._store.get(_OWNER)
         return None if content is None else content.decode(errors="replace").strip()
 
@@ -218,7 +228,7 @@ class Repository:
         await self._store.create(_OWNER, cluster_id.encode())
 
     async def check_writable(self, series: int, numbers: Iterable[int] = ()) -> None:
-        """Call `check_present`, and raise ClusterReplaced after a hand-over."""
+        """Like `check_present`, but also raise ClusterReplaced if the backup was handed over."""
         if successor := await self.successor():
             raise ClusterReplaced(
                 f"The cluster {self.cluster_id} was replaced by the cluster {successor}, which was restored "
@@ -227,15 +237,16 @@ class Repository:
         await self.check_present(series, numbers)
 
     async def check_is_last(self, manifest: Manifest) -> None:
-        """Raise StoreUnavailable if `manifest` is lost, and ConcurrentWriter if a later one exists."""
+        """Raise StoreUnavailable if `manifest` is missing, or ConcurrentWriter if a later one exists."""
         await self.check_writable(manifest.series, (0, manifest.number))
         if await self._store.get(_manifest_path(manifest.series, manifest.number + 1)) is not None:
             raise ConcurrentWriter(_CONCURRENT)
 
     async def check_present(self, series: int, numbers: Iterable[int] = ()) -> None:
-        """Raise StoreUnavailable unless the store still has this backup's header, and these manifests.
+        """Raise StoreUnavailable unless the backup's header and these manifests are still in the store.
 
-        A store that was unmounted, emptied or rolled back accepts new objects, but they can't be restored.
+        A store that was unmounted, emptied or rolled back would accept new objects, but they couldn't be
+        restored.
         """
         paths = [_manifest_path(series, number) for number in numbers]
         header, *manifests = await asyncio.gather(*map(self._store.get, [_HEADER, *paths]))
@@ -248,7 +259,7 @@ class Repository:
             raise StoreUnavailable(f"The store has lost the object {paths[manifests.index(None)]}.")
 
     async def content(self, path: str) -> bytes:
-        """Return the unsealed content of an object."""
+        """Read an object and return its unsealed content."""
         sealed = await self._store.get(path)
         content = None if sealed is None else self._sealing.unseal(path, sealed)
         if content is None:
@@ -257,13 +268,13 @@ class Repository:
 
 
 def _check_topic_names(path: str, topics: Iterable[str]) -> None:
-    """Raise DamagedObject for a name that no cluster allows, because a restore builds paths from names."""
+    """Raise DamagedObject if a topic name is invalid, because a restore builds paths from these names."""
     if any(topic_name_error(topic) or topic == METADATA_TOPIC for topic in topics):
         raise DamagedObject(f"The object {path} has an invalid topic name.")
 
 
 def _needed_size(manifest: Manifest, needed: dict[int, int] | None) -> int:
-    """Return the size of a manifest's data object, or 0 if it has no needed offset."""
+    """Return the size of a manifest's data object, or 0 if none of its offsets are needed."""
     is_needed = any(
         needed is None or chunk.end_offset > needed.get(chunk.copy_id, chunk.end_offset)
         for chunk in manifest.chunks

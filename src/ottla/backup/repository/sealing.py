@@ -1,4 +1,4 @@
-"""Protects the objects of a backup. An object's path is protected too, so objects can't be swapped."""
+"""Encrypts or checksums backup objects. The path is covered too, so objects can't be swapped."""
 
 import os
 from typing import Final
@@ -19,16 +19,17 @@ _CHECKSUM_BYTES: Final = 8
 
 
 class Encryption:
-    """AES-256-GCM with random nonces (NIST SP 800-38D). The key comes from scrypt (RFC 7914)."""
+    """AES-256-GCM with random nonces (NIST SP 800-38D), using a key derived with scrypt (RFC 7914)."""
 
     def __init__(self, secret: bytes, salt: bytes) -> None:
         self._key = Scrypt(salt, length=32, n=2**15, r=8, p=1).derive(secret)
 
     def seal(self, path: str, *parts: Buffer) -> bytearray:
-        """Return nonce, ciphertext and tag. The parts of the content are encrypted without another copy."""
+        """Return the nonce, ciphertext and tag. The parts are encrypted without being joined first."""
         nonce = os.urandom(_NONCE_BYTES)
         encryptor = Cipher(AES(self._key), GCM(nonce)).encryptor()
         encryptor.authenticate_additional_data(path.encode())
+
         sealed = bytearray(_NONCE_BYTES + sum(map(len, parts)) + _TAG_BYTES)
         sealed[:_NONCE_BYTES] = nonce
         end = _NONCE_BYTES
@@ -38,7 +39,7 @@ class Encryption:
         return sealed
 
     def unseal(self, path: str, sealed: bytes) -> bytes | None:
-        """Return the content, or None if the object is damaged or the key is wrong."""
+        """Return the content, or None if the object is corrupt or the key is wrong."""
         try:
             return AESGCM(self._key).decrypt(
                 sealed[:_NONCE_BYTES], memoryview(sealed)[_NONCE_BYTES:], path.encode()
@@ -48,16 +49,16 @@ class Encryption:
 
 
 class Checksums:
-    """Detects accidental damage of a backup without encryption."""
+    """Detects accidental corruption in an unencrypted backup."""
 
     def seal(self, path: str, *parts: Buffer) -> bytearray:
-        """Return the checksum, and then the parts of the content."""
+        """Return the concatenated parts, prefixed with their checksum."""
         sealed = bytearray().join([bytes(_CHECKSUM_BYTES), *parts])
         sealed[:_CHECKSUM_BYTES] = _checksum(path, memoryview(sealed)[_CHECKSUM_BYTES:])
         return sealed
 
     def unseal(self, path: str, sealed: bytes) -> bytes | None:
-        """Return the content, or None if the object is damaged."""
+        """Return the content, or None if the object is corrupt."""
         content = sealed[_CHECKSUM_BYTES:]
         return content if sealed.startswith(_checksum(path, content)) else None
 

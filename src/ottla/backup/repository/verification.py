@@ -1,4 +1,4 @@
-"""Lets a running backup read its own objects in turn, at a bounded rate."""
+"""Lets a running backup verify its own objects by reading them back at a limited rate."""
 
 from typing import Final
 
@@ -10,12 +10,12 @@ _MANIFESTS_PER_STEP: Final = 16
 
 
 async def verify_next(repository: Repository, last: Manifest, steps: int) -> None:
-    """Read the next objects of the series that ends with `last`, and advance its `verified_count`.
+    """Read the next objects in the series that ends with `last`, and advance its `verified_count`.
 
-    Each step reads about 8 MiB, or 16 manifests. After the last object, the first follows.
+    Each step reads about 8 MiB or 16 manifests. After the last object, it wraps around to the first.
 
     Raises:
-        DamagedObject: An object is missing or damaged.
+        DamagedObject: If an object is missing or corrupt.
     """
     size = 0
     for _ in range(min(last.number + 1, steps * _MANIFESTS_PER_STEP)):

@@ -1,4 +1,4 @@
-"""Reads the batches of a restore point."""
+"""Reads the batches that belong to a restore point."""
 
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing
@@ -18,24 +18,26 @@ class Reading(NamedTuple):
     """The part of a series to read."""
 
     numbers: Sequence[int]
-    """The manifests, in ascending order."""
+    """The manifest numbers, in ascending order."""
     starts: dict[int, int]
-    """The first needed offset, by the id of each needed copy."""
+    """The first offset to read from each required copy, keyed by copy id."""
     applies_point: bool = True
-    """With False, the batches are those that were copied, and the manifest needs no restore point."""
+    """If false, batches are returned exactly as they were copied, and the manifest doesn't need a restore
+    point."""
 
 
 async def restored_batches(
     repository: Repository, manifest: Manifest, reading: Reading, progress: ProgressCallback
 ) -> AsyncGenerator[tuple[int, TopicPartition, Buffer]]:
-    """Yield runs of batches with the number of their manifest, in the order of each partition.
+    """Yield runs of batches with their manifest numbers, in offset order within each partition.
 
-    A transaction that has no marker at the end counts as aborted. So does a transaction that is rolled back.
+    A transaction counts as aborted if it is rolled back, or if it still has no marker at the end.
     """
     starts = reading.starts
     copies = {copy.id: (partition, copy) for partition, copy in manifest.copies()}
     point = manifest.restore_point if reading.applies_point else _NO_CHANGES
     reopened: dict[int, set[int]] = {copy_id: set() for copy_id in starts}
+
     async with aclosing(repository.read(manifest.series, reading.numbers, starts)) as objects:
         async for step, data in objects:
             rest = memoryview(data)
@@ -49,12 +51,14 @@ async def restored_batches(
 
 
 def apply_point(chunk: memoryview, copy: PartitionCopy, point: RestorePoint, reopened: set[int]) -> bytes:
-    """Leave out batches outside the copy, late positions, and markers from a producer's rolled back commit.
+    """Filter a chunk down to the batches that belong to a restore point.
 
-    `reopened` collects the ids of these producers.
+    This drops batches outside the copy, group positions written after the cut, and a producer's markers from
+    its rolled-back commit onwards. The ids of those producers are added to `reopened`.
     """
     rolled_back = point.rolled_back.get(copy.id, ())
     positions_end = point.position_ends.get(copy.id, copy.end_offset)
+
     kept: list[Buffer] = []
     run_start = 0
     run_end = 0

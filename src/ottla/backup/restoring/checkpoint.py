@@ -1,4 +1,4 @@
-"""The durable state of a node's staged logs, and which of them a restore point continues. This is pure."""
+"""A node's durable record of its staged logs, and the rules for reusing them. This module is pure."""
 
 from hashlib import sha256
 from typing import NamedTuple, Self
@@ -11,7 +11,7 @@ from ottla.server.core.tiering.records import PartitionId
 
 
 class Target(NamedTuple):
-    """A restore point. A store that was rolled back can have another manifest with the same numbers."""
+    """Identifies a restore point, even if a rolled-back store has reused its manifest numbers."""
 
     series: int
     number: int
@@ -24,41 +24,44 @@ class Target(NamedTuple):
 
 
 class StagedLog(Struct, array_like=True):
-    """A log with batches of one partition, as the cluster had them. It can serve many restore points."""
+    """A local log of one partition's original batches, which can serve many restore points."""
 
     id: int
     partition: PartitionId
     copy: PartitionCopy
-    """The copy in the latest restore point that the log was filled for."""
+    """The partition's copy in the latest restore point that this log was filled for."""
     number: int
-    """The log has that copy's batches from the manifests up to this one."""
+    """The number of the last manifest whose batches have been added to the log."""
     used_ms: int = 0
-    """The time of the newest restore point that needs the log, or 0 until it is complete for one."""
+    """The time of the newest restore point that needs this log, or 0 until the log first covers one
+    completely."""
     deleted_below: int = 0
-    """Where the partition started when the log was last kept for a new series."""
+    """The partition's start offset when this log was last carried over to a new series."""
     log_dir: int | None = None
-    """The index of its log directory. A log gets a directory with its first batch."""
+    """The index of the log directory, which is assigned when the first batch arrives."""
     start_offset: int = 0
     end_offset: int = 0
     segments: dict[int, int] = field(default_factory=dict)
-    """The bytes of each segment with records from `start_offset` on, by base offset."""
+    """The size in bytes of each segment with records at or after `start_offset`, keyed by base offset."""
     cut: int | None = None
-    """The offset from which on a promotion changes the log. The original batches are in its tail file."""
+    """The offset from which a promotion modifies the log. The original batches are saved in the tail file."""
     damage: str = ""
 
     def continued(self, copy: PartitionCopy, *, is_same_series: bool) -> "StagedLog | None":
-        """Return the state with which this log goes on as `copy`, or None if that needs a new log."""
+        """Return this log's state if it is reused for `copy`, or None if a new log is needed."""
         old = self.copy
         skips_history = self.log_dir is not None and copy.has_history and copy.start_offset > self.end_offset
         has_wrong_start = old.lacks_producers and not copy.lacks_producers
         if self.damage or skips_history or has_wrong_start:
             return None
+
         if is_same_series and copy.id == old.id:
             return replace(self, copy=copy)
+
         # Within one leader epoch, a log only grows, unless compaction removes records.
         is_same_log = copy.leader_epoch == old.leader_epoch and not copy.has_gaps
         is_later = old.start_offset <= copy.start_offset and old.end_offset <= copy.end_offset
-        # Deleted records can share a segment with others. They outlast at most one more series.
+        # Deleted records can share a segment with live ones. Keep them for at most one more series.
         keeps_deleted = any(base < self.deleted_below for base in self.segments)
         if not (is_same_log and is_later) or keeps_deleted:
             return None
@@ -66,24 +69,24 @@ class StagedLog(Struct, array_like=True):
 
     @property
     def needed_from(self) -> int:
-        """The first offset of `copy` that the log lacks."""
+        """The first offset in `copy` that this log doesn't contain yet."""
         return max(self.end_offset, self.copy.start_offset)
 
 
 class Checkpoint(Struct):
-    """The logs of one node, as far as they are on disk."""
+    """The state of one node's logs, as far as it has been written to disk."""
 
     cluster_id: str = ""
     target: Target | None = None
-    """The restore point that the `current` logs were last filled for, perhaps in part."""
+    """The restore point that the `current` logs were last filled for, possibly only in part."""
     current: list[int] = field(default_factory=list)
     logs: dict[int, StagedLog] = field(default_factory=dict)
     last_id: int = 0
     is_clean: bool = False
-    """Whether the logs were closed."""
+    """Whether the logs were closed cleanly."""
 
     def plan(self, copies: dict[PartitionId, PartitionCopy], *, is_same_series: bool) -> list[StagedLog]:
-        """Return a log for each copy. `is_same_series` says that their manifest follows that of `target`."""
+        """Return a log for each copy. Pass `is_same_series` if their manifest comes after `target`'s."""
         current = {log.partition: log for log in map(self.logs.get, self.current) if log}
         planned = []
         last_id = self.last_id

@@ -1,4 +1,4 @@
-"""Reads the records of a restore point as a consumer with `read_committed` would."""
+"""Reads a restore point's records the way a `read_committed` consumer would."""
 
 from collections.abc import AsyncIterator, Container
 
@@ -20,7 +20,7 @@ from ottla.server.runtime.tiering.objects import Objects
 
 
 class CommittedRecords:
-    """The committed records of some topics. Call `find_aborted` first, and then `read`."""
+    """Reads the committed records in a set of topics. Call `find_aborted` first, and then `read`."""
 
     def __init__(
         self,
@@ -30,9 +30,10 @@ class CommittedRecords:
         about: str | None = None,
         mirror: Objects | None = None,
     ) -> None:
-        """With `about`, `topics` hold positions, and only the positions in that topic are complete.
+        """Prepare to read `topics` at the restore point in `manifest`.
 
-        Topics with history need the `mirror`.
+        If `about` is given, `topics` must store group positions, and only the positions in the `about` topic
+        are guaranteed to be complete. `mirror` is required for topics with mirrored history.
         """
         self._mirror = mirror
         self._repository = repository
@@ -64,7 +65,7 @@ class CommittedRecords:
     async def _batches(
         self, progress: ProgressCallback
     ) -> AsyncIterator[tuple[TopicPartition, memoryview, BatchHeader, int | None]]:
-        """Yield each batch with the first offset of its transaction, or None."""
+        """Yield each batch, along with its transaction's first offset if it is part of one."""
         first_offsets: dict[tuple[TopicPartition, int], int] = {}
         async for partition, run in self._runs(progress):
             for position, header in batches(run):
@@ -94,15 +95,17 @@ class CommittedRecords:
                 f"The history of {min(self._with_history).topic} is in the mirror. Add --tier FILE, with a "
                 "broker's settings for the mirror."
             )
+
         history = await self._repository.history(self._manifest)
         spans: list[tuple[TopicPartition, Span]] = []
         for partition, copy in self._with_history.items():
             partition_id = self._manifest.id_of(partition)
             listed = (remote for remote in history.copies if remote.partition == partition_id)
-            found = spans_between(
+            partition_spans = spans_between(
                 listed, history.prefixes[copy.id].epochs, copy.log_start_offset, copy.start_offset
             )
-            spans += [(partition, span) for span in found]
+            spans += [(partition, span) for span in partition_spans]
+
         for count, (partition, span) in enumerate(spans, 1):
             try:
                 async for batch in _batches_of(self._mirror, partition, span):
@@ -117,6 +120,7 @@ async def _batches_of(mirror: Objects, partition: TopicPartition, span: Span) ->
         raise CorruptRemoteSegment(
             f"The mirror is missing offsets {span.start} to {span.end - 1} of {partition}."
         )
+
     stored = await mirror.open(span.copy)
     data = b""
     for number in range(stored.manifest.block_count):

@@ -1,9 +1,10 @@
-"""Copies one restore point of a running standby, so that a drill can promote the copy.
+"""Copies a restore point from a running standby, so that a recovery drill can promote the copy.
 
-The standby is only read, and is not locked. Its checkpoint covers only batches that no longer change. A
-promotion treats the copy like a standby that was killed, and notices a segment that was deleted meanwhile.
+The standby is neither modified nor locked, which is safe because its checkpoint only covers batches that no
+longer change. A promotion treats the copy like a standby that was killed, and detects any segment that was
+deleted during the copy.
 
-Hard links would be faster, but are not safe: a promotion and a broker truncate segments in place.
+Hard links would be faster, but they aren't safe, because promotions and brokers truncate segments in place.
 """
 
 import asyncio
@@ -28,20 +29,23 @@ from ottla.server.core.log.segment_files import SEGMENT_SUFFIXES, SNAPSHOT, file
 async def copy_standby(
     cluster: NewCluster, standby: NodeToRestore, node: NodeToRestore, progress: ProgressCallback = no_progress
 ) -> None:
-    """Let `node` hold the cluster's restore point as `standby` does. Raises BackupError and OSError."""
+    """Copy the cluster's restore point from `standby` to `node`. Raises BackupError or OSError."""
     source = StagedLogs(standby)
     logs = source.logs_of(cluster)
     point = source.held.point(cluster.manifest.point_ms)
+
     target = StagedLogs(node)
     claim(target)
     for directory in node.directories:
         node.disk.remove_tree(f"{directory}/{STAGING}")
+
     for count, (partition, staged) in enumerate(logs.items(), 1):
         if staged.log_dir is not None:
-            # The standby may delete the segments that only its older points need.
+            # Skip segments that only older restore points need, since the standby may delete them.
             staged.start_offset = min(cluster.manifest.copy_of(partition).start_offset, staged.end_offset)
             first = max((base for base in staged.segments if base <= staged.start_offset), default=0)
             staged.segments = {base: size for base, size in staged.segments.items() if base >= first}
+
             directory = target.directory(staged)
             node.disk.make_dir(directory)
             files = (
@@ -55,6 +59,7 @@ async def copy_standby(
                 )
             node.disk.sync_dir(directory)
         progress(count, len(logs))
+
     node.disk.make_dir(f"{node.state_directory}/{POINTS}")
     target.held.save(replace(source.checkpoint, logs={log.id: log for log in logs.values()}, is_clean=False))
     target.held.add(point, cluster.history)

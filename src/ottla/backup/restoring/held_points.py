@@ -1,4 +1,4 @@
-"""The restore points that a node can be promoted to without the backup's store, and without its key."""
+"""The restore points that a node can be promoted to without needing the backup's store or key."""
 
 import zlib
 from collections.abc import Collection
@@ -20,13 +20,13 @@ class HeldPoint(Struct):
 
     manifest: Manifest
     log_ids: dict[int, int]
-    """The staged log of each of the node's partitions, by copy id."""
+    """The id of the staged log for each of the node's partitions, keyed by copy id."""
 
 
 class HeldPoints:
-    """The files in `POINTS`: the checkpoint, `TIME_MS.LIST` for each point, and their lists of history.
+    """Manages the `POINTS` directory: the checkpoint, a `TIME_MS.LIST` file per point, and segment lists.
 
-    The methods raise OSError, and those that read raise BackupError for a missing or damaged file.
+    Any method may raise OSError. Reading a missing or corrupt file raises BackupError.
     """
 
     def __init__(self, node: NodeToRestore) -> None:
@@ -34,7 +34,7 @@ class HeldPoints:
         self._disk = node.disk
 
     def times(self) -> list[int]:
-        """Return the times of the points in ms since 1970, oldest first."""
+        """Return the restore points' times in ms since the Unix epoch, oldest first."""
         return sorted(self._lists())
 
     def point(self, time_ms: int) -> HeldPoint:
@@ -50,14 +50,14 @@ class HeldPoints:
         self._disk.replace(self._path(CHECKPOINT), pack(checkpoint))
 
     def add(self, point: HeldPoint, history: MirroredHistory) -> None:
-        """Add or replace a point. The saved checkpoint must cover its logs."""
+        """Add or replace a restore point. The saved checkpoint must already cover its logs."""
         list_name = _list_name(point.manifest)
         if not self._disk.exists(self._path(list_name)):
             self._disk.replace(self._path(list_name), pack(history))
         self._disk.replace(self._path(f"{point.manifest.point_ms}.{list_name}"), pack(point))
 
     def keep_only(self, times: Collection[int]) -> None:
-        """Remove all other points durably, so that their logs may go."""
+        """Durably remove all other restore points, so that their logs can be deleted."""
         lists = self._lists()
         kept = {CHECKPOINT, *(lists[time] for time in times), *(f"{time}.{lists[time]}" for time in times)}
         for name in sorted(set(self._disk.list(self._directory)) - kept):

@@ -1,4 +1,4 @@
-"""The metadata of a restored cluster. This module is pure: each node computes the same result by itself."""
+"""Computes a restored cluster's metadata. This is pure, so every node gets the same result."""
 
 from collections.abc import Iterator, Sequence
 from functools import cached_property
@@ -29,15 +29,15 @@ from ottla.server.core.tiering.records import RemoteSegmentMetadata
 from ottla.server.runtime.tiering.metadata_topic import new_topic
 
 BROKER_EPOCH: Final = 0
-# The lost cluster went on after the restore point, and its clients may still run. So the new cluster skips
-# the producer ids that they may know.
+# The lost cluster kept running after the restore point, and its clients may still be alive. The new cluster
+# therefore skips any producer ids that they might be using.
 _SKIPPED_PRODUCER_IDS: Final = 10**9
 
 
 def stored_image(manifest: Manifest, *, keeps_expired: bool) -> MetadataImage:
-    """Return the metadata of a restore point, without topics. `keeps_expired` turns off `retention.ms`.
+    """Return a restore point's metadata, excluding topics. `keeps_expired` disables `retention.ms`.
 
-    Without a mirror, no topic is tiered, because the backup has all its records.
+    Without a mirror, topics aren't restored as tiered, because the backup contains all their records.
     """
     records = [
         record for record in _stored_records(manifest) if manifest.history_object or not _sets_tiering(record)
@@ -76,14 +76,14 @@ def topic_configs(image: MetadataImage, topic: str) -> dict[str, str]:
 
 
 def restored_cluster_id(point_ms: int, brokers: Sequence[int], label: str, *, keeps_expired: bool) -> str:
-    """Return an id that depends on all options, so nodes that were restored differently refuse each other."""
+    """Derive a cluster id from all options, so that nodes restored differently reject each other."""
     identity = (point_ms, sorted(set(brokers)), label, keeps_expired)
     digest = uuid_text(sha256(repr(identity).encode()).digest()[:16])
     return RESTORED_ID_PREFIX + digest[len(RESTORED_ID_PREFIX) :]
 
 
 class NewCluster:
-    """A cluster that looks as if all its brokers had shut down cleanly at a restore point."""
+    """A cluster whose state looks as if every broker had shut down cleanly at a restore point."""
 
     def __init__(
         self,
@@ -94,23 +94,25 @@ class NewCluster:
         history: MirroredHistory | None = None,
         keeps_expired: bool = False,
     ) -> None:
-        """Different labels give different cluster ids to restores of the same point."""
+        """Use different labels to give restores of the same point different cluster ids."""
         assert history or not manifest.history_object, "a restore point with a mirror needs its list"
         self.manifest = manifest
         self.history = history or MirroredHistory()
         self.keeps_expired = keeps_expired
         self.is_tiered = bool(manifest.history_object and tiered_topics(manifest))
         self.brokers = sorted(set(brokers))
+
         epochs = (copy.leader_epoch for topic in manifest.topics.values() for copy in topic.partitions)
         self.leader_epoch = epoch_of_restore(max(epochs, default=0)) + EPOCHS_PER_RESTORE
         self.id = restored_cluster_id(manifest.point_ms, brokers, label, keeps_expired=keeps_expired)
         self._stored = stored_image(manifest, keeps_expired=keeps_expired)
         self._log_configs: dict[tuple[str, int], LogConfig] = {}
+
         count = self.history.metadata_partitions if self.is_tiered else 0
         self._metadata_topic = new_topic(MetadataTopicSettings(count, None, None), len(self.brokers))
         factor = self._metadata_topic.replication_factor
         self.metadata_replicas = [self._spread(index, factor) for index in range(count)]
-        """The brokers of each partition of `__remote_log_metadata`."""
+        """The brokers assigned to each `__remote_log_metadata` partition."""
 
     @cached_property
     def image(self) -> MetadataImage:
@@ -138,7 +140,7 @@ class NewCluster:
         return self._log_configs[key]
 
     def prefix(self, partition: TopicPartition) -> RemotePrefix | None:
-        """Return what precedes the local records of a partition with history."""
+        """Return the log state that precedes a partition's local records, if it has mirrored history."""
         if partition.topic in self.manifest.topics and (copy := self.manifest.copy_of(partition)).has_history:
             prefix = self.history.prefixes[copy.id]
             assert prefix.end == copy.start_offset, "a manifest names the list that its starts belong to"
@@ -146,7 +148,7 @@ class NewCluster:
         return None
 
     def replicas(self, partition: TopicPartition) -> list[int]:
-        """Return the brokers of a partition. With as many brokers as before, the placement stays."""
+        """Return a partition's brokers, keeping the original placement if the broker count is the same."""
         old = self.manifest.restore_point.brokers
         replicas = self.manifest.copy_of(partition).replicas
         if len(old) == len(self.brokers) and set(replicas) <= set(old):
@@ -156,7 +158,7 @@ class NewCluster:
         )
 
     def copies_of(self, node_id: int) -> dict[TopicPartition, PartitionCopy]:
-        """Return the partitions of the restore point of which a node gets a replica."""
+        """Return the restore point's partitions that have a replica on the given node."""
         return {
             partition: copy
             for partition, copy in self.manifest.copies()
@@ -171,9 +173,11 @@ class NewCluster:
         for broker in self.brokers:
             yield RegisterBrokerRecord(broker_id=broker, broker_epoch=BROKER_EPOCH, rack=None)
         yield ProducerIdsRecord(next_producer_id=self.manifest.producer_id_max + 1 + _SKIPPED_PRODUCER_IDS)
+
         for name, topic in self.manifest.topics.items():
             partitions = (TopicPartition(name, index) for index in range(len(topic.partitions)))
             yield from self._topic_records(name, list(map(self.replicas, partitions)))
+
         if self.is_tiered:
             yield from self._topic_records(REMOTE_LOG_METADATA_TOPIC, self.metadata_replicas)
             for config in self._metadata_topic.configs:

@@ -1,4 +1,4 @@
-"""A node of the new cluster, and where a restore keeps its work."""
+"""Describes a node in the new cluster, and where a restore keeps its working files."""
 
 from typing import Final, NamedTuple
 
@@ -7,20 +7,21 @@ from ottla.server.node.configuration.node_config import NodeConfig
 from ottla.server.node.storage.formatter import FormatOptions
 
 STAGING: Final = "restore"
-"""The subdirectory of each log directory that has the staged logs."""
+"""The subdirectory in each log directory that holds the staged logs."""
 RETIRED_STAGING: Final = f"restore-0.{32 * '0'}-delete"
-"""Its name after a promotion. Ottla and Apache Kafka delete such a directory when the broker has started."""
+"""The staging directory's name after a promotion. Both Ottla and Apache Kafka delete such directories once
+the broker has started."""
 
 
 class NodeToRestore(NamedTuple):
-    """The configuration and the disk of a node."""
+    """A node's configuration and disk."""
 
     config: NodeConfig
     disk: Disk
     quorum: FormatOptions = FormatOptions(cluster_id="")
-    """The options of `kafka-storage format` that describe a dynamic quorum."""
+    """The `kafka-storage format` options that describe a dynamic quorum."""
     object_store: ObjectStore | None = None
-    """Replaces the tiered storage that `config` names, as in a node's `Platform`."""
+    """Overrides the tiered storage that is set in `config`, as in a node's `Platform`."""
 
     @property
     def directories(self) -> list[str]:
@@ -28,7 +29,7 @@ class NodeToRestore(NamedTuple):
 
     @property
     def state_directory(self) -> str:
-        """The directory with the checkpoint and the held restore points."""
+        """The directory that contains the checkpoint and the held restore points."""
         retired = f"{self.config.metadata_log_dir}/{RETIRED_STAGING}"
         return retired if self.disk.exists(retired) else f"{self.config.metadata_log_dir}/{STAGING}"
 
@@ -37,7 +38,7 @@ class NodeToRestore(NamedTuple):
 
 
 def names_in(disk: Disk, directory: str) -> list[str]:
-    """Return the names in a directory that need not exist."""
+    """List a directory, treating a missing one as empty."""
     return disk.list(directory) if disk.exists(directory) else []
 
 

@@ -1,4 +1,4 @@
-"""Restores the log directories of nodes. They are ordinary directories, on which Apache Kafka starts too."""
+"""Restores nodes' log directories in the standard format, so that Apache Kafka can use them too."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -38,7 +38,8 @@ from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE
 from ottla.server.runtime.partitions.closing import close_logs
 
 _HARMLESS_NAMES: Final = {LOCK_FILE, "lost+found", ".DS_Store"}
-"""Entries that don't count as data. The macOS Finder creates `.DS_Store` in directories that it shows."""
+"""Entries that don't count as data. The macOS Finder creates `.DS_Store` in any directory that it
+displays."""
 
 
 async def restore_nodes(
@@ -47,19 +48,23 @@ async def restore_nodes(
     nodes: Sequence[NodeToRestore],
     progress: ProgressCallback = no_progress,
 ) -> None:
-    """Fill and format the directories of some or all nodes of a cluster. They are empty, or a standby's.
+    """Fill and format the directories for some or all of a cluster's nodes.
 
-    Nodes that hold the restore point need no `repository`. After an interruption, no node starts on the
-    directories. Until a node has started, the next call continues, also with another restore point.
+    The directories must be empty or belong to a standby. `repository` isn't needed if the nodes already hold
+    the restore point. If the restore is interrupted, nodes won't start from these directories. You can call
+    this again to resume, even with a different restore point, as long as the node hasn't been started.
 
-    Raises KafkaError, StorageError and OSError.
+    Raises KafkaError, StorageError or OSError.
     """
     stages = await check_restore(repository, cluster, nodes)
     for stage in stages:
         claim(stage)
-        await stage.open(keeps_unfinished=bool(stage.lack(cluster)))  # a full disk needs their space
+        # Else free their space, in case the disk is full.
+        await stage.open(keeps_unfinished=bool(stage.lack(cluster)))
+
     if lacking := [stage for stage in stages if stage.lack(cluster)]:
-        await fill(_required(repository, lacking[0].lack(cluster)), cluster, lacking, progress)
+        await fill(_require_repository(repository, lacking[0].lack(cluster)), cluster, lacking, progress)
+
     for stage in stages:
         if "broker" in stage.node.config.roles:
             await _finish_logs(stage, cluster)
@@ -70,11 +75,11 @@ async def restore_nodes(
 async def check_restore(
     repository: Repository | None, cluster: NewCluster, nodes: Sequence[NodeToRestore]
 ) -> list[StagedLogs]:
-    """Raise the refusals of `restore_nodes`, without a change. Return the staged logs, which are not open."""
+    """Run the checks for `restore_nodes` without changing anything. Return the unopened staged logs."""
     check_nodes(cluster, nodes)
     stages = [StagedLogs(node) for node in nodes]
     if lacking := [stage for stage in stages if stage.lack(cluster)]:
-        repository = _required(repository, lacking[0].lack(cluster))
+        repository = _require_repository(repository, lacking[0].lack(cluster))
         check_backup(repository, stages)
         await check_space(repository, cluster, lacking)
     return stages
@@ -94,7 +99,7 @@ def check_nodes(cluster: NewCluster, nodes: Sequence[NodeToRestore], *, is_stand
 
 
 def check_backup(repository: Repository, stages: Sequence[StagedLogs]) -> None:
-    """Raise BackupError if a node has staged logs of another cluster."""
+    """Raise BackupError if any node has staged logs from a different cluster."""
     for stage in stages:
         if (staged_id := stage.checkpoint.cluster_id) not in ("", repository.cluster_id):
             raise BackupError(
@@ -105,7 +110,7 @@ def check_backup(repository: Repository, stages: Sequence[StagedLogs]) -> None:
 
 
 def claim(stage: StagedLogs) -> None:
-    """Mark a node's directories as being restored, and undo the formatting of an earlier promotion."""
+    """Mark a node's directories as being restored, and undo any earlier promotion's formatting."""
     disk = stage.node.disk
     for directory in stage.node.directories:
         disk.make_dir(directory)
@@ -117,6 +122,7 @@ def claim(stage: StagedLogs) -> None:
         disk.make_dir(f"{directory}/{STAGING}")
         for path in (directory, str(PurePosixPath(directory).parent)):
             disk.sync_dir(path)
+
     stage.take_back()
     for directory in stage.node.directories:
         for name in sorted(set(disk.list(directory)) - {RESTORING_FILE, STAGING, *_HARMLESS_NAMES}):
@@ -124,13 +130,13 @@ def claim(stage: StagedLogs) -> None:
 
 
 def require_claim(node: NodeToRestore) -> None:
-    """Raise StorageError if a directory has lost the mark of `claim`, which a promotion needs."""
+    """Raise StorageError if a directory has lost the marker file from `claim`, which promotion needs."""
     for directory in node.directories:
         if not node.disk.exists(f"{directory}/{RESTORING_FILE}"):
             raise StorageError(f"{directory} was emptied or unmounted. Check its disk, and start again.")
 
 
-def _required(repository: Repository | None, lack: str) -> Repository:
+def _require_repository(repository: Repository | None, lack: str) -> Repository:
     if repository is None:
         raise BackupError(f"{lack} Choose another point, or add the URL of the backup.")
     return repository
@@ -153,11 +159,13 @@ async def _finish_logs(stage: StagedLogs, cluster: NewCluster) -> None:
         starts[log] = (
             copy.log_start_offset if copy.has_history else max(copy.start_offset, log.log_start_offset)
         )
+
     for index, runs in metadata_logs(cluster, config.node_id).items():
         log = create(TopicPartition(REMOTE_LOG_METADATA_TOPIC, index), 0)
         starts[log] = 0
         for run in runs:
             append_new(log, run)
+
     for directory in config.log_dirs:
         inside = {log: start for log, start in starts.items() if log.directory.rsplit("/", 2)[0] == directory}
         await _publish(disk, directory, inside)
@@ -186,9 +194,13 @@ def _check_quorum(node: NodeToRestore) -> None:
 
 
 def _check_directories(node: NodeToRestore, *, is_standby: bool) -> None:
-    """A standby undoes no promotion, because a service manager may start it again after one."""
+    """Raise BackupError if a restore would overwrite data in the node's directories.
+
+    A standby never undoes a promotion, because a service manager might restart it after one.
+    """
     metadata_log = names_in(node.disk, f"{node.config.metadata_log_dir}/{METADATA_PARTITION_DIRECTORY}")
     has_started = any(name.endswith(LOG) for name in metadata_log)
+
     for directory in node.directories:
         names = set(names_in(node.disk, directory)) - _HARMLESS_NAMES
         is_unfinished = RESTORING_FILE in names or (RETIRED_STAGING in names and not is_standby)
@@ -199,11 +211,12 @@ def _check_directories(node: NodeToRestore, *, is_standby: bool) -> None:
 
 
 async def _publish(disk: Disk, directory: str, logs: dict[PartitionLog, int]) -> None:
-    """Give the logs their names and start offsets, and leave the directory as a clean shutdown does."""
+    """Move the logs into place, and write the checkpoint files that a clean shutdown would leave."""
     await close_logs(logs)
     for log in logs:
         disk.rename(log.directory, f"{directory}/{log.partition}", durable=False)
     disk.sync_dir(directory)
+
     starts = {log.partition: start for log, start in logs.items()}
     ends = {log.partition: log.log_end_offset for log in logs}
     for name, offsets in ((LOG_STARTS, starts), (RECOVERY_POINTS, ends), (HIGH_WATERMARKS, ends)):

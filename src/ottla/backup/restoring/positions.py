@@ -1,4 +1,4 @@
-"""Finds the positions that groups had in one topic at a restore point."""
+"""Finds each group's position in one topic at a restore point."""
 
 from contextlib import suppress
 from typing import NamedTuple
@@ -17,7 +17,7 @@ _NO_OFFSET = -1
 
 
 class Reader(NamedTuple):
-    """A group in one partition."""
+    """A group that reads a particular partition."""
 
     group: str
     partition: int
@@ -25,10 +25,11 @@ class Reader(NamedTuple):
 
 
 async def find_positions(repository: Repository, manifest: Manifest, topic: str) -> dict[Reader, int]:
-    """Return the committed offsets of groups, and the start offsets of share groups."""
+    """Return the committed offsets for consumer groups, and the start offsets for share groups."""
     positions: dict[Reader, int] = {}
     committed = CommittedRecords(repository, manifest, POSITION_TOPICS, about=topic)
     await committed.find_aborted()
+
     async for partition, record in committed.read():
         with suppress(UnsupportedVersion):  # coordinators skip unknown records too
             if partition.topic == GROUP_METADATA_TOPIC:
@@ -41,4 +42,5 @@ async def find_positions(repository: Repository, manifest: Manifest, topic: str)
                 if topic_id == manifest.topics[topic].id and (state is None or state.start_offset >= 0):
                     reader = Reader(group, index, is_share_group=True)
                     positions[reader] = _NO_OFFSET if state is None else state.start_offset
+
     return {reader: offset for reader, offset in positions.items() if offset >= 0}

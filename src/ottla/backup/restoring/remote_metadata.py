@@ -1,4 +1,4 @@
-"""The `__remote_log_metadata` of a restored cluster, which lists the mirrored segments. This is pure."""
+"""Builds a restored cluster's `__remote_log_metadata` from the mirrored segments. This is pure."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -22,11 +22,12 @@ _COPIES_PER_BATCH: Final = 100
 
 
 def metadata_logs(cluster: NewCluster, node_id: int) -> dict[int, Iterator[Buffer]]:
-    """Return the batches of each partition of which a node gets a replica."""
+    """Return the batches for each metadata partition that has a replica on the given node."""
     index_of = cache(PartitionId.metadata_partition)
     listed = defaultdict[int, list[RemoteSegmentMetadata]](list)
     for copy in sorted(cluster.remote_copies, key=lambda copy: copy.base_offset):
         listed[index_of(copy.partition, len(cluster.metadata_replicas))].append(copy)
+
     return {
         index: _batches(cluster, listed[index])
         for index, replicas in enumerate(cluster.metadata_replicas)

@@ -1,4 +1,4 @@
-"""Writes the log of one replica, with the code that a follower uses. The functions raise OSError."""
+"""Writes a replica's log using the same code as a follower. These functions may raise OSError."""
 
 from collections.abc import Iterable
 from functools import cache
@@ -36,7 +36,7 @@ from ottla.server.core.state_machine.now import Now
 _SEGMENT_BYTES_MIN: Final = 128 * 1024 * 1024
 """A segment must have room for any batch, even if `segment.bytes` was lowered after it was written."""
 _INDEX_INTERVAL_BYTES: Final = 64 * 1024
-"""Sparser than a broker's index, because the indexes of all active segments are in memory."""
+"""Sparser than a broker's index, because the indexes for all active segments are held in memory."""
 _ANY_EPOCH: Final = LeaderEpoch(2**31 - 1)
 _ANY_OFFSET: Final = 2**63 - 1
 
@@ -54,17 +54,17 @@ def replica_config(topic_config: LogConfig) -> LogConfig:
 def create_replica(
     disk: Disk, directory: str, cluster: NewCluster, partition: TopicPartition, start_offset: int
 ) -> PartitionLog:
-    """Create an empty log at `start_offset`. A log with history begins after that, as a new follower does."""
+    """Create an empty log at `start_offset`. Like a new follower, it resumes after any mirrored history."""
     disk.make_dir(directory)
     disk.replace(f"{directory}/{PARTITION_METADATA}", partition_metadata(cluster.topic_id(partition.topic)))
     log = _open(disk, directory, partition, start_offset=start_offset)
-    if prefix := cluster.prefix(partition):  # or the log would misjudge the transactions that are open there
+    if prefix := cluster.prefix(partition):  # tells the log which transactions are open at its start
         log.restart_after(prefix._replace(start=prefix.end), now())
     return log
 
 
 def reopen_replica(disk: Disk, directory: str, staged: StagedLog, *, is_clean: bool) -> PartitionLog:
-    """Open a log as its checkpoint has it, also after a promotion. Raises CorruptBatch if it is damaged."""
+    """Reopen a log at its checkpointed state, undoing any promotion. Raises CorruptBatch if it's corrupt."""
     end = staged.end_offset if staged.cut is None else staged.cut
     first = min(staged.segments, default=staged.start_offset)
     require_file(disk, f"{directory}/{PARTITION_METADATA}", 1)
@@ -73,10 +73,12 @@ def reopen_replica(disk: Disk, directory: str, staged: StagedLog, *, is_clean: b
             require_file(
                 disk, f"{directory}/{file_name(base, LOG)}", staged.segments[base] * (following <= end)
             )
+
     for name in disk.list(directory):
         offset = offset_of(name)
         if offset is not None and (offset < first or (offset >= max(end, first + 1) and not is_clean)):
             disk.remove(f"{directory}/{name}")
+
     partition = TopicPartition(staged.partition.topic, staged.partition.partition)
     log = _open(
         disk, directory, partition, start_offset=staged.start_offset, durable_end=end, is_clean=is_clean
@@ -86,13 +88,14 @@ def reopen_replica(disk: Disk, directory: str, staged: StagedLog, *, is_clean: b
         require_file(disk, directory + TAIL, 1)
         for run in runs_in(disk.file(directory + TAIL)):
             append_new(log, run)
+
     if log.log_end_offset != staged.end_offset:
         raise CorruptBatch(f"It ends at offset {log.log_end_offset} instead of {staged.end_offset}.")
     return log
 
 
 def truncate(log: PartitionLog, offset: int) -> None:
-    """Let a log end with its last batch below `offset`, which may lie in a gap."""
+    """Truncate a log after its last batch below `offset`, which may fall in a gap."""
     log.truncate_to(Offset(offset), now())
     log.truncate_to(Offset(log.segments.active.next_offset()), now())
 
@@ -106,7 +109,7 @@ def _open(
     durable_end: int = 0,
     is_clean: bool = False,
 ) -> PartitionLog:
-    """Open or create a log, and recover its records from `durable_end` on."""
+    """Open or create a log, recovering any records from `durable_end` onwards."""
     steps = open_log(
         disk,
         directory,
@@ -119,6 +122,7 @@ def _open(
         recovery_point=durable_end,
         high_watermark=_ANY_OFFSET,  # even the batches after the checkpoint came from the backup
     )
+
     while True:
         try:
             next(steps)
@@ -128,12 +132,13 @@ def _open(
 
 
 def append_new(log: PartitionLog, run: Buffer) -> None:
-    """Append those batches of `run` that the log does not have yet. Raises OSError."""
+    """Append the batches in `run` that aren't in the log yet. Raises OSError."""
     new = (position for position, header in batches(run) if header.base_offset >= log.log_end_offset)
     if (position := next(new, None)) is None:
         return
 
-    # An append decodes all of its headers at once, which for small batches takes several times their size.
+    # Append in parts. Each append decodes all its headers at once, and for small batches that takes several
+    # times as much memory as the batches themselves.
     for part in AppendSteps().split(memoryview(run)[position:], log.config.segment_bytes):
         log.append_as_follower(part.records, _ANY_EPOCH, now())
         log.replicated_to(log.log_end_offset)  # a backup contains only replicated records
@@ -141,25 +146,31 @@ def append_new(log: PartitionLog, run: Buffer) -> None:
 
 
 def finish_replica(log: PartitionLog, tail: Iterable[bytes], cluster: NewCluster) -> None:
-    """Give a log the end of the restore point, and the epochs of its history. `tail` has its next batches."""
+    """Extend a log to the end of the restore point, and add the leader epochs from its history.
+
+    `tail` contains the batches that follow the log's current end.
+    """
     copy = cluster.manifest.copy_of(log.partition)
     reopened: set[int] = set()
     for run in takewhile(lambda run: read_any_header(run).base_offset < copy.end_offset, tail):
         append_new(log, apply_point(memoryview(run), copy, cluster.manifest.restore_point, reopened))
+
     if (prefix := cluster.prefix(log.partition)) and prefix.epochs:
-        # Without the epochs of the history, Apache Kafka would delete its segments as diverged.
+        # Without the history's epochs, Apache Kafka would treat its segments as diverged and delete them.
         remote = [entry for entry in prefix.epochs if entry.start_offset < prefix.end]
         local = [entry for entry in log.epochs.entries() if entry.epoch > remote[-1].epoch]
         log.epochs.reset(remote + local, prefix.start)
+
     time_ms = cluster.manifest.point_ms
     end = cluster.manifest.restored_end(copy)
-    if log.log_end_offset < end:  # an empty batch keeps the offsets from being used again
+    if log.log_end_offset < end:  # pad with an empty batch, so that offsets aren't reused
         last = end - 1
         batch = build_batch(
             [Record(last, time_ms, None, None)], base_offset=last, leader_epoch=log.latest_epoch
         )
         append_new(log, empty_batch(read_header(batch)))
     assert log.log_end_offset == end, "the log has all batches of the restore point"
+
     for producer in _open_transactions(log, copy.log_start_offset):
         marker = build_end_transaction(
             False,
@@ -171,7 +182,8 @@ def finish_replica(log: PartitionLog, tail: Iterable[bytes], cluster: NewCluster
         set_base_offset(marker, log.log_end_offset)
         set_leader_epoch(marker, LeaderEpoch(cluster.leader_epoch))
         append_new(log, marker)
-    if any(log.producers()):  # a producer that has outlived its site is ahead of the log's sequences
+
+    if any(log.producers()):  # a surviving producer would be ahead of the log's sequence numbers
         log.forget_producers(now())
 
 
@@ -180,7 +192,7 @@ def now() -> Now:
 
 
 def _open_transactions(log: PartitionLog, start_offset: int) -> list[ProducerEntry]:
-    """Leave out transactions whose records are deleted, because only some replicas know them."""
+    """Return the open transactions, except those with deleted records, which only some replicas know."""
     return [
         producer
         for producer in sorted(log.producers())

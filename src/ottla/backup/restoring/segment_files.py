@@ -1,4 +1,4 @@
-"""Reads the batches in the files of staged logs. The functions raise CorruptBatch and OSError."""
+"""Reads batches from staged log files. These functions may raise CorruptBatch or OSError."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -10,12 +10,12 @@ from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.core.log.segment import Segment
 
 TAIL: Final = ".tail"
-"""The suffix that makes the directory of a log the name of its tail file."""
+"""The suffix that is added to a log's directory name to form the name of its tail file."""
 _RUN_BYTES: Final = 1024 * 1024
 
 
 def runs_in(file: File | None, position: int = 0) -> Iterator[bytes]:
-    """Yield the batches from `position` up to the present end of a file, about 1 MiB at a time."""
+    """Yield the batches from `position` to the file's current end, about 1 MiB at a time."""
     end = file.size() if file else 0
     while file and position < end:
         data = file.read(position, min(_RUN_BYTES, end - position))
@@ -29,9 +29,10 @@ def runs_in(file: File | None, position: int = 0) -> Iterator[bytes]:
 
 
 def save_tail(disk: Disk, log: PartitionLog, offset: int) -> File | None:
-    """Copy the batches from `offset` on to the log's tail file. Return None if there are none."""
+    """Copy the batches from `offset` onwards to the log's tail file. Return None if there are none."""
     if offset >= log.log_end_offset:
         return None
+
     tail = disk.open(log.directory + TAIL)
     for segment in log.segments.between(offset, log.log_end_offset):
         for run in runs_in(segment.file, segment.position_of(max(offset, segment.base_offset))):
@@ -41,21 +42,22 @@ def save_tail(disk: Disk, log: PartitionLog, offset: int) -> File | None:
 
 
 def require_file(disk: Disk, path: str, size: int) -> None:
-    """Raise CorruptBatch unless a file has at least `size` bytes."""
+    """Raise CorruptBatch unless a file exists and is at least `size` bytes long."""
     if not disk.exists(path) or (size and disk.file(path).size() < size):
         raise CorruptBatch(f"{path.rpartition('/')[2]} is missing or too short.")
 
 
 def check_segment(disk: Disk, segment: Segment) -> Iterator[bool]:
-    """Validate the batches of a segment, and yield True after each run."""
+    """Validate a segment's batches, yielding True after each run."""
     require_file(disk, segment.file.path, segment.size)
-    if segment.transactions.file is not None:  # without it, consumers would get aborted records
+    if segment.transactions.file is not None:  # without it, consumers would see aborted records
         require_file(disk, segment.transactions.file.path, size=0)
+
     next_offset: int = segment.base_offset
     for run in runs_in(segment.file):
         for position, header in batches(run):
             validate(run, position, header)
-            if header.base_offset < next_offset:  # no checksum covers the offset
+            if header.base_offset < next_offset:  # the checksum doesn't cover the offset
                 raise CorruptBatch(f"{segment.file.path} has offsets out of order.")
             next_offset = header.last_offset + 1
         yield True

@@ -1,4 +1,4 @@
-"""Checks that the disks have room for a restore, before it changes anything."""
+"""Checks that there is enough disk space before a restore changes anything."""
 
 from collections.abc import Sequence
 from contextlib import aclosing
@@ -14,14 +14,15 @@ from ottla.protocol.disk_reserve import writable_bytes
 
 
 async def check_space(repository: Repository, cluster: NewCluster, stages: Sequence[StagedLogs]) -> None:
-    """Raise BackupError if the batches that the nodes lack exceed their free space. Raises OSError."""
+    """Raise BackupError if the nodes' missing batches won't fit on their disks. May raise OSError."""
     nodes = [stage.node for stage in stages]
-    if max(map(_free_bytes, nodes)) < cluster.manifest.series_bytes * len(nodes):  # or no manifest is read
+    # Else skip reading manifests.
+    if max(map(_free_bytes, nodes)) < cluster.manifest.series_bytes * len(nodes):
         require_space(nodes, sum([await _missing_bytes(repository, cluster, stage) for stage in stages]))
 
 
 def require_space(nodes: Sequence[NodeToRestore], size: int) -> None:
-    """Raise BackupError unless nodes that share their disks have `size` free bytes. Raises OSError."""
+    """Raise BackupError unless nodes that share their disks have `size` bytes free. May raise OSError."""
     if size > (free_bytes := max(map(_free_bytes, nodes))):
         directories = ", ".join(log_dir for node in nodes for log_dir in node.config.log_dirs)
         raise BackupError(
@@ -31,7 +32,7 @@ def require_space(nodes: Sequence[NodeToRestore], size: int) -> None:
 
 
 def _free_bytes(node: NodeToRestore) -> int:
-    """Return the free space of all log directories, which need not exist yet."""
+    """Return the total free space for a node's log directories, even if they don't exist yet."""
     total = 0
     for log_dir in map(PurePosixPath, node.config.log_dirs):
         existing = next(filter(node.disk.exists, map(str, (log_dir, *log_dir.parents))), "/")
@@ -40,9 +41,10 @@ def _free_bytes(node: NodeToRestore) -> int:
 
 
 async def _missing_bytes(repository: Repository, cluster: NewCluster, stage: StagedLogs) -> int:
-    """Return the size of the chunks that the node needs, and that its directories do not have yet."""
+    """Return the total size of the chunks that the node still has to load."""
     manifest = cluster.manifest
     numbers, starts, _ = reading_for(manifest, await plan(repository, cluster, stage))
+
     size = 0
     async with aclosing(repository.read(manifest.series, numbers, {})) as steps:
         async for step, _ in steps:

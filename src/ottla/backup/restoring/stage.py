@@ -1,7 +1,8 @@
-"""Asks the controllers how far a restored cluster has come, for a node whose directories are empty.
+"""Asks the controllers whether a node with empty directories should restore the backup.
 
-That node is either starting for the first time and must restore the backup, or has lost its disk and must
-not, because the cluster has newer data. A controller that does not respond proves neither, so the node waits.
+A node that is starting for the first time must restore the backup. A node that has lost its disk must not,
+because the cluster has newer data. An unresponsive controller doesn't tell us which case applies, so the node
+waits.
 """
 
 import asyncio
@@ -25,25 +26,27 @@ from ottla.server.node.first_start.quorum_founder import (
 from ottla.server.node.storage.formatter import RESTORED_SNAPSHOT
 
 _EMPTY: Final = b"empty controller\n"
-"""A controller that has not started echoes this line, or all empty controllers would wait for each other."""
+"""The line that a controller echoes before it has started. Without it, the empty controllers would all wait
+for each other."""
 _TIMEOUT_S: Final = 5
 _RETRY_S: Final = 1
 
 
 class Stage(Enum):
-    """The state of a restored cluster, as it concerns one node."""
+    """The state of a restored cluster, from one node's point of view."""
 
     NEVER_RAN = auto()
     AWAITS_NODE = auto()
-    """The cluster runs, and expects this broker to bring its restored replicas."""
+    """The cluster is running, and expects this broker to join with its restored replicas."""
     MOVED_ON = auto()
-    """The cluster runs, and needs no restored data from this node."""
+    """The cluster is running, and doesn't need any restored data from this node."""
 
 
 async def find_stage(config: NodeConfig, cluster_id: str, print_line: Callable[[str], None]) -> Stage:
     """Wait for the active controller, or until all other controllers confirm that there never was one."""
     security = controller_security(config)
     is_controller = "controller" in config.roles
+
     while True:
         doubts = [] if is_controller else ["None is active."]
         for server in await _other_controllers(config):
@@ -53,6 +56,7 @@ async def find_stage(config: NodeConfig, cluster_id: str, print_line: Callable[[
             except KafkaError as error:
                 if isinstance(error, ApiError) or not await _is_empty(server):
                     doubts.append(f"{server.host}: {error}")
+
         if not doubts:
             return Stage.NEVER_RAN
         print_line(f"Waiting for the controllers to say whether to restore this node. {' '.join(doubts)}")
@@ -61,7 +65,7 @@ async def find_stage(config: NodeConfig, cluster_id: str, print_line: Callable[[
 
 @asynccontextmanager
 async def confirming_emptiness(config: NodeConfig) -> AsyncIterator[None]:
-    """Listen at the ports of this node's controller, and confirm to other nodes that it is empty."""
+    """Listen on this node's controller ports, and confirm to other nodes that it is empty."""
 
     async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer), suppress(OSError, EOFError):
@@ -88,8 +92,8 @@ async def _other_controllers(config: NodeConfig) -> list[HostPort]:
 
 
 async def _stage_of_broker(server: HostPort, security: Security, node_id: int) -> Stage:
-    """Check whether a broker still has its restored registration, with a request that changes nothing."""
-    topics = [TopicData()]  # without a topic, the controller would not check the epoch
+    """Check whether a broker still has its restored registration, using a no-op request."""
+    topics = [TopicData()]  # the controller only checks the epoch if there is a topic
     request = AlterPartitionRequest(broker_id=node_id, broker_epoch=BROKER_EPOCH, topics=topics)
     try:
         await ask_controller(server, security, request)

@@ -1,8 +1,8 @@
-"""The logs of one node that a standby or a restore fills, in `LOG_DIR/restore/ID`.
+"""The logs that a standby or a restore fills for one node, stored in `LOG_DIR/restore/ID`.
 
-They have the batches as the cluster had them, so one log serves all restore points that it covers.
-A promotion cuts each log where its point begins to differ, and keeps the rest in a tail file. The next `open`
-puts the tails back. So a promotion can be repeated with another point.
+Staged logs contain the cluster's original batches, so one log can serve every restore point that it covers. A
+promotion truncates each log where its restore point starts to differ, and saves the rest in a tail file. The
+next `open` puts the tails back, which lets a promotion be repeated with a different restore point.
 """
 
 from collections import Counter
@@ -35,14 +35,18 @@ _RELEASE_INTERVAL_MS = 600_000
 
 
 class StagedLogs:
-    """Call `open`, and for each restore point `begin`, `append` and `complete`. Methods raise OSError."""
+    """Manages one node's staged logs.
+
+    Call `open` first, and then `begin`, `append` and `complete` for each restore point. Any method may raise
+    OSError.
+    """
 
     def __init__(self, node: NodeToRestore) -> None:
-        """Read the checkpoint. This changes nothing, so it needs no lock."""
+        """Read the checkpoint. This is read-only, so no lock is needed."""
         self.node = node
         self.held = HeldPoints(node)
         self.checkpoint = Checkpoint()
-        with suppress(BackupError):  # then everything is read again
+        with suppress(BackupError):  # without a checkpoint, everything is reloaded
             self.checkpoint = self.held.checkpoint()
         self._disk = node.disk
         self._open: dict[int, PartitionLog] = {}
@@ -50,14 +54,14 @@ class StagedLogs:
         self._released_ms = 0
 
     def holds(self, time_ms: int) -> bool:
-        """Return whether the node holds the restore point with exactly this time, and knows of no damage."""
+        """Return whether the node holds a restore point at exactly this time, with no known corruption."""
         with suppress(BackupError):
             logs = map(self.checkpoint.logs.get, self.held.point(time_ms).log_ids.values())
             return all(staged and not staged.damage for staged in logs)
         return False
 
     def logs_of(self, cluster: NewCluster) -> dict[TopicPartition, StagedLog]:
-        """Return the logs of the cluster's restore point. Raises BackupError if the node does not hold it."""
+        """Return the logs for the cluster's restore point. Raises BackupError if it isn't held."""
         node_id = self.node.config.node_id
         time_ms = cluster.manifest.point_ms
         if (
@@ -65,6 +69,7 @@ class StagedLogs:
             or (point := self.held.point(time_ms)).manifest != cluster.manifest
         ):
             raise BackupError(f"Node {node_id} does not hold the restore point {time_text(time_ms)}.")
+
         logs = {}
         for partition, copy in cluster.copies_of(node_id).items():
             if (staged := self.checkpoint.logs.get(point.log_ids.get(copy.id, 0))) is None:
@@ -73,7 +78,7 @@ class StagedLogs:
         return logs
 
     def lack(self, cluster: NewCluster) -> str:
-        """Return why the node can't be promoted to the cluster's restore point, or the empty string."""
+        """Return why the node can't be promoted to the cluster's restore point, or "" if it can."""
         try:
             return next((staged.damage for staged in self.logs_of(cluster).values() if staged.damage), "")
         except BackupError as error:
@@ -83,22 +88,23 @@ class StagedLogs:
         return f"{self.node.log_dir(staged.log_dir or 0)}/{STAGING}/{staged.id}"
 
     def take_back(self) -> None:
-        """Move the logs that a promotion has given their names back to the staging directories."""
+        """Move any logs that a promotion put in place back into the staging directories."""
         for staged in self.checkpoint.logs.values():
-            named = f"{self.node.log_dir(staged.log_dir or 0)}/{staged.partition}"
+            promoted = f"{self.node.log_dir(staged.log_dir or 0)}/{staged.partition}"
             if (
                 staged.cut is not None
-                and self._disk.exists(named)
+                and self._disk.exists(promoted)
                 and not self._disk.exists(self.directory(staged))
             ):
-                self._disk.rename(named, self.directory(staged))
+                self._disk.rename(promoted, self.directory(staged))
 
     async def open(self, *, keeps_unfinished: bool = True) -> None:
-        """Open the logs as the checkpoint has them. A log that is not all there gets its `damage`."""
+        """Open the logs at their checkpointed state, setting `damage` on any that are incomplete."""
         self._disk.make_dir(f"{self.node.state_directory}/{POINTS}")
         if self.checkpoint.target is None:
             self.held.keep_only(())
         self._remove_logs(unused_since_ms=1, kept=self.checkpoint.current if keeps_unfinished else ())
+
         for staged in self.checkpoint.logs.values():
             if staged.log_dir is not None and not staged.damage:
                 with self._noting_damage(staged.id):
@@ -106,11 +112,12 @@ class StagedLogs:
                         self._disk, self.directory(staged), staged, is_clean=self.checkpoint.is_clean
                     )
             staged.cut = None
+
         await self.save()
         self._remove_strays()
 
     def begin(self, cluster_id: str, cluster: NewCluster, planned: Sequence[StagedLog]) -> None:
-        """Make the logs of `Checkpoint.plan` the current ones."""
+        """Make the logs returned by `Checkpoint.plan` the current ones."""
         checkpoint = self.checkpoint
         checkpoint.cluster_id = cluster_id
         checkpoint.target = Target.of(cluster.manifest)
@@ -120,9 +127,10 @@ class StagedLogs:
         self._filling = {TopicPartition(log.partition.topic, log.partition.partition): log for log in planned}
 
     def append(self, cluster: NewCluster, partition: TopicPartition, run: Buffer) -> None:
-        """Append the next batches of a partition, if the node has a replica of it."""
+        """Append a partition's next batches, if this node has a replica of that partition."""
         if (staged := self._filling.get(partition)) is None:
             return
+
         if staged.log_dir is None:
             staged.log_dir = self._emptiest_log_dir()
             # The start offset may lie inside the first batch.
@@ -130,6 +138,7 @@ class StagedLogs:
             self._open[staged.id] = create_replica(
                 self._disk, self.directory(staged), cluster, partition, start
             )
+
         log = self._open[staged.id]
         config = cluster.log_config(partition.topic, self.node.config.values.number("log.segment.bytes"))
         log.update_config(replica_config(config))
@@ -139,7 +148,7 @@ class StagedLogs:
         staged.end_offset = log.log_end_offset
 
     async def advance(self, number: int) -> None:
-        """Called when the current logs have the batches of the manifests up to `number`."""
+        """Record that the current logs contain the batches from all manifests up to `number`."""
         for staged in self._filling.values():
             staged.number = max(staged.number, number)
         self._release_memory()
@@ -155,7 +164,7 @@ class StagedLogs:
                 log.release_indexes()
 
     async def complete(self, cluster: NewCluster) -> None:
-        """Called when the current logs have all batches of the restore point. The node then holds it."""
+        """Record that the current logs are complete, so that the node now holds the restore point."""
         point = cluster.manifest
         for staged in self._filling.values():
             staged.used_ms = max(staged.used_ms, point.point_ms)
@@ -164,14 +173,16 @@ class StagedLogs:
         self.held.add(HeldPoint(point, log_ids), cluster.history)
 
     async def keep_window(self, first_ms: int, last_ms: int) -> None:
-        """Keep the points that a time in this range selects, and the logs and segments that they need.
+        """Keep only the restore points for this time range, and the logs and segments that they need.
 
-        A time selects the latest point up to it, so the oldest point may be long before `first_ms`.
+        Each time maps to the latest restore point at or before it, so the oldest point that is kept may be
+        much earlier than `first_ms`.
         """
         oldest_ms = max((time_ms for time_ms in self.held.times() if time_ms <= first_ms), default=first_ms)
         times = [time_ms for time_ms in self.held.times() if oldest_ms <= time_ms <= last_ms]
         self.held.keep_only(times)
         self._remove_logs(unused_since_ms=times[0], kept=self.checkpoint.current)
+
         oldest = self.held.point(times[0])
         starts = {oldest.log_ids.get(copy.id): copy.start_offset for _, copy in oldest.manifest.copies()}
         shortened = [
@@ -179,6 +190,7 @@ class StagedLogs:
             for log_id, log in self._open.items()
             if log.advance_log_start(Offset(min(starts.get(log_id, 0), log.log_end_offset)))
         ]
+
         if shortened:
             await self.save()
         for log_id in shortened:
@@ -186,13 +198,13 @@ class StagedLogs:
                 self._open[log_id].delete_before_log_start(now())
 
     def check_active_segments(self) -> None:
-        """Give each log its `damage` whose next batches would go to a deleted file."""
+        """Set `damage` on any log whose active segment file has been deleted."""
         for log_id, log in list(self._open.items()):
             with self._noting_damage(log_id):
                 require_file(self._disk, log.segments.active.file.path, size=0)
 
     def scrub(self) -> Iterator[None]:
-        """Validate all segments, in steps of at most 1 MiB. A log with an invalid one gets its `damage`."""
+        """Validate all segments in steps of at most 1 MiB, setting `damage` on any log that fails."""
         for log_id, log in list(self._open.items()):
             with self._noting_damage(log_id):
                 for segment in list(log.segments):
@@ -201,7 +213,7 @@ class StagedLogs:
                         yield
 
     async def cut(self, cluster: NewCluster) -> dict[TopicPartition, tuple[PartitionLog, Iterator[bytes]]]:
-        """Truncate the logs with records of the restore point, and return each with its removed batches."""
+        """Truncate the logs that have records in the restore point, and return each with its tail."""
         cuts = {}
         for partition, staged in self.logs_of(cluster).items():
             copy = cluster.manifest.copy_of(partition)
@@ -211,15 +223,17 @@ class StagedLogs:
                 assert log.log_start_offset <= copy.start_offset, "a log keeps what its held points need"
                 staged.cut = min(cluster.manifest.unchanged_end(copy), staged.end_offset)
                 cuts[partition] = log, staged.cut, save_tail(self._disk, log, staged.cut)
+
         await self.save()
         for log, offset, _ in cuts.values():
             truncate(log, offset)
         return {partition: (log, runs_in(tail)) for partition, (log, _, tail) in cuts.items()}
 
     async def save(self, *, closes: bool = False) -> None:
-        """Make the logs durable, and write the checkpoint. After `closes`, the object is unusable."""
+        """Sync the logs and write the checkpoint. If `closes` is true, the object can't be used again."""
         if closes:
             await close_logs(self._open.values())
+
         for log_id, log in self._open.items():
             if not closes and log.recovery_point < log.log_end_offset:
                 log.sync()
@@ -227,6 +241,7 @@ class StagedLogs:
             staged.start_offset = start = log.log_start_offset
             needed = log.segments.between(start, staged.end_offset) if start < staged.end_offset else []
             staged.segments = {segment.base_offset: segment.size for segment in needed}
+
         for directory in self.node.directories:
             self._disk.sync_dir(f"{directory}/{STAGING}")
         self.checkpoint.is_clean = closes
@@ -253,7 +268,7 @@ class StagedLogs:
                 self._disk.remove_tree(self.directory(self.checkpoint.logs.pop(log_id)))
 
     def _remove_strays(self) -> None:
-        """Remove the tail files, and the logs that no checkpoint has covered."""
+        """Remove tail files, and any logs that the checkpoint doesn't cover."""
         kept = {
             self.directory(staged) for staged in self.checkpoint.logs.values() if staged.log_dir is not None
         }

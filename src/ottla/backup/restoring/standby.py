@@ -1,4 +1,4 @@
-"""Keeps the directories of a standby cluster up to date, so that a promotion needs nothing else."""
+"""Keeps a standby cluster's directories up to date, so that it can be promoted without the backup."""
 
 import asyncio
 import logging
@@ -26,15 +26,17 @@ from ottla.host.ports import StoreUnavailable
 
 WINDOW_MS: Final = 3_600_000
 AGE_MAX_MS: Final = 15 * 60_000
-"""An idle cluster gets a restore point every five minutes."""
+"""The age at which the standby counts as behind. Even an idle cluster gets a restore point every five
+minutes."""
 _SCRUB_STEPS: Final = 32
 _log = logging.getLogger("ottla.backup")
 
 
 class Standby:
-    """Follows a backup, and holds each restore point of a window. `restore_nodes` promotes its directories.
+    """Follows a backup, and holds every restore point within a time window.
 
-    It never moves to an older point, whatever happens to the backup's store. Methods also raise OSError.
+    Use `restore_nodes` to promote its directories. The standby never moves back to an older restore point,
+    whatever happens to the backup's store. Any method may also raise OSError.
     """
 
     def __init__(
@@ -44,7 +46,7 @@ class Standby:
         brokers: Sequence[int] | None,
         window_ms: int = WINDOW_MS,
     ) -> None:
-        """`brokers` are all brokers of the standby cluster. Default: those of the backup."""
+        """`brokers` lists all the standby cluster's brokers, and defaults to the brokers in the backup."""
         self._open_backup = open_backup
         self._repository: Repository | None = None
         self._brokers = brokers
@@ -62,7 +64,7 @@ class Standby:
         return self._newest.manifest if self._newest else None
 
     def problem(self) -> str | None:
-        """Return why a promotion would fail now, or lose more than the last minutes."""
+        """Return why a promotion would currently fail or lose more than a few minutes of data, if so."""
         if self._newest is None:
             return "The standby has no restore point yet."
         point_ms = self._newest.manifest.point_ms
@@ -71,7 +73,7 @@ class Standby:
         return self._lack(self._newest) or self._tier_problem or None
 
     async def run(self, progress: ProgressCallback = no_progress, interval_s: float = 5) -> None:
-        """Follow until cancelled. Raises BackupError only while the standby holds no restore point."""
+        """Follow the backup until cancelled. BackupError is raised only while no restore point is held."""
         await self._resume()
         logged = ""
         while True:
@@ -83,6 +85,7 @@ class Standby:
                     raise
                 self._repository = None
                 problem = f"The standby is falling behind, but keeps trying. {error}"
+
             await self.rehearse()
             if (problem := problem or self.problem() or "") != logged:
                 _log.warning("%s", problem or "The standby is ready.")
@@ -90,23 +93,27 @@ class Standby:
             await asyncio.sleep(interval_s)
 
     async def catch_up(self, progress: ProgressCallback = no_progress) -> None:
-        """Copy all new restore points, and build damaged logs again. Raises KafkaError and StorageError."""
+        """Load all new restore points, and rebuild corrupt logs. Raises KafkaError or StorageError."""
         await self._resume()
         for stage in self._stages if self._is_open else ():
             require_claim(stage.node)
+
         repository = self._repository = self._repository or await self._open_backup()
         check_backup(repository, self._stages)
         repository.remembers_lengths = bool(self.point and await is_stored(repository, Target.of(self.point)))
+
         for series, number in await self._new_points(repository):
             point = await repository.manifest(series, number)
             if self._newest and self._newest.manifest.history_object == point.history_object:
                 cluster = self._cluster_at(point, self._newest.history)
             else:
                 cluster = self._cluster_at(point, await repository.history(point))
+
             if not self._is_open:
                 check_nodes(cluster, [stage.node for stage in self._stages], is_standby=True)
                 await check_space(repository, cluster, self._stages)
                 await self._open()
+
             await fill(repository, cluster, self._stages, progress)
             self._newest = cluster
             for stage in self._stages:
@@ -116,11 +123,13 @@ class Standby:
         """Validate the next part of the logs, and open the next segment in the mirror."""
         if self._newest is None:
             return
+
         if len(list(islice(self._scrubbing, _SCRUB_STEPS))) < _SCRUB_STEPS:
             self._scrubbing = (step for stage in self._stages for step in stage.scrub())
         for stage in self._stages:
-            if stage.lack(self._newest):  # a promotion after a kill must know it too
+            if stage.lack(self._newest):  # persist it, in case we're killed before a promotion
                 await stage.save()
+
         self._tier_checks = self._tier_checks or [
             TierCheck(stage.node, mirror_of=stage.checkpoint.cluster_id, is_standby=True)
             for stage in self._stages
@@ -129,16 +138,17 @@ class Standby:
         self._tier_problem = max(problems)
 
     async def close(self) -> None:
-        """Close the logs, so that the next process need not recover them."""
+        """Close the logs cleanly, so that the next process doesn't have to recover them."""
         for stage in self._stages if self._is_open else ():
             await stage.save(closes=True)
 
     async def _resume(self) -> None:
-        """Continue with the points that an earlier process has left, which needs no store."""
+        """Resume from the restore points that an earlier process left on disk, without using the store."""
         held = self._stages[-1].held
         if self._is_open or not held.times():
             return
-        with suppress(BackupError):  # the next restore point replaces a damaged one
+
+        with suppress(BackupError):  # the next restore point will replace a corrupt one
             point = held.point(held.times()[-1]).manifest
             self._newest = self._cluster_at(point, held.history(point))
         if self._newest:
@@ -152,19 +162,21 @@ class Standby:
         self._is_open = True
 
     async def _new_points(self, repository: Repository) -> list[tuple[int, int]]:
-        """Return the series and numbers of the points to fill for, oldest first.
+        """Return the series and manifest number of each restore point to load, oldest first.
 
-        These are all new points of the window, because a promotion needs a point that all machines hold.
+        We load every new point in the window, because a promotion needs a point that all the machines hold.
         """
         async with aclosing(last_manifests(repository)) as lasts:
             last = await anext((last async for last in lasts if last.point_count), None)
         if self._newest is None or (last and _is_misdated(self._newest.manifest, last)):
             return [(last.series, last.point_number)] if last else []
+
         held_ms = self._newest.manifest.point_ms
         if last is None or last.point_ms < held_ms:
             raise StoreUnavailable(f"The backup has no restore point since {time_text(held_ms)}.")
         if self._lack(self._newest):
             return [(last.series, last.point_number)]
+
         points = []
         first_ms = last.point_ms - self._window_ms
         while last.point_ms > held_ms:
@@ -182,6 +194,9 @@ class Standby:
 
 
 def _is_misdated(held: Manifest, stored: Manifest) -> bool:
-    """Return whether a held point is in the future. Our clock counts only if the store's point fits it."""
+    """Return whether a held restore point is dated in the future.
+
+    Our own clock is only trusted if the store's latest restore point agrees with it.
+    """
     now_ms = wall_ms()
     return now_ms - AGE_MAX_MS <= stored.point_ms <= now_ms + TOLERANCE_MS < held.point_ms

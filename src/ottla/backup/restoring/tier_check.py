@@ -1,4 +1,4 @@
-"""Checks that a restored broker could read its history, with its own store settings and key pairs."""
+"""Checks that a restored broker could read its history using its own store settings and key pairs."""
 
 import asyncio
 from collections import deque
@@ -21,12 +21,13 @@ _TIMEOUT_S: Final = 15
 
 
 class TierCheck:
-    """Opens the oldest and the newest segment of each new list, and then one more at each call."""
+    """Probes the oldest and newest segments in each new list, and then one more segment on each call."""
 
     def __init__(self, node: NodeToRestore, mirror_of: str, *, is_standby: bool = False) -> None:
-        """The store must be the mirror of the cluster `mirror_of`, and not that cluster's own store.
+        """Require the node's store to be the mirror of cluster `mirror_of`, not that cluster's own store.
 
-        A restore also accepts a mirror that was handed over: a node can be late, or the first point wrong.
+        A restore also accepts a mirror that was already handed over, because a node may be restored late, or
+        the first restore point chosen may have been the wrong one.
         """
         self._node = node
         self._mirror_of = mirror_of
@@ -39,10 +40,11 @@ class TierCheck:
         self._turn = 0
 
     async def problem(self, cluster: NewCluster) -> str:
-        """Return why the node can't read the history, or the empty string. A failed segment is retried."""
+        """Return why the node can't read its history, or "" if it can. Failed segments are retried."""
         config = self._node.config
         if "broker" not in config.roles or not cluster.is_tiered:
             return ""
+
         try:
             async with asyncio.timeout(_TIMEOUT_S):
                 await self._check(cluster)
@@ -55,6 +57,7 @@ class TierCheck:
         values = self._node.config.values
         if not has_tiered_storage(values):
             raise ConfigException(f"Set {URL} to the backup's mirror.")
+
         settings = store_settings(values)
         store = self._store = self._store or store_at(settings.url, settings.s3_options)
         objects = self._objects = self._objects or open_tier(settings, store)
@@ -63,6 +66,7 @@ class TierCheck:
             await require_mirror(settings, store, self._mirror_of)
         if self._is_standby and owner != mirror_owner(self._mirror_of):
             raise BackupError("The mirror was handed over to a restored cluster.")
+
         if cluster.manifest.history_object != self._history_object:
             self._history_object = cluster.manifest.history_object
             self._copies = sorted(cluster.remote_copies, key=lambda copy: copy.max_timestamp)
@@ -71,13 +75,14 @@ class TierCheck:
         elif self._copies and not self._due:
             self._turn += 1
             self._due.append(self._copies[self._turn % len(self._copies)])
+
         while self._due:
             await objects.open(self._due[0])
             self._due.popleft()
 
 
 async def require_mirror(settings: StoreSettings, store: ObjectStore, cluster_id: str) -> None:
-    """Raise BackupError unless the store of `settings` is a cluster's mirror. Raises StoreUnavailable."""
+    """Raise BackupError unless the store is the cluster's mirror. May raise StoreUnavailable."""
     if not await is_mirror_of(store, cluster_id, settings.key_prefix):
         raise BackupError(
             f"The store {settings.url} is not the mirror, whose object `owner` says "

@@ -1,4 +1,4 @@
-"""Restores one topic into a running cluster, by producing its committed records again."""
+"""Restores one topic into a running cluster by producing its committed records again."""
 
 from collections import defaultdict
 from dataclasses import dataclass, field
@@ -34,7 +34,7 @@ _WHILE_LOADING: Final = {
     "message.timestamp.before.max.ms": str(FOREVER),
     "message.timestamp.after.max.ms": str(FOREVER),
 }
-"""With this configuration, a topic accepts and keeps every record with its old timestamp."""
+"""The settings that make a topic accept and retain every record with its original timestamp."""
 
 
 @dataclass(slots=True)
@@ -44,15 +44,16 @@ class RestoredTopic:
     name: str
     records: int = 0
     positions: dict[str, dict[int, int]] = field(default_factory=dict)
-    """The translated offsets, by group and partition."""
+    """The translated offsets, keyed by group and partition."""
     refusals: dict[str, str] = field(default_factory=dict)
-    """For each group whose offsets could not be set, the reason."""
+    """The error message for each group whose offsets couldn't be set."""
     has_expired_records: bool = False
-    """Whether records are older than `retention.ms`, so that the brokers will delete them at once."""
+    """Whether any records are older than `retention.ms`, in which case the brokers will delete them
+    immediately."""
 
 
 class TopicRestore:
-    """Restores `topic` of a restore point as the new topic `name`. Call `prepare`, and then `run`."""
+    """Restores `topic` from a restore point as a new topic, `name`. Call `prepare`, and then `run`."""
 
     def __init__(
         self,
@@ -66,6 +67,7 @@ class TopicRestore:
     ) -> None:
         if is_internal(name):
             raise BackupError(f"{name} is an internal topic. It can only be restored with a whole cluster.")
+
         self._repository = repository
         self._manifest = manifest
         self._topic = topic
@@ -73,34 +75,37 @@ class TopicRestore:
         self._records = CommittedRecords(repository, manifest, {topic}, mirror=mirror)
         self._positions: dict[Reader, int] = {}
         self._tombstones: dict[tuple[int, bytes | None], int] = {}
-        """For a compacted topic, the offset of the last tombstone by partition and key."""
+        """The offset of the last tombstone for each partition and key, if the topic is compacted."""
         self._oldest_ms = FOREVER
         self._result = RestoredTopic(name)
         self.name = name
         self.is_incomplete = False
-        """Whether the new topic exists, but lacks records or its configuration."""
+        """Whether the new topic has been created, but is still missing records or its final configuration."""
 
     async def prepare(self, admin: Admin, progress: ProgressCallback = no_progress) -> None:
-        """Read the topic's objects, and check that the cluster accepts the restore. Changes nothing.
+        """Read the topic's objects and check that the restore can succeed, without changing anything.
 
         Raises:
-            KafkaError: An object is damaged, or the restore would be refused.
+            KafkaError: If an object is corrupt, or the cluster would reject the restore.
         """
         if any(topic.name == self.name for topic in await admin.list_topics()):
             raise BackupError(
                 f"The topic {self.name} already exists, and a restore never overwrites data. Delete it, or "
                 "add --as NAME."
             )
+
         try:
             await self._create(admin, validate_only=True)
         except ApiError as error:
             if error.code is not ErrorCode.INVALID_CONFIG or self._configs.pop(TIERED, None) is None:
                 raise
             await self._create(admin, validate_only=True)  # the cluster may have no tiered storage
+
         self._positions = await find_positions(self._repository, self._manifest, self._topic)
         await self._check_permissions(admin)
-        if self.name == self._topic:  # the groups of a copy may go on with the original
+        if self.name == self._topic:  # when restoring a copy, groups may keep reading the original
             await self._check_groups_stopped(admin)
+
         await self._records.find_aborted(progress)
         if "compact" in self._configs.get("cleanup.policy", ""):
             async for (_, index), record in self._records.read(progress):
@@ -110,14 +115,16 @@ class TopicRestore:
     async def run(
         self, admin: Admin, producer: Producer, progress: ProgressCallback = no_progress
     ) -> RestoredTopic:
-        """Create and fill the topic, and set the offsets of its groups. Raises KafkaError."""
+        """Create and fill the topic, and set its groups' offsets. Raises KafkaError."""
         await self._create(admin, validate_only=False)
         self.is_incomplete = True
+
         translated = await self._produce(producer, self._positions, progress)
         deleted = sorted(_WHILE_LOADING.keys() - self._configs)
         await admin.alter_configs(self.name, self._configs, deleted=deleted)
         await self._commit(admin, translated)
         self.is_incomplete = False
+
         self._result.has_expired_records = await self._has_expired_records(admin)
         return self._result
 
@@ -132,11 +139,12 @@ class TopicRestore:
             await admin.create_topic(self.name, len(copies), factor, configs=configs)
 
     async def _check_permissions(self, admin: Admin) -> None:
-        """Raise BackupError unless the user may fill and configure the topic, and set its groups' offsets."""
+        """Raise BackupError unless the user may write and configure the topic, and set group offsets."""
         cluster = cluster_of(admin)
         needed = {Operation.WRITE: "Write", Operation.ALTER_CONFIGS: "AlterConfigs"}
         if self._positions:
             needed[Operation.READ] = "Read"
+
         permitted = (await cluster.call(permissions_by_topic([self.name])))[self.name]
         missing = [
             f"{word} on the topic {self.name}"
@@ -148,6 +156,7 @@ class TopicRestore:
                 await cluster.call(check_group_permission(group))
             except AuthorizationFailed:
                 missing.append(f"Read on the group {group}")
+
         if missing:
             raise BackupError(f"The restore needs these ACLs: {', '.join(missing)}. Nothing was changed.")
 
@@ -161,7 +170,7 @@ class TopicRestore:
                 )
 
     async def _has_expired_records(self, admin: Admin) -> bool:
-        """Compare the oldest record with the retention that applies to the finished topic."""
+        """Return whether the oldest record is already past the finished topic's retention."""
         [entries] = (await admin.describe_configs([self.name])).values()
         configs = {entry.name: entry.value or "" for entry in entries} | self._configs
         retention_ms = int(configs["retention.ms"])
@@ -170,21 +179,23 @@ class TopicRestore:
     async def _produce(
         self, producer: Producer, positions: dict[Reader, int], progress: ProgressCallback
     ) -> dict[Reader, int]:
-        """Write the records, and return the new positions.
+        """Produce the records, and return the groups' translated positions.
 
-        A new position is the number of restored records before the old position. If other producers already
-        write to the topic, a group therefore repeats some records, but skips none of the restored ones.
+        A translated position is the number of restored records that precede the old position. If other
+        producers are already writing to the topic, a group may therefore see some records twice, but it never
+        skips a restored one.
         """
         waiting = defaultdict[int, list[Reader]](list)
         for reader in sorted(positions, key=positions.__getitem__, reverse=True):
             waiting[reader.partition].append(reader)
+
         counts = defaultdict[int, int](int)
         translated = {}
         async for (_, index), record in self._records.read(progress):
             while waiting[index] and positions[waiting[index][-1]] <= record.offset:
                 translated[waiting[index].pop()] = counts[index]
             if record.offset < self._tombstones.get((index, record.key), -1):
-                continue  # compaction would erase it again, but only much later
+                continue  # compaction would remove it again, but only much later
             if record.timestamp >= 0:
                 self._oldest_ms = min(self._oldest_ms, record.timestamp)
             counts[index] += 1
@@ -196,6 +207,7 @@ class TopicRestore:
                 partition=index,
                 timestamp_ms=record.timestamp if record.timestamp >= 0 else None,
             )
+
         await producer.flush()
         self._result.records = sum(counts.values())
         return {reader: translated.get(reader, counts[reader.partition]) for reader in positions}
@@ -204,6 +216,7 @@ class TopicRestore:
         result = self._result
         for reader, offset in sorted(positions.items()):
             result.positions.setdefault(reader.group, {})[reader.partition] = offset
+
         share_groups = {reader.group for reader in positions if reader.is_share_group}
         for group, by_index in result.positions.items():
             offsets = {TopicPartition(result.name, index): offset for index, offset in by_index.items()}

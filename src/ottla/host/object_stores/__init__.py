@@ -1,1 +1,1 @@
-"""Directories and buckets of S3, for tiered storage and for backups."""
+"""Object stores for tiered storage and backups, backed by a directory or an S3 bucket."""

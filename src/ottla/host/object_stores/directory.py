@@ -1,4 +1,4 @@
-"""An `ObjectStore` in a directory, such as a network share."""
+"""An `ObjectStore` backed by a directory, such as a network share."""
 
 import os
 import stat
@@ -14,10 +14,10 @@ from ottla.host.system_calls import full_sync
 
 
 class DirectoryObjects:
-    """Objects are files below `root`. While `root` is missing, the store counts as unavailable."""
+    """Stores objects as files under `root`. The store is unavailable whenever `root` is missing."""
 
     def __init__(self, root: Path, *, is_private: bool = False, creates: bool = False) -> None:
-        """`store_at` describes the options. Raises StoreUnavailable."""
+        """See `store_at` for the options. Raises StoreUnavailable."""
         self._root = root.absolute()
         self._file_mode = 0o600 if is_private else 0o666
         if creates:
@@ -40,7 +40,7 @@ class DirectoryObjects:
         await in_daemon_thread(partial(self._delete, keys))
 
     def _path(self, key: str) -> Path:
-        """Return the file of a key. Keys can come from the store's content, which is not trusted."""
+        """Return the path for a key, validating it because keys can come from untrusted store content."""
         if Path(key).anchor or ".." in Path(key).parts or "\0" in key:
             raise StoreUnavailable(f"{key!r} is not a name within the directory {self._root}.")
         return self._root / key
@@ -55,7 +55,7 @@ class DirectoryObjects:
         with self._using():
             try:
                 self._write(temporary, [content])
-                os.link(temporary, path)  # unlike a rename, a link replaces nothing
+                os.link(temporary, path)  # unlike a rename, this never overwrites
             except FileExistsError:
                 return False
             finally:
@@ -89,15 +89,16 @@ class DirectoryObjects:
     def _delete(self, keys: Sequence[str]) -> None:
         with self._using():
             for path in map(self._path, keys):
-                with suppress(FileNotFoundError), self._opened(path.parent) as directory:
+                with suppress(FileNotFoundError), self._open_directory(path.parent) as directory:
                     os.unlink(path.name, dir_fd=directory)
+
             for parent in sorted({parent for key in keys for parent in Path(key).parents[:-1]}, reverse=True):
-                with suppress(OSError), self._opened(self._root / parent.parent) as directory:
+                with suppress(OSError), self._open_directory(self._root / parent.parent) as directory:
                     os.rmdir(parent.name, dir_fd=directory)  # fails unless it is empty
 
     @contextmanager
-    def _opened(self, directory: Path) -> Iterator[int]:
-        """Yield the descriptor of a directory. No link below the root is followed, not even a new one."""
+    def _open_directory(self, directory: Path) -> Iterator[int]:
+        """Yield a directory's descriptor, without following symlinks below the root, even in a race."""
         flags = os.O_RDONLY | os.O_DIRECTORY
         with ExitStack() as stack:
             descriptor = os.open(self._root, flags)
@@ -123,7 +124,7 @@ class DirectoryObjects:
 
 
 def make_directory(path: Path) -> None:
-    """Create a directory and its parents durably."""
+    """Durably create a directory and its parents."""
     if not path.is_dir():
         make_directory(path.parent)
         path.mkdir(DATA_DIRECTORY_MODE, exist_ok=True)

@@ -1,6 +1,7 @@
-"""An `ObjectStore` in a bucket of S3, or of a compatible server.
+"""An `ObjectStore` backed by a bucket on S3 or a compatible server.
 
-It calls obstore's blocking API in threads. The asynchronous API can crash a process that exits soon after.
+We call obstore's blocking API in threads, because its asynchronous API can crash a process that exits soon
+afterwards.
 """
 
 import os
@@ -23,7 +24,7 @@ _CAUSES: Final = (
     r"(status code: \d+)",
     r"\b(InvalidCertificate|ConnectionRefused|ConnectionReset|TimedOut|dns error)\b",
 )
-"""Where obstore's long messages state the cause."""
+"""Patterns that extract the cause from obstore's long error messages."""
 _CHECK_ACCESS: Final = (
     "Check the bucket, and AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
 )
@@ -31,14 +32,14 @@ _CHECK_TRUST: Final = (
     "Check the certificate's names and dates. For a private CA, set SSL_CERT_FILE to its PEM file."
 )
 _AFTER_THE_END: Final = "status code: 416"
-"""The object ends before the range begins."""
+"""The error for a range that starts beyond the end of the object."""
 
 
 class S3Objects:
     """The objects at `s3://BUCKET/PREFIX`."""
 
     def __init__(self, url: str, options: Mapping[str, str]) -> None:
-        """`options` are obstore's, and override the variables `AWS_*`. Raises StoreUnavailable."""
+        """`options` go to obstore, and override the `AWS_*` variables. Raises StoreUnavailable."""
         self._url = url
         with self._using():
             self._bucket = _open_bucket(url, options)
@@ -56,7 +57,7 @@ class S3Objects:
                 partial(self._bucket.put, key, content, mode="create", use_multipart=False)
             )
             return True
-        return await self.get(key) == content  # a retry finds the object of its own first attempt
+        return await self.get(key) == content  # a retry may find what our own first attempt wrote
 
     async def get(self, key: str, positions: range | None = None) -> bytes | None:
         def download() -> bytes:
@@ -75,12 +76,12 @@ class S3Objects:
 
     async def names(self, directory: str) -> list[str]:
         def keys() -> Iterator[str]:
-            if directory:  # page by page, because a directory can have 500,000 objects
+            if directory:  # page by page, because a directory can hold 500,000 objects
                 yield from (entry["path"] for page in self._bucket.list(directory) for entry in page)
             else:
-                found = self._bucket.list_with_delimiter()
-                yield from found["common_prefixes"]
-                yield from (entry["path"] for entry in found["objects"])
+                listing = self._bucket.list_with_delimiter()
+                yield from listing["common_prefixes"]
+                yield from (entry["path"] for entry in listing["objects"])
 
         names = (key.removeprefix(f"{directory}/").partition("/")[0] for key in keys())
         with self._using():
@@ -92,7 +93,7 @@ class S3Objects:
 
     @contextmanager
     def _using(self) -> Iterator[None]:
-        """Replace obstore's errors by one sentence, which quotes no credentials."""
+        """Translate obstore's errors into a short StoreUnavailable that doesn't leak credentials."""
         try:
             yield
         except (BaseError, OSError, ValueError) as error:
@@ -103,15 +104,16 @@ class S3Objects:
 
 
 def _open_bucket(url: str, options: Mapping[str, str]) -> S3Store:
-    given: dict[str, Any] = dict(options)
+    settings: dict[str, Any] = dict(options)
     endpoint = (
-        given.get("endpoint") or os.environ.get("AWS_ENDPOINT_URL") or os.environ.get("AWS_ENDPOINT", "")
+        settings.get("endpoint") or os.environ.get("AWS_ENDPOINT_URL") or os.environ.get("AWS_ENDPOINT", "")
     )
+
     add_this_machine_to_no_proxy()
     return S3Store.from_url(
         url,
         checksum_algorithm="SHA256",  # with object lock, Amazon S3 requires a checksum
         client_options={"allow_http": endpoint.startswith("http:"), "timeout": "120s"},
         retry_config={"max_retries": 5, "retry_timeout": timedelta(seconds=30)},
-        **given,
+        **settings,
     )

@@ -1,4 +1,4 @@
-"""Runs the blocking calls of a store."""
+"""Runs a store's blocking calls in threads."""
 
 import _thread
 import asyncio
@@ -10,17 +10,17 @@ Result = TypeVar("Result")
 
 
 async def in_daemon_thread(work: Callable[[], Result]) -> Result:
-    """Return the result of `work`. If it hangs, it holds up neither other work nor the exit."""
+    """Run `work` in a new thread. If it hangs, it doesn't block other work or prevent an exit."""
     result: Future[Result] = Future()
 
     def run() -> None:
         if result.set_running_or_notify_cancel():
             try:
                 result.set_result(work())
-            except BaseException as error:  # noqa: BLE001  # the caller gets it
+            except BaseException as error:  # noqa: BLE001  # re-raised in the caller
                 result.set_exception(error)
 
-    # `Thread.start` would block the event loop until the thread gets a core.
+    # Avoid `Thread.start`, which would block the event loop until the new thread is scheduled.
     _thread.start_new_thread(run, ())
     return await asyncio.wrap_future(result)
 
@@ -28,7 +28,7 @@ async def in_daemon_thread(work: Callable[[], Result]) -> Result:
 async def consume_in_thread(
     parts: AsyncIterator[bytes], consume: Callable[[Iterator[bytes]], object]
 ) -> None:
-    """Call `consume` in a thread. An error of `parts` has priority over the error that it causes there."""
+    """Feed `parts` to `consume` in a thread. If `parts` fails, raise its error, not the consumer's."""
     loop = asyncio.get_running_loop()
     failures: list[Exception] = []
 

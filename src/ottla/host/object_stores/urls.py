@@ -1,4 +1,4 @@
-"""Finds the object store that a URL names."""
+"""Opens the object store at a URL."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -15,9 +15,9 @@ def store_at(
     """Return the store for a path, `file:///PATH` or `s3://BUCKET/PREFIX`. Raises StoreUnavailable.
 
     Args:
-        s3_options: Options of obstore, which override the variables `AWS_*`.
-        is_private: Whether only their owner may read the files in a directory.
-        creates: Whether to create a missing directory.
+        s3_options: Options for obstore, which override the `AWS_*` variables.
+        is_private: Whether files in a directory store should be readable only by their owner.
+        creates: Whether to create the directory if it is missing.
     """
     match url.split("://", 1):
         case [path] if path:

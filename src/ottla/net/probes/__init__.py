@@ -1,1 +1,1 @@
-"""A small HTTP server for probes and metrics. Nodes and clients use it, because it needs no library."""
+"""A small, dependency-free HTTP server that nodes and clients use for probes and metrics."""

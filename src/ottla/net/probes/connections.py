@@ -1,4 +1,4 @@
-"""Serves `/metrics`, `/health` and `/ready`, with limits that protect the process from these clients."""
+"""Serves `/metrics`, `/health` and `/ready`, with limits so that clients can't overload the process."""
 
 import asyncio
 from collections import Counter
@@ -11,7 +11,8 @@ from typing import Any, Final
 from ottla.net.probes.http import Request, Response, is_local, parse_request, text_response
 
 CONNECTIONS_MAX: Final = 16
-"""Limit for open connections. Each uses a reserved file descriptor, and may hold a response in memory."""
+"""The limit on open connections. Each one uses a reserved file descriptor, and may hold a response in
+memory."""
 _CONNECTION_S_MAX: Final = 30
 HEAD_BYTES_MAX: Final = 8 * 1024
 
@@ -24,7 +25,7 @@ class _Client:
 
 
 class ProbeConnections:
-    """The connections to one port."""
+    """Manages the connections to one probe port."""
 
     def __init__(
         self,
@@ -32,26 +33,27 @@ class ProbeConnections:
         start_task: Callable[[Coroutine[Any, Any, None]], "asyncio.Task[None]"],
         pages: Mapping[str, Callable[[], Awaitable[Response]]],
     ) -> None:
-        """`pages` has the function that responds to each path."""
+        """`pages` maps each path to the function that produces its response."""
         self._start_task = start_task
         self._pages = pages
         self._is_local = is_local(host)
         self._clients: dict[_Client, asyncio.Task[None]] = {}
-        """The task of each connected client, oldest connection first."""
+        """The task that serves each connected client, oldest connection first."""
 
     def accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """Serve a new connection. At the limit, it evicts another connection."""
+        """Serve a new connection, evicting another one if the limit has been reached."""
         if len(self._clients) >= CONNECTIONS_MAX:
             self._close(self._client_to_evict())
-        writer.transport.set_write_buffer_limits(0)  # so `drain` waits until the kernel has all bytes
+
+        writer.transport.set_write_buffer_limits(0)  # so `drain` waits until the kernel has taken it all
         client = _Client((writer.get_extra_info("peername") or ("",))[0], writer)
         task = self._clients[client] = self._start_task(self._serve(client, reader))
         task.add_done_callback(lambda _: self._close(client))
 
     def _client_to_evict(self) -> _Client:
-        """Choose the client to evict: the oldest of the address with the most connections.
+        """Choose the oldest client from the address that has the most connections.
 
-        Clients that have sent no request are evicted first.
+        Within that address, clients that haven't sent a request yet are evicted first.
         """
         counts = Counter(client.address for client in self._clients)
         return min(self._clients, key=lambda client: (-counts[client.address], client.has_asked))
@@ -74,17 +76,18 @@ class ProbeConnections:
         if request is None:
             return text_response(HTTPStatus.BAD_REQUEST, "This port takes short requests in plain HTTP/1.1.")
         if self._is_local and request.host is not None and not is_local(request.host):
-            # A foreign web page can point its own name to this machine (DNS rebinding).
+            # Guard against DNS rebinding, where a web page points its own host name at this machine.
             return text_response(HTTPStatus.FORBIDDEN, "Use localhost in the address.")
         if request.method not in ("GET", "HEAD"):
             return text_response(HTTPStatus.METHOD_NOT_ALLOWED, "Use GET.")
+
         if page := self._pages.get(request.path.removesuffix("/")):
             return await page()
         return text_response(HTTPStatus.NOT_FOUND, "This port has /metrics, /health and /ready.")
 
 
 async def _read_request(reader: asyncio.StreamReader) -> Request | None:
-    """Read a request. Return None as soon as the bytes can't be HTTP, so that a TLS client does not hang."""
+    """Read a request, or return None as soon as it can't be HTTP, so that TLS clients don't hang."""
     head = await reader.readexactly(1)
     try:
         while head[:1].isupper() and len(head) <= HEAD_BYTES_MAX:

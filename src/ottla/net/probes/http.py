@@ -1,4 +1,4 @@
-"""The part of HTTP/1.1 that a scrape and a probe need: one GET or HEAD per connection."""
+"""The subset of HTTP/1.1 that scrapes and probes need: one GET or HEAD request per connection."""
 
 import re
 from http import HTTPStatus
@@ -10,7 +10,7 @@ _LOCAL_HOST: Final = re.compile(r"(localhost|127(\.\d+){3}|\[?::1]?)(:\d+)?", re
 
 
 class Request(NamedTuple):
-    """The head of a request."""
+    """The parsed head of an HTTP request."""
 
     method: str
     path: str
@@ -18,7 +18,7 @@ class Request(NamedTuple):
 
 
 class Response(NamedTuple):
-    """A response. Its body is in pieces, so that it is never copied as a whole."""
+    """An HTTP response. The body is kept in pieces, so that it never has to be copied as a whole."""
 
     status: HTTPStatus
     body: list[bytes]
@@ -46,5 +46,5 @@ def text_response(status: HTTPStatus, sentence: str) -> Response:
 
 
 def is_local(host: str) -> bool:
-    """Return whether `host`, with or without a port, can only mean this machine."""
+    """Return whether `host`, which may include a port, can only refer to this machine."""
     return _LOCAL_HOST.fullmatch(host) is not None

@@ -1,1 +1,1 @@
-"""SASL mechanisms of clients, without I/O."""
+"""Client-side SASL mechanisms, implemented without I/O."""

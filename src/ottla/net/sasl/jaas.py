@@ -1,4 +1,4 @@
-"""Parses `sasl.jaas.config`, which has one login module: `CLASS required KEY="VALUE" …;` (`JaasConfig`)."""
+"""Parses the login module in `sasl.jaas.config`: `CLASS required KEY="VALUE" …;` (`JaasConfig`)."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -15,7 +15,7 @@ _ESCAPED = re.compile(r"\\(.)", re.DOTALL)
 _SECRET_OPTION = re.compile("password|secret|^user_", re.IGNORECASE)
 _FLAGS = ("REQUIRED", "REQUISITE", "SUFFICIENT", "OPTIONAL")
 _Token = tuple[str, bool]
-"""The string of a token, and whether it is a symbol such as `;`."""
+"""A token's text, and whether it is a symbol such as `;`."""
 _END = (";", True)
 _EQUALS = ("=", True)
 _OPEN = ("{", True)
@@ -31,7 +31,7 @@ class LoginModule(NamedTuple):
 
     @property
     def text(self) -> str:
-        """The module as `parse_jaas` reads it."""
+        """The module in the syntax that `parse_jaas` accepts."""
         options = [f'{key}="{_quoted(value)}"' for key, value in self.options.items()]
         return " ".join([self.name, "required", *options]) + ";"
 
@@ -40,7 +40,7 @@ class LoginModule(NamedTuple):
 
 
 def parse_jaas(text: str) -> LoginModule:
-    """Return the login module in `text`. Raises ConfigException, which contains no passwords."""
+    """Parse the login module in `text`. Raises ConfigException, without revealing any passwords."""
     tokens = _tokens(text)
     modules = [_module(name, tokens) for name, _ in tokens]
     if not modules:
@@ -53,12 +53,13 @@ def parse_jaas(text: str) -> LoginModule:
 
 
 def parse_jaas_file(text: str) -> dict[str, list[LoginModule]]:
-    """Return the login modules of a JAAS file, by section. Raises ConfigException."""
+    """Parse a JAAS file into login modules, keyed by section. Raises ConfigException."""
     tokens = _tokens(text)
     sections = dict[str, list[LoginModule]]()
     for section, _ in tokens:
         if next(tokens, _END) != _OPEN:
             raise ConfigException(f"The section {section} of the JAAS file does not begin with {{")
+
         modules = sections[section] = []
         for token in tokens:
             if token == _CLOSE:
@@ -75,12 +76,13 @@ def _quoted(value: str) -> str:
 
 
 def _module(name: str, tokens: Iterator[_Token]) -> LoginModule:
-    """Read the tokens of one module after its name."""
+    """Parse the tokens that follow a module's name."""
     flag, _ = next(tokens, ("", True))
     if not flag:
         raise ConfigException("Login module control flag not specified in JAAS config")
     if flag.upper() not in _FLAGS:
         raise ConfigException(f"Invalid login module control flag '{flag}' in JAAS config")
+
     options: dict[str, str] = {}
     for token in tokens:
         if token == _END:
@@ -89,8 +91,8 @@ def _module(name: str, tokens: Iterator[_Token]) -> LoginModule:
         equals = next(tokens, _END)
         (value, is_symbol) = next(tokens, _END)
         if equals != _EQUALS or is_symbol:
-            # If a password contains a quotation mark, its remainder is parsed as a key, and must not be
-            # shown.
+            # If a password contains a quotation mark, the rest of it is parsed as a key, which we must not
+            # show.
             shown = "[hidden]" if any(map(_SECRET_OPTION.search, options)) else key
             raise ConfigException(f"Value not specified for key '{shown}' in JAAS config")
         options[key] = value
@@ -98,10 +100,10 @@ def _module(name: str, tokens: Iterator[_Token]) -> LoginModule:
 
 
 def _tokens(text: str) -> Iterator[_Token]:
-    for found in _TOKEN.finditer(text):
-        kind = found.lastgroup
+    for token in _TOKEN.finditer(text):
+        kind = token.lastgroup
         assert kind is not None, "each alternative has a name"
         if kind in ("double", "single"):
-            yield _ESCAPED.sub(r"\1", found[kind]), False
+            yield _ESCAPED.sub(r"\1", token[kind]), False
         elif kind != "space":
-            yield found[kind], kind == "symbol"
+            yield token[kind], kind == "symbol"

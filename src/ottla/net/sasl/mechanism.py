@@ -1,4 +1,4 @@
-"""The interface of all mechanisms."""
+"""The interface that every SASL mechanism implements."""
 
 from typing import Protocol
 
@@ -14,7 +14,7 @@ class SaslClient(Protocol):
         """Return the first message."""
 
     def respond(self, challenge: bytes) -> bytes | None:
-        """Return the next message, or None at the end. Raises ValueError if the node can't be trusted.
+        """Return the next message, or None when finished. Raises ValueError if the node can't be trusted.
 
         This may take tens of milliseconds.
         """

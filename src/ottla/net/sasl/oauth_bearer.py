@@ -15,5 +15,5 @@ class OauthBearer:
         return f"n,,\x01auth=Bearer {self._token}\x01\x01".encode()
 
     def respond(self, challenge: bytes) -> bytes | None:
-        # A node that refuses the token describes why, and then expects an acknowledgement.
+        # A node that rejects the token sends the reason, and then expects an acknowledgement.
         return _ACKNOWLEDGEMENT if challenge else None

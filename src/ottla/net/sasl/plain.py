@@ -1,4 +1,4 @@
-"""PLAIN: sends user name and password as they are (RFC 4616). Use it with TLS only."""
+"""PLAIN: sends the user name and password in clear text (RFC 4616). Only use it with TLS."""
 
 
 class Plain:

@@ -7,7 +7,8 @@ from ottla.protocol.scram import SCRAM_HASHES
 
 _ITERATIONS_MIN = 4_096
 _ITERATIONS_MAX = 1_000_000
-"""Bounds for iterations. Too few make passwords easy to guess, and too many keep the client busy."""
+"""The accepted range of iteration counts. Too few make the password easy to guess, and too many tie up the
+client."""
 _NO_CHANNEL_BINDING = b"n,,"
 
 
@@ -19,8 +20,8 @@ class Scram:
     ) -> None:
         """Start a SASL exchange.
 
-        `name` is the mechanism, such as `SCRAM-SHA-256`, and `nonce` a random string without commas. With
-        `is_by_token`, user name and password are the id and the secret of a delegation token (KIP-48).
+        `name` is the mechanism, such as `SCRAM-SHA-256`, and `nonce` is a random string without commas. If
+        `is_by_token` is true, the user name and password are a delegation token's id and secret (KIP-48).
         """
         self.name = name
         self._hash = SCRAM_HASHES[self.name]
@@ -29,7 +30,7 @@ class Scram:
         escaped = username.replace("=", "=3D").replace(",", "=2C")
         self._first = f"n={escaped},r={nonce}" + (",tokenauth=true" if is_by_token else "")
         self._signature: bytes | None = None
-        """What the node must send to prove that it knows the password."""
+        """The signature that the node must send to prove that it knows the password."""
 
     def first(self) -> bytes:
         return _NO_CHANNEL_BINDING + self._first.encode()
@@ -50,6 +51,7 @@ class Scram:
         nonce = fields["r"]
         salt = b64decode(fields["s"])
         iterations = int(fields["i"])
+
         if not nonce.startswith(self._nonce) or len(nonce) == len(self._nonce):
             raise ValueError("the node sent the nonce of another authentication")
         if not _ITERATIONS_MIN <= iterations <= _ITERATIONS_MAX:
@@ -57,12 +59,14 @@ class Scram:
                 f"the node asks for {iterations} iterations, but only {_ITERATIONS_MIN} to {_ITERATIONS_MAX} "
                 "are allowed"
             )
+
         salted = self._hash.salted_password(self._password, salt, iterations)
         final = f"c={b64encode(_NO_CHANNEL_BINDING).decode()},r={nonce}"
         message = f"{self._first},{challenge},{final}".encode()
         client_key = self._hash.client_key(salted)
         signature = self._hash.hmac(self._hash.stored_key(client_key), message)
         proof = bytes(key ^ byte for key, byte in zip(client_key, signature, strict=True))
+
         self._signature = self._hash.hmac(self._hash.server_key(salted), message)
         return f"{final},p={b64encode(proof).decode()}".encode()
 

@@ -1,4 +1,4 @@
-"""The mechanisms that use a password."""
+"""Creates clients for the password-based SASL mechanisms."""
 
 from ottla.host.ports import Entropy
 from ottla.net.sasl.mechanism import SaslClient
@@ -11,7 +11,7 @@ def password_sasl_client(
 ) -> SaslClient | None:
     """Return a SASL client for the mechanism `name`, or None if it does not use a password.
 
-    `is_by_token`: user name and password are the id and the secret of a delegation token.
+    If `is_by_token` is true, the user name and password are a delegation token's id and secret.
     """
     match name:
         case "PLAIN":

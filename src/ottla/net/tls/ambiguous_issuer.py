@@ -1,7 +1,8 @@
-"""Helps OpenSSL to verify nodes when several certificates share the subject of the issuer.
+"""Helps OpenSSL verify nodes when several certificates have the same subject as the issuer.
 
-Java tries each trusted certificate with that subject. OpenSSL tries only the first, and treats a certificate
-whose subject equals its issuer as self-signed. Many scripts for test clusters create such certificates.
+Java tries every trusted certificate with that subject. OpenSSL only tries the first, and treats any
+certificate whose subject equals its issuer as self-signed. Many scripts that set up test clusters create such
+certificates.
 """
 
 import re
@@ -14,7 +15,7 @@ _CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE
 
 
 def with_own_issuer_first(authorities: str, key_pair: bytes) -> str:
-    """Return the trusted certificates, with the issuer of `key_pair` first. Raises ValueError.
+    """Return the trusted certificates, with `key_pair`'s issuer first. Raises ValueError.
 
     If the leaf certificate has the same subject as its issuer, the leaf is trusted directly too. All
     arguments and the result are in PEM format.
@@ -22,6 +23,7 @@ def with_own_issuer_first(authorities: str, key_pair: bytes) -> str:
     chain = _certificates(key_pair.decode(errors="replace"))
     if not chain:
         return authorities
+
     own = chain[0]
     name = issuer_of(chain[0])
     candidates = [authority for authority in _certificates(authorities) if subject_of(authority) == name]
@@ -42,7 +44,7 @@ def _has_signed(issuer: bytes, certificate: bytes) -> bool:
     from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
     from cryptography.x509 import load_der_x509_certificate as load
 
-    # If `cryptography` can't read a certificate or its kind of key, OpenSSL alone decides.
+    # If `cryptography` can't handle a certificate or its key type, leave the decision to OpenSSL.
     with suppress(InvalidSignature, UnsupportedAlgorithm, ValueError, TypeError):
         load(certificate).verify_directly_issued_by(load(issuer))
         return True

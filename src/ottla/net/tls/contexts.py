@@ -1,4 +1,4 @@
-"""TLS contexts of servers and clients."""
+"""Builds TLS contexts for servers and clients."""
 
 import ssl
 
@@ -10,11 +10,11 @@ from ottla.net.tls.stores import KeyPair, read_authorities, read_key_pair
 _VERSIONS = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_3}
 _CLIENT_AUTH = {"required": ssl.CERT_REQUIRED, "requested": ssl.CERT_OPTIONAL, "none": ssl.CERT_NONE}
 _NEWEST_SUITES = ("TLS_AES_", "TLS_CHACHA20_")
-"""Cipher suites of TLS 1.3."""
+"""The name prefixes of the TLS 1.3 cipher suites."""
 
 
 def server_context(settings: TlsSettings) -> ssl.SSLContext:
-    """Return the context of a listener. Raises TlsError."""
+    """Return the TLS context for a listener. Raises TlsError."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.options |= ssl.OP_NO_RENEGOTIATION
     key_pair = read_key_pair(settings)
@@ -35,7 +35,8 @@ def client_context(settings: TlsSettings) -> ssl.SSLContext:
 
 def _configure(context: ssl.SSLContext, settings: TlsSettings, key_pair: KeyPair | None) -> None:
     _limit_versions(context, settings)
-    # As in Java, each certificate in the trust store is trusted, even if it is not a root authority.
+
+    # As in Java, trust every certificate in the trust store, even if it isn't a root authority.
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     authorities = read_authorities(settings)
     try:
@@ -48,6 +49,7 @@ def _configure(context: ssl.SSLContext, settings: TlsSettings, key_pair: KeyPair
     except (ssl.SSLError, ValueError) as error:
         source = settings.truststore_location or "ssl.truststore.certificates"
         raise TlsError(f"The trusted certificates in {source} can't be used: {error}") from None
+
     if key_pair is None:
         return
     try:
@@ -59,11 +61,11 @@ def _configure(context: ssl.SSLContext, settings: TlsSettings, key_pair: KeyPair
 
 
 def _load(context: ssl.SSLContext, key_pair: KeyPair) -> None:
-    password = key_pair.password or ""  # with None, OpenSSL could ask for one in the terminal
+    password = key_pair.password or ""  # None could make OpenSSL prompt on the terminal
     if key_pair.path is not None:
         context.load_cert_chain(key_pair.path, password=password)
         return
-    with private_file(key_pair.pem) as path:  # OpenSSL reads keys only from files
+    with private_file(key_pair.pem) as path:  # OpenSSL can only load keys from files
         context.load_cert_chain(path, password=password)
 
 
@@ -73,6 +75,7 @@ def _limit_versions(context: ssl.SSLContext, settings: TlsSettings) -> None:
         raise TlsError(f"ssl.enabled.protocols must contain one of {', '.join(_VERSIONS)}.")
     context.minimum_version = min(versions)
     context.maximum_version = max(versions)
+
     if not settings.cipher_suites:
         return
     older = [name for name in settings.cipher_suites if not name.startswith(_NEWEST_SUITES)]
@@ -84,12 +87,13 @@ def _limit_versions(context: ssl.SSLContext, settings: TlsSettings) -> None:
             raise TlsError(f"ssl.cipher.suites has no suite that is supported here: {suites}") from None
     else:
         context.minimum_version = ssl.TLSVersion.TLSv1_3
+
     if len(older) == len(settings.cipher_suites):
         context.maximum_version = ssl.TLSVersion.TLSv1_2
 
 
 def _openssl_name(suite: str) -> str:
-    """Return OpenSSL's name of a cipher suite, such as ECDHE-RSA-AES256-GCM-SHA384."""
+    """Return OpenSSL's name for a cipher suite, such as ECDHE-RSA-AES256-GCM-SHA384."""
     exchange, _, cipher = suite.removeprefix("TLS_").partition("_WITH_")
     cipher = cipher.replace("AES_", "AES").replace("_CBC", "").replace("_POLY1305_SHA256", "_POLY1305")
     return (cipher if exchange == "RSA" else f"{exchange}_{cipher}").replace("_", "-")

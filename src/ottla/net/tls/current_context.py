@@ -13,21 +13,21 @@ _Version = tuple[TlsSettings, list[tuple[int, int] | None]]
 
 
 class CurrentContext:
-    """Returns the context for each new connection. Open connections keep their original context."""
+    """Supplies the context for each new connection. Existing connections keep their original one."""
 
     def __init__(
         self, create: Callable[[TlsSettings], ssl.SSLContext], settings: Callable[[], TlsSettings]
     ) -> None:
-        """Create the first context. Raises TlsError."""
+        """Create the initial context. Raises TlsError."""
         self._create = create
         self._settings = settings
-        given = settings()
-        self._version = _version(given)
-        self._context = create(given)
-        self._key_pair = read_key_pair(given)
+        initial = settings()
+        self._version = _version(initial)
+        self._context = create(initial)
+        self._key_pair = read_key_pair(initial)
 
     def __call__(self) -> ssl.SSLContext:
-        """Return the context. If new files can't be used, log why and keep the previous certificates."""
+        """Return the current context. If changed files are unusable, log why and keep the old ones."""
         version = _version(self._settings())
         if version != self._version:
             self._version = version
@@ -40,7 +40,7 @@ class CurrentContext:
         return self._context
 
     def expiries(self) -> dict[str, float]:
-        """Return when the certificate in use and its issuers expire, in epoch seconds by subject."""
+        """Return the expiry times of the certificate and its issuers, in epoch seconds by subject."""
         from ottla.net.tls.identity import chain_expiries
 
         authorities = self().get_ca_certs(binary_form=True)
@@ -57,13 +57,13 @@ class CurrentContext:
 
 
 def _version(settings: TlsSettings) -> _Version:
-    """Return what the context depends on: the settings, and time and size of the files."""
+    """Return everything that the context depends on: the settings, and each file's mtime and size."""
     return settings, [_file_version(path) for path in settings.files]
 
 
 def _file_version(path: str) -> tuple[int, int] | None:
     try:
-        found = Path(path).stat()
+        status = Path(path).stat()
     except OSError:
         return None
-    return found.st_mtime_ns, found.st_size
+    return status.st_mtime_ns, status.st_size

@@ -1,7 +1,7 @@
-"""Reads DER, the encoding of certificates and key stores (ITU-T X.690).
+"""Parses DER, the encoding used by certificates and key stores (ITU-T X.690).
 
-Unlike `cryptography`, it does not check the contents of values. Java and OpenSSL accept certificates with
-malformed values, and so must a node.
+Unlike `cryptography`, this parser doesn't validate the values' contents. Java and OpenSSL accept certificates
+with malformed values, so nodes have to accept them too.
 """
 
 from typing import NamedTuple
@@ -13,18 +13,18 @@ class Element(NamedTuple):
     tag: int
     content: bytes
     encoded: bytes
-    """Tag, length and content."""
+    """The complete encoding: tag, length and content."""
 
     def parts(self) -> "list[Element]":
         """Return the values in a sequence or set. Raises ValueError."""
         return elements(self.content)
 
     def number(self) -> int:
-        """Return a non-negative integer."""
+        """Decode the content as a non-negative integer."""
         return int.from_bytes(self.content, "big")
 
     def identifier(self) -> str:
-        """Return an object identifier, such as `2.5.4.3`."""
+        """Decode the content as an object identifier, such as `2.5.4.3`."""
         numbers = list[int]()
         number = 0
         for byte in self.content:
@@ -32,26 +32,28 @@ class Element(NamedTuple):
             if byte < 0x80:
                 numbers.append(number)
                 number = 0
-        joined, *others = numbers  # the first two numbers are stored as one
+
+        joined, *others = numbers  # the first two numbers are packed together
         first = min(joined // 40, 2)
         return ".".join(map(str, [first, joined - 40 * first, *others]))
 
 
 def elements(data: bytes) -> list[Element]:
-    """Return the values that follow each other in `data`. Raises ValueError."""
-    found = list[Element]()
-    at = 0
-    while at < len(data):
-        length = int.from_bytes(data[at + 1 : at + 2], "big")
-        start = at + 2
+    """Parse the consecutive values in `data`. Raises ValueError."""
+    values = list[Element]()
+    offset = 0
+    while offset < len(data):
+        length = int.from_bytes(data[offset + 1 : offset + 2], "big")
+        start = offset + 2
         if length == 0x80:
             raise ValueError("A value has no length, which DER requires")
         if length > 0x80:
             start += length & 0x7F
-            length = int.from_bytes(data[at + 2 : start], "big")
+            length = int.from_bytes(data[offset + 2 : start], "big")
+
         end = start + length
         if end > len(data):
             raise ValueError("A value is incomplete")
-        found.append(Element(data[at], data[start:end], data[at:end]))
-        at = end
-    return found
+        values.append(Element(data[offset], data[start:end], data[offset:end]))
+        offset = end
+    return values

@@ -1,6 +1,6 @@
-"""The subject of a certificate as text, in the form of RFC 2253, as Java writes it.
+"""Formats a certificate's subject as an RFC 2253 string, exactly as Java does.
 
-Kafka's ACLs contain such names, so each character matters.
+Kafka's ACLs contain these names, so every character matters.
 """
 
 import re
@@ -19,19 +19,20 @@ _NAMES = {
     "0.9.2342.19200300.100.1.1": "UID",
 }
 _ENCODINGS = {12: "utf-8", 19: "latin-1", 20: "latin-1", 22: "latin-1", 27: "latin-1", 30: "utf-16-be"}
-"""By tag: UTF8String, PrintableString, T61String, IA5String, GeneralString and BMPString."""
+"""The encoding for each string tag: UTF8String, PrintableString, T61String, IA5String, GeneralString and
+BMPString."""
 _VERSION_TAG = 0xA0
 _SPECIAL = re.compile(r'[,=+<>#;"\\]|\A[ \r]+|[ \r]+\Z')
 
 
 def subject_of(certificate: bytes) -> str:
-    """Return the subject of a certificate in DER format, such as `CN=ana,O=Clinic`. Raises ValueError."""
+    """Return a DER certificate's subject, such as `CN=ana,O=Clinic`. Raises ValueError."""
     _, subject = _issuer_and_subject(certificate)
     return _name(subject)
 
 
 def issuer_of(certificate: bytes) -> str:
-    """Return the subject of the authority that signed a certificate in DER format. Raises ValueError."""
+    """Return the subject of the authority that signed a DER certificate. Raises ValueError."""
     issuer, _ = _issuer_and_subject(certificate)
     return _name(issuer)
 
@@ -54,6 +55,7 @@ def _text(attribute: Element) -> str:
     identifier = kind.identifier()
     if identifier not in _NAMES or value.tag not in _ENCODINGS:
         return f"{_NAMES.get(identifier, identifier)}=#{value.encoded.hex()}"
+
     text = value.content.decode(_ENCODINGS[value.tag], errors="replace")
     text = _SPECIAL.sub(lambda found: "".join("\\" + char for char in found[0]), text)
     return f"{_NAMES[identifier]}={text}".replace("\0", "\\00")

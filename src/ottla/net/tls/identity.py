@@ -1,4 +1,4 @@
-"""The subject, host names and expiry of a certificate."""
+"""Extracts a certificate's subject, host names and expiry time."""
 
 from typing import NamedTuple
 
@@ -11,7 +11,7 @@ from ottla.net.tls.stores import KeyPair
 
 
 class CertificateIdentity(NamedTuple):
-    """The subject of a certificate, its alternative names, and when it expires."""
+    """A certificate's subject, alternative names and expiry time."""
 
     subject: str
     hosts: frozenset[str]
@@ -19,7 +19,7 @@ class CertificateIdentity(NamedTuple):
 
 
 def identity_of(key_pair: KeyPair) -> CertificateIdentity:
-    """Return the subject, host names and expiry of a certificate. Raises TlsError."""
+    """Return a certificate's subject, host names and expiry time. Raises TlsError."""
     try:
         certificate, *_ = x509.load_pem_x509_certificates(key_pair.pem)
         names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
@@ -28,15 +28,16 @@ def identity_of(key_pair: KeyPair) -> CertificateIdentity:
         hosts = frozenset()
     except ValueError as error:
         raise TlsError(f"The certificate can't be read: {error}") from None
+
     subject = subject_of(certificate.public_bytes(Encoding.DER))
     return CertificateIdentity(subject, hosts, certificate.not_valid_after_utc.timestamp())
 
 
 def chain_expiries(key_pair: KeyPair, authorities: list[bytes]) -> dict[str, float]:
-    """Return when a certificate and its issuers expire, in epoch seconds by subject.
+    """Return the expiry times of a certificate and its issuers, in epoch seconds keyed by subject.
 
-    `authorities` are the trusted certificates in DER format. If an issuer was renewed, its latest certificate
-    counts.
+    `authorities` are the trusted certificates in DER format. If an issuer has been renewed, its latest
+    certificate is used.
     """
     own, *issuers = x509.load_pem_x509_certificates(key_pair.pem)
     names = {issuer_of(certificate.public_bytes(Encoding.DER)) for certificate in (own, *issuers)}

@@ -21,18 +21,18 @@ _VALID_DAYS = 3_650
 _NAME_CHARACTERS_MAX = 64
 _HOST_NAME = re.compile(r"[A-Za-z0-9*_][A-Za-z0-9._-]*")
 _CLOCK_DIFFERENCE = timedelta(hours=1)
-"""Certificates are backdated by this time, to tolerate clock skew."""
+"""How far certificates are backdated, to allow for clock skew."""
 
 
 class Authority(NamedTuple):
-    """A certificate authority: its key and certificate in PEM format. `repr()` hides the key."""
+    """A certificate authority's key and certificate, in PEM format. `repr()` hides the key."""
 
     key: bytes
     certificate: bytes
 
     @classmethod
     def create(cls, wall_ms: int) -> Self:
-        """Return a new authority."""
+        """Generate a new certificate authority."""
         key = ec.generate_private_key(ec.SECP256R1())
         name = _name("Ottla authority")
         builder = _builder(name, key, name, key, wall_ms, _VALID_DAYS)
@@ -41,19 +41,23 @@ class Authority(NamedTuple):
         return cls(_pem(key), builder.sign(key, hashes.SHA256()).public_bytes(Encoding.PEM))
 
     def issue(self, name: str, hosts: Iterable[str], wall_ms: int, days: int | None = None) -> bytes:
-        """Return a new private key and certificate in PEM format. Raises ValueError.
+        """Issue a new private key and certificate in PEM format. Raises ValueError.
 
-        `hosts`: host names and IP addresses of a node. Empty for clients, which are identified by `name`.
-        `days`: how long the certificate is valid. Default: ten years.
+        Args:
+            hosts: A node's host names and IP addresses. Leave this empty for clients, which are identified by
+                `name`.
+            days: How long the certificate is valid. Defaults to ten years.
         """
         if not 0 < len(name) <= _NAME_CHARACTERS_MAX:
             raise ValueError(f"The name '{name}' must have 1 to {_NAME_CHARACTERS_MAX} characters.")
+
         try:
             signing_key = load_pem_private_key(self.key, None)
             authority = x509.load_pem_x509_certificate(self.certificate)
         except ValueError:
             raise ValueError("The key or the certificate of the authority is damaged.") from None
         assert isinstance(signing_key, ec.EllipticCurvePrivateKey), "authorities are created with such a key"
+
         key = ec.generate_private_key(ec.SECP256R1())
         builder = _builder(_name(name), key, authority.subject, signing_key, wall_ms, days or _VALID_DAYS)
         builder = builder.add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
@@ -63,6 +67,7 @@ class Authority(NamedTuple):
         alternatives = [_host(host) for host in hosts]
         if alternatives:
             builder = builder.add_extension(x509.SubjectAlternativeName(alternatives), critical=False)
+
         return _pem(key) + builder.sign(signing_key, hashes.SHA256()).public_bytes(Encoding.PEM)
 
     def __repr__(self) -> str:

@@ -1,7 +1,7 @@
-"""Finds the certificates that Java trusts in a PKCS12 file with keys (RFC 7292).
+"""Finds the certificates that Java trusts in a PKCS12 file that also contains keys (RFC 7292).
 
-Such a file also has the authorities that signed the keys. Only attributes distinguish them from the trusted
-certificates, and `cryptography` does not return these attributes.
+Such a file also includes the authorities that signed the keys. They can only be told apart from the trusted
+certificates by their attributes, which `cryptography` doesn't expose.
 """
 
 import hashlib
@@ -32,9 +32,9 @@ _UNKNOWN_ENCRYPTION = (
 
 
 def trusted_certificates(data: bytes, password: str) -> Iterator[bytes]:
-    """Yield the trusted entries, and the leaf certificate of each key, in DER format. Raises ValueError.
+    """Yield the trusted entries and each key's leaf certificate, in DER format. Raises ValueError.
 
-    The caller must have checked the password.
+    The caller must already have verified the password.
     """
     _version, content, *_ = elements(data)[0].parts()
     for safe in _wrapped(content).parts():
@@ -46,7 +46,7 @@ def trusted_certificates(data: bytes, password: str) -> Iterator[bytes]:
 
 
 def _wrapped(pair: Element) -> Element:
-    """Return the value in a pair of a type and an octet string."""
+    """Unwrap the value from a (type, octet string) pair."""
     _kind, value = pair.parts()
     return elements(value.parts()[0].content)[0]
 
@@ -69,14 +69,16 @@ def _decrypt(encryption: Element, password: str, data: bytes) -> bytes:
 
 
 def _aes(parameters: Element, password: str) -> "Cipher[modes.CBC]":
-    """Return the cipher that the parameters of PBES2 describe (RFC 8018 §A.4)."""
+    """Return the cipher that is described by the PBES2 parameters (RFC 8018 §A.4)."""
     derivation, cipher = parameters.parts()
     salt, iterations, *options = derivation.parts()[1].parts()
     named = [option.parts()[0].identifier() for option in options if option.tag == _SEQUENCE_TAG]
     algorithm, vector = cipher.parts()
+
     digest = _DIGESTS.get(named[0]) if named else "sha1"
     size = _AES_KEY_BYTES.get(algorithm.identifier())
     if digest is None or size is None:
         raise ValueError(_UNKNOWN_ENCRYPTION)
+
     key = hashlib.pbkdf2_hmac(digest, password.encode(), salt.content, iterations.number(), size)
     return Cipher(algorithms.AES(key), modes.CBC(vector.content))

@@ -1,4 +1,4 @@
-"""Checks new certificates before they replace those in use (`SslFactory.validateReconfiguration`)."""
+"""Validates new certificates before they replace the old (`SslFactory.validateReconfiguration`)."""
 
 import time
 
@@ -11,6 +11,7 @@ def check_replacement(old: KeyPair | None, new: KeyPair | None, settings: TlsSet
     """Raise TlsError if the new certificate has expired, or names a different node than the old one."""
     if old is None or new is None:
         return
+
     before = identity_of(old)
     after = identity_of(new)
     if after.valid_until_s < time.time():

@@ -7,11 +7,12 @@ from ottla.net.tls.settings import TlsError, TlsSettings
 
 
 def check_nodes_can_connect(server: ssl.SSLContext, settings: TlsSettings) -> None:
-    """Complete a handshake in memory, without a check of the host name. Raises TlsError."""
+    """Perform a handshake in memory, without verifying the host name. Raises TlsError."""
     client = client_context(settings._replace(endpoint_identification_algorithm=""))
     to_server = ssl.MemoryBIO()
     to_client = ssl.MemoryBIO()
     ends = [client.wrap_bio(to_client, to_server), server.wrap_bio(to_server, to_client, server_side=True)]
+
     while ends:
         end = ends.pop(0)
         try:

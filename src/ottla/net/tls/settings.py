@@ -1,4 +1,4 @@
-"""Kafka's settings for TLS."""
+"""Kafka's TLS settings."""
 
 import os
 from collections.abc import Callable
@@ -19,11 +19,11 @@ CLIENT_KEYS: Final = {
         "endpoint.identification.algorithm",
     )
 }
-"""The client properties with string values, each mapped to its field of `TlsSettings`."""
+"""Maps each string-valued client property to its `TlsSettings` field."""
 
 
 class TlsSettings(NamedTuple):
-    """The values of the settings `ssl.*`. For example, `keystore_location` is `ssl.keystore.location`."""
+    """The `ssl.*` settings. For example, `keystore_location` holds `ssl.keystore.location`."""
 
     keystore_location: str | None = None
     keystore_password: str | None = None
@@ -42,12 +42,12 @@ class TlsSettings(NamedTuple):
 
     @classmethod
     def read(cls, value: Callable[[str], Any]) -> Self:
-        """Return the settings from a function that returns the value of a key."""
+        """Build the settings by calling `value` to look up each key."""
         return cls(*[value("ssl." + field.replace("_", ".")) for field in cls._fields])
 
     @property
     def files(self) -> list[str]:
-        """The files with keys and certificates."""
+        """The paths of the key store and trust store files."""
         own = [] if self.keystore_location is None else key_store_files(self.keystore_location)
         return own if self.truststore_location is None else [*own, self.truststore_location]
 
@@ -60,7 +60,7 @@ class TlsError(ValueError):
 
 
 def key_store_files(location: str) -> list[str]:
-    """Return the files of a key store. It is one file, or a directory with a TLS Secret of Kubernetes."""
+    """Return a key store's files. It can be a single file, or a mounted Kubernetes TLS Secret."""
     for names in (("tls.key", "tls.crt"), ("tls-combined.pem",)):
         if os.path.exists(Path(location, names[0])):  # noqa: PTH110 - `Path.exists` can raise before Python 3.14
             return [str(Path(location, name)) for name in names]

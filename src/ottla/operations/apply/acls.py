@@ -1,4 +1,4 @@
-"""ACLs. A file lists them by principal, where `ana` is short for `User:ana`."""
+"""Plans and exports ACLs. Files list them by principal, where `ana` is short for `User:ana`."""
 
 from collections import defaultdict
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping, Sequence
@@ -36,13 +36,14 @@ _MAY_BE_OWN: Final = (
 
 
 async def export_acls(cluster: Cluster) -> dict[str, list[AclRule]] | None:
-    """Return None if the cluster has no authorizer."""
+    """Return the cluster's ACL rules by principal, or None if it has no authorizer."""
     try:
         acls = await cluster.call(describe_acls(AclFilter()))
     except ApiError as error:
         if error.code is ErrorCode.SECURITY_DISABLED:
             return None
         raise
+
     rules = defaultdict[str, list[AclRule]](list)
     for acl, operations in _with_operations(acls).items():
         kind = ResourceType(acl.resource_type)
@@ -56,10 +57,14 @@ async def export_acls(cluster: Cluster) -> dict[str, list[AclRule]] | None:
 
 
 async def plan_acls(cluster: Cluster, rules: Mapping[str, Sequence[AclRule]]) -> AsyncIterator[PlannedChange]:
-    """All ACLs are created at once, because the first ACL of a resource can lock out all other users."""
+    """Yield the changes that make the cluster's ACLs match `rules`.
+
+    All new ACLs are created in one change, because a resource's first ACL can lock out every other user.
+    """
     with naming("ACLs"):
         described = await cluster.call(describe_acls(AclFilter()))
     existing = set(described)
+
     wanted: set[Acl] = set()
     for name, own_rules in rules.items():
         with naming(f"ACLs of {name}", ValueError):
@@ -67,10 +72,12 @@ async def plan_acls(cluster: Cluster, rules: Mapping[str, Sequence[AclRule]]) ->
             for acl in own - existing:
                 check_acl(acl)
             wanted |= own
+
     forbidden = await refusal_without_alter(cluster)
     if added := sorted(wanted - existing):
         create = partial(cluster.call, create_acls(added))
         yield PlannedChange("create", "ACLs", create, details=_lines("+", added), refusal=forbidden)
+
     user = f"User:{user_of(cluster.settings)}"
     doubtful = possible_own_principals(cluster.settings, existing) - set(map(principal_of, rules))
     by_principal = attrgetter("principal")
@@ -92,7 +99,7 @@ def principal_of(name: str) -> str:
 
 
 def acls_of(principal: str, rule: AclRule) -> Iterator[Acl]:
-    """Yield one ACL for each operation on each resource. Raises ApplyRefused if the rule is invalid."""
+    """Yield an ACL for each operation and resource in a rule. Raises ApplyRefused if it's invalid."""
     resources = patterns_of(rule)
     operations = [
         (kind, name) for kind in PermissionType for name in _names(getattr(rule, kind.name.lower()))
@@ -123,7 +130,7 @@ def operation_code(name: str) -> int:
 
 
 def check_acl(acl: Acl) -> None:
-    """Refuse an ACL that would never match."""
+    """Reject an ACL that could never match."""
     kind = ResourceType(acl.resource_type)
     if acl.operation not in (supported := {ALL_OPERATIONS, *SUPPORTED_OPERATIONS[kind]}):
         raise ApplyRefused(f"A {kind.name.lower()} has only the operations {_operation_names(supported)}.")
@@ -131,10 +138,10 @@ def check_acl(acl: Acl) -> None:
         ip_network(acl.host)
 
 
-def _names(given: str | list[str] | bool) -> list[str]:
-    if isinstance(given, bool):
-        return [CLUSTER.name] if given else []
-    return [given] if isinstance(given, str) else given
+def _names(value: str | list[str] | bool) -> list[str]:
+    if isinstance(value, bool):
+        return [CLUSTER.name] if value else []
+    return [value] if isinstance(value, str) else value
 
 
 def _operation_names(codes: Iterable[int]) -> str:
@@ -150,7 +157,7 @@ def _pattern(acl: Acl) -> str:
 
 
 def _with_operations(acls: Iterable[Acl]) -> dict[Acl, list[str]]:
-    """Join the ACLs that differ only in their operation."""
+    """Group together the ACLs that differ only in their operation."""
     operations = defaultdict[Acl, list[str]](list)
     for acl in sorted(acls, key=lambda acl: (acl.principal, acl)):
         operations[acl._replace(operation=ANY)].append(OPERATION_NAMES[acl.operation].lower())

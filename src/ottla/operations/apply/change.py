@@ -1,4 +1,4 @@
-"""A planned change. Planning validates all changes, and makes none."""
+"""Planned changes. Planning validates every change without applying any of them."""
 
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -13,33 +13,33 @@ from ottla.protocol.errors import ApiError
 
 
 class ApplyRefused(Exception):
-    """A file is invalid, or the cluster does not accept its content. The message says why."""
+    """A file is invalid, or the cluster won't accept its content. The message gives the reason."""
 
 
 @dataclass(frozen=True, slots=True)
 class PlannedChange:
-    """The creation, change or deletion of one resource."""
+    """The creation, modification or deletion of one resource."""
 
     action: Literal["create", "change", "delete"]
     resource: str
-    """Such as `topic vitals`."""
+    """The resource's kind and name, such as `topic vitals`."""
     make: Callable[[], Awaitable[object]]
     details: Sequence[str] = ()
-    """Lines that begin with `+`, `-` or `?`. They have no secrets."""
+    """Diff lines, each starting with a symbol such as `+`, `-` or `?`. They never contain secrets."""
     warnings: Sequence[str] = ()
-    """How the change loses data or moves keys."""
+    """Warnings that the change would lose data or move keys to other partitions."""
     refusal: str | None = None
-    """Why a plan must not have this change."""
+    """The reason why this change must not be applied, if there is one."""
 
 
 def check_plan(changes: Sequence[PlannedChange]) -> None:
-    """Raise ApplyRefused with the refusals of all changes, if there is one."""
+    """Raise ApplyRefused if any changes are rejected, listing all the reasons."""
     if refusals := [f"{change.resource}: {change.refusal}" for change in changes if change.refusal]:
         raise ApplyRefused("\n".join(refusals))
 
 
 def difference(old: Mapping[str, object], new: Mapping[str, object]) -> list[str]:
-    """Return a line for each removed and each added value."""
+    """Return a diff line for each value that was removed or added."""
     return [
         f"{sign} {key}={values[key]}"
         for key in sorted({*old, *new})
@@ -51,7 +51,7 @@ def difference(old: Mapping[str, object], new: Mapping[str, object]) -> list[str
 
 @contextmanager
 def naming(resource: str, *errors: type[Exception]) -> Iterator[None]:
-    """Convert the cluster's refusals, and `errors`, to an ApplyRefused that names the resource."""
+    """Convert the cluster's rejections, and any `errors`, into an ApplyRefused that names the resource."""
     errors += (ApiError, ApplyRefused)
     try:
         yield
@@ -60,7 +60,7 @@ def naming(resource: str, *errors: type[Exception]) -> Iterator[None]:
 
 
 async def refusal_without_alter(cluster: Cluster) -> str | None:
-    """Return a refusal unless the user may change users and ACLs. Their requests have no dry run."""
+    """Return an error message unless the user may change users and ACLs, which can't be dry-run."""
     if Operation.ALTER in await cluster.call(cluster_permissions()):
         return None
     return missing_permission(cluster, Operation.ALTER)

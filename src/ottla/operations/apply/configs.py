@@ -1,4 +1,4 @@
-"""The configurations of topics and groups."""
+"""Plans and exports topic and group configurations."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import suppress
@@ -20,7 +20,7 @@ _OWN_SOURCES: Final = (ConfigSource.DYNAMIC_TOPIC_CONFIG, ConfigSource.DYNAMIC_G
 
 
 def own_config(entries: Sequence[ConfigEntry]) -> dict[str, str]:
-    """Return the values that a resource sets itself, without the throttles of a running rebalance."""
+    """Return the values set on the resource itself, excluding throttles from an ongoing rebalance."""
     return {
         entry.name: entry.value or ""
         for entry in sorted(entries)
@@ -32,19 +32,22 @@ def own_config(entries: Sequence[ConfigEntry]) -> dict[str, str]:
 async def config_changes(
     cluster: Cluster, resource: ConfigResource, entries: Sequence[ConfigEntry], wanted: Mapping[str, str]
 ) -> list[PlannedChange]:
-    """Return the change that leaves exactly the `wanted` values, if any is needed."""
+    """Return the change, if one is needed, that leaves exactly the `wanted` values set."""
     old = own_config(entries)
     new = {
         key: old[key] if key in old and _is_equal(old[key], value) else value for key, value in wanted.items()
     }
     if new == old:
         return []
+
     call = alter_configs(resource, new, deleted=sorted(old.keys() - new))
     await validate(cluster, call)
+
     changed = [entry for entry in entries if old.get(entry.name) != new.get(entry.name)]
     warnings = [
         warning for entry in changed for warning in losses(entry.name, entry.value or "", new.get(entry.name))
     ]
+
     name = f"{resource.type.name.lower()} {resource.name}"
     return [
         PlannedChange(
@@ -72,6 +75,7 @@ async def plan_groups(
         with naming(f"group {group.name}"):
             for change in await config_changes(cluster, group, entries, wanted[group.name].config):
                 yield change
+
     for name, existing in (await export_groups(cluster)).items():
         if name not in wanted:
             reset = partial(cluster.call, alter_configs(_group(name), {}, list(existing.config)))
@@ -85,7 +89,7 @@ def _group(name: str) -> ConfigResource:
 
 
 def _is_equal(shown: str, wanted: str) -> bool:
-    """Compare with a value in the broker's spelling, such as `0.5` for `.50`."""
+    """Compare two values, allowing for the broker's normalization, such as `.50` to `0.5`."""
     with suppress(InvalidOperation):
         return Decimal(shown) == Decimal(wanted)
     return (

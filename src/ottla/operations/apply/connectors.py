@@ -1,4 +1,4 @@
-"""Connectors."""
+"""Plans and exports connectors through Connect's REST API."""
 
 from collections.abc import AsyncIterator, Container, Mapping
 from functools import partial
@@ -14,21 +14,21 @@ Properties = Mapping[str, str]
 
 
 class Worker(Protocol):
-    """The REST interface of Connect."""
+    """A client for a Connect worker's REST API."""
 
     async def call(self, method: str, path: str, body: object = None) -> Any:
-        """Return the JSON of the response. Raises ApplyRefused."""
+        """Send a request and return the decoded JSON response. Raises ApplyRefused."""
 
 
 class _Comparison(NamedTuple):
-    """The stored and the wanted settings of a connector without their secrets, and the keys that differ."""
+    """A connector's stored and desired settings, with secrets hidden, and the keys that differ."""
 
     old: Properties
     new: Properties
     changed: list[str]
 
     def details(self, hidden: Container[str]) -> list[str]:
-        """Return the lines of a plan. `hidden` has the keys of more values to hide."""
+        """Return the diff lines for a plan, also hiding the values of the keys in `hidden`."""
         old, new = (
             {key: HIDDEN if key in hidden else text for key, text in side.items()}
             for side in (self.old, self.new)
@@ -42,7 +42,7 @@ class _Comparison(NamedTuple):
 
 
 async def export_connectors(worker: Worker) -> dict[str, ConnectorDeclaration]:
-    """Secrets are `[hidden]`, also if a worker of Apache Kafka shows them."""
+    """Export all connectors, with secrets as `[hidden]` even if an Apache Kafka worker reveals them."""
     hide = dict if await _is_ottla(worker) else without_secrets
     return {
         name: ConnectorDeclaration({key: text for key, text in sorted(hide(config).items()) if key != "name"})
@@ -53,20 +53,27 @@ async def export_connectors(worker: Worker) -> dict[str, ConnectorDeclaration]:
 async def plan_connectors(
     worker: Worker, wanted: Mapping[str, ConnectorDeclaration], secrets: Container[str] = ()
 ) -> AsyncIterator[PlannedChange]:
-    """Deletions come first, or a renamed sink would run twice. `secrets` are more values to hide."""
+    """Yield the changes that make the worker's connectors match `wanted`.
+
+    Deletions come first, so that a renamed sink never runs twice. `secrets` contains additional values to
+    hide.
+    """
     existing = await _configs(worker)
     hides_secrets = await _is_ottla(worker)
+
     extra = sorted(existing.keys() - wanted)
     refusal = await _refusal_of_changes(worker) if extra else None
     for name in extra:
         delete = partial(worker.call, "DELETE", _path(name))
         yield PlannedChange("delete", f"connector {name}", delete, refusal=refusal)
+
     for name, connector in wanted.items():
         old = existing.get(name, {"name": name})
         new = connector.config | {"name": name}
         new = new if hides_secrets else _with_secrets(new, old)
         if new == old and name in existing:
             continue
+
         with naming(f"connector {name}"):
             if unknown := [key for key, text in new.items() if HIDDEN in text and old.get(key) != text]:
                 raise ApplyRefused(
@@ -75,6 +82,7 @@ async def plan_connectors(
             comparison = await _compare(worker, old, new)
         if name in existing and not comparison.changed:
             continue
+
         details = comparison.details({key for key, text in new.items() if text in secrets})
         if name in existing:
             yield PlannedChange(
@@ -102,7 +110,7 @@ async def _is_ottla(worker: Worker) -> bool:
 
 
 async def _refusal_of_changes(worker: Worker) -> str | None:
-    """Return why the user can't change connectors. A worker of Apache Kafka does not report that."""
+    """Return why the user can't change connectors, if known. Apache Kafka's workers don't report this."""
     if await _is_ottla(worker):
         try:
             await worker.call("POST", "/ottla/check-permission")
@@ -117,7 +125,7 @@ async def _configs(worker: Worker) -> dict[str, Properties]:
 
 
 def _with_secrets(new: Properties, old: Properties) -> dict[str, str]:
-    """Put back the secrets that an export of a worker of Apache Kafka has hidden."""
+    """Restore the secrets that were hidden when exporting from an Apache Kafka worker."""
     hidden = {key for key, text in without_secrets(old).items() if text == HIDDEN == new.get(key)}
     stored_keys = {shown: key for key, shown in without_salts(old).items()}
     return {
@@ -126,17 +134,20 @@ def _with_secrets(new: Properties, old: Properties) -> dict[str, str]:
 
 
 async def _compare(worker: Worker, old: Properties, new: Properties) -> _Comparison:
-    """Validate the new properties, and compare them. Raises ApplyRefused if the worker refuses them."""
+    """Validate the new properties and compare them with the old. Raises ApplyRefused if invalid."""
     if not (plugin := new.get("connector.class", "").strip()):
         raise ApplyRefused("connector.class is missing.")
+
     path = f"/connector-plugins/{quote(plugin, safe='')}/config/validate?compare=true"
     result = await worker.call("PUT", path, new)
     values = [setting["value"] for setting in result["configs"] if setting["value"]]
     if errors := [f"\n  {value['name']}: {text}" for value in values for text in value["errors"]]:
         raise ApplyRefused(f"It is invalid:{''.join(errors)}")
+
     if comparison := result.get("comparison"):
         return _Comparison(old, comparison["config"], comparison["changed"])
-    # A worker of Apache Kafka sends secrets in clear text, except in the result of a validation.
+
+    # Apache Kafka's workers return secrets in plain text everywhere except in validation results.
     passwords = {value["name"] for value in values if value["value"] == HIDDEN}
     shown_old, shown_new = (
         without_secrets({key: HIDDEN if key in passwords else text for key, text in side.items()})

@@ -1,4 +1,4 @@
-"""What the files can declare. docs/operations/gitops.md shows each field."""
+"""The schema for the YAML files. Every field is documented in docs/operations/gitops.md."""
 
 from fnmatch import fnmatchcase
 from typing import Annotated, Literal
@@ -14,11 +14,11 @@ Rate = Annotated[float, Meta(gt=0, le=2**63)]
 
 
 class Declaration(Struct, forbid_unknown_fields=True, omit_defaults=True):
-    """A part of a file. A misspelt field is an error."""
+    """The base class for the parts of a file. Unknown fields are rejected, to catch typos."""
 
 
 class TopicDeclaration(Declaration):
-    """A number that is left out is the cluster's default for a new topic, and stays for an existing one."""
+    """A topic. Omitted numbers use the cluster's default if it is new, and are otherwise unchanged."""
 
     partitions: Annotated[int, Meta(ge=1, lt=2**31)] | None = None
     replication_factor: Annotated[int, Meta(ge=1, lt=2**15)] | None = None
@@ -26,20 +26,20 @@ class TopicDeclaration(Declaration):
 
 
 class GroupDeclaration(Declaration):
-    """The settings that brokers keep for a group."""
+    """The broker-side settings for a group."""
 
     config: dict[Text, str] = field(default_factory=dict)
 
 
 class UserDeclaration(Declaration):
-    """A SCRAM user. Without a password, an existing user keeps the old password."""
+    """A SCRAM user. If the password is omitted, an existing user keeps their current one."""
 
     password: Text | None = None
     mechanisms: tuple[ScramMechanism, ...] = ("SCRAM-SHA-512",)
 
 
 class AclRule(Declaration):
-    """Operations of one principal on resources. A name that ends with `*` is a prefix."""
+    """Allows or denies a principal's operations on resources. A name ending in `*` is a prefix."""
 
     allow: Names = field(default_factory=list)
     deny: Names = field(default_factory=list)
@@ -50,12 +50,12 @@ class AclRule(Declaration):
     user: Names = field(default_factory=list)
     cluster: bool = False
     literal: bool = False
-    """Whether a `*` at the end of a name is an ordinary character."""
+    """Whether a trailing `*` in a name is treated as an ordinary character."""
     host: Text = "*"
 
 
 class QuotaDeclaration(Declaration):
-    """The quotas of one entity. The name `<default>` stands for all without their own quota."""
+    """One entity's quotas. The name `<default>` applies to every entity without a quota of its own."""
 
     user: Text | None = None
     client_id: Text | None = None
@@ -68,7 +68,7 @@ class QuotaDeclaration(Declaration):
 
 
 class SchemaDeclaration(Declaration):
-    """The current schema of a subject. `references` maps names to SUBJECT or SUBJECT:VERSION."""
+    """A subject's current schema. `references` maps names to SUBJECT or SUBJECT:VERSION."""
 
     file: Text
     compatibility: Level | None = None
@@ -77,14 +77,14 @@ class SchemaDeclaration(Declaration):
 
 
 class ConnectorDeclaration(Declaration):
-    """A connector. A later pause or stop by an operator is no difference."""
+    """A connector. If an operator later pauses or stops it, that doesn't count as a difference."""
 
     config: dict[str, str]
     initial_state: Literal["RUNNING", "PAUSED", "STOPPED"] = "RUNNING"
 
 
 class Declarations(Declaration):
-    """All sections. A kind of resource whose section is None is not managed by the files."""
+    """All the sections. If a section is None, the files don't manage that kind of resource."""
 
     topics: dict[Text, TopicDeclaration] | None = None
     groups: dict[Text, GroupDeclaration] | None = None
@@ -94,7 +94,7 @@ class Declarations(Declaration):
     schemas: dict[Text, SchemaDeclaration] | None = None
     connectors: dict[Text, ConnectorDeclaration] | None = None
     keep: list[Text] | None = None
-    """Patterns such as `topic lab-*`, for undeclared resources that are never deleted."""
+    """Patterns, such as `topic lab-*`, for undeclared resources that must never be deleted."""
 
     def keeps(self, resource: str) -> bool:
         return any(fnmatchcase(resource, pattern) for pattern in self.keep or ())

@@ -1,4 +1,4 @@
-"""Reads YAML files. Each scalar is a string until a field needs a number, so `no` stays `no`."""
+"""Reads YAML files. Scalars stay strings unless a field needs a number, so `no` remains `no`."""
 
 import os
 from pathlib import Path
@@ -14,16 +14,18 @@ _SECTIONS: Final = Declarations.__struct_fields__
 
 
 class Files:
-    """The merged content of one file, or of all files in a directory and below. Raises ApplyRefused."""
+    """The merged content of a single file, or of a whole directory tree. Raises ApplyRefused."""
 
     def __init__(self, root: Path) -> None:
         self.declared = Declarations()
         self.secrets: set[str] = set()
-        """The values from `!env` and `!file`."""
-        found = [path for suffix in ("yaml", "yml") for path in root.rglob(f"*.{suffix}")]
-        visible = [path for path in found if not any(part[0] == "." for part in path.relative_to(root).parts)]
+        """The values that were loaded with `!env` and `!file`."""
+
+        paths = [path for suffix in ("yaml", "yml") for path in root.rglob(f"*.{suffix}")]
+        visible = [path for path in paths if not any(part[0] == "." for part in path.relative_to(root).parts)]
         if not visible and not root.is_file():
             raise ApplyRefused(f"There is no .yaml file in {root}.")
+
         for path in sorted(visible) or [root]:
             with naming(str(path)):
                 for document in self._documents(path):
@@ -34,7 +36,7 @@ class Files:
             return [
                 self._value(node, path.parent) for node in yaml.compose_all(read_text(path), yaml.BaseLoader)
             ]
-        except yaml.MarkedYAMLError as error:  # its full text quotes the line, which may have a secret
+        except yaml.MarkedYAMLError as error:  # the full message quotes the line, which may contain a secret
             line = error.problem_mark.line + 1 if error.problem_mark else 1
             raise ApplyRefused(
                 f"line {line}: {error.problem}. Put quotes around text with * or other special characters."
@@ -59,6 +61,7 @@ class Files:
             if not isinstance(key.value, str) or key.value in mapping:
                 raise ApplyRefused(f"line {key.start_mark.line + 1}: The key is repeated, or is not a name.")
             mapping[key.value] = self._value(value, directory)
+
         merged = mapping.pop("<<", [])
         for defaults in merged if isinstance(merged, list) else [merged]:
             if not isinstance(defaults, dict):
@@ -70,10 +73,11 @@ class Files:
         if not isinstance(document, dict):
             raise ApplyRefused(f"A file must contain one or more of the sections {', '.join(_SECTIONS)}.")
         for section, content in document.items():
-            if section.startswith("x-"):  # a place for anchors, as in a compose file
+            if section.startswith("x-"):  # a place to define anchors, as in a Compose file
                 continue
             if section not in _SECTIONS:
                 raise ApplyRefused(f"{section} is not one of the sections {', '.join(_SECTIONS)}.")
+
             for name, entry in content.items() if isinstance(content, dict) else ():
                 with naming(f"{section}: {name}"):  # msgspec's own message lacks the name
                     _convert(section, {name: entry})
@@ -94,7 +98,7 @@ def read_text(path: Path) -> str:
 
 
 def yaml_text(section: str, content: object) -> str:
-    """Return a file with one section."""
+    """Return the YAML text for a file that contains one section."""
     plain = msgspec.json.decode(msgspec.json.encode({section: content}))
     return yaml.safe_dump(plain, sort_keys=False, allow_unicode=True, width=10_000)
 

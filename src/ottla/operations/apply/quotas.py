@@ -1,4 +1,4 @@
-"""Quotas of users, client ids and IP addresses."""
+"""Plans and exports quotas for users, client ids and IP addresses."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from functools import partial
@@ -28,6 +28,7 @@ async def plan_quotas(cluster: Cluster, quotas: Sequence[QuotaDeclaration]) -> A
     wanted = {_entity(quota): _rates(quota) for quota in quotas}
     if len(wanted) < len(quotas) or () in wanted:
         raise ApplyRefused("quotas: Each entry needs its own user, client_id or ip.")
+
     for entity in wanted | existing:
         old = existing.get(entity, {})
         new = wanted.get(entity, {})
@@ -55,7 +56,7 @@ def _rates(quota: QuotaDeclaration) -> dict[str, float]:
 
 
 def _without_fractions(rates: Mapping[str, float]) -> dict[str, float]:
-    """Write 1000.0 as 1000."""
+    """Convert whole-number rates to integers, so that 1000.0 is written as 1000."""
     return {key: int(rate) if rate % 1 == 0 else rate for key, rate in rates.items()}
 
 

@@ -1,4 +1,4 @@
-"""Subjects of the schema registry."""
+"""Plans and exports schema registry subjects."""
 
 import re
 from asyncio import to_thread
@@ -26,20 +26,22 @@ from ottla.schemas.schema import LATEST, Reference, SchemaDefinition
 
 
 def export_schemas(registry: RegistryClient) -> tuple[dict[str, SchemaDeclaration], dict[str, str]]:
-    """Return the latest version of each subject, and the content of their files by path."""
+    """Return a declaration for each subject's latest version, and the schema files keyed by path."""
     suffixes = {kind: suffix for suffix, kind in KINDS_BY_SUFFIX.items()}
     latest = {subject: registry.version(subject, LATEST) for subject in _subjects(registry)}
+
     declared = {}
     files = {}
-    for subject, found in latest.items():
-        path = f"schemas/{quote(subject, safe='')}{suffixes[found.kind or 'AVRO']}"
-        files[path] = "\n".join(readable_lines(found.kind, found.text)) + "\n"
+    for subject, response in latest.items():
+        path = f"schemas/{quote(subject, safe='')}{suffixes[response.kind or 'AVRO']}"
+        files[path] = "\n".join(readable_lines(response.kind, response.text)) + "\n"
         references = {
             used.name: used.subject
             if used.version == latest.get(used.subject, SchemaResponse()).version
             else f"{used.subject}:{used.version}"
-            for used in found.references or ()
+            for used in response.references or ()
         }
+
         rules = _own_rules(registry, subject)
         declared[subject] = SchemaDeclaration(
             path,
@@ -47,33 +49,37 @@ def export_schemas(registry: RegistryClient) -> tuple[dict[str, SchemaDeclaratio
             policy=rules.get("compatibilityPolicy"),
             references=references,
         )
+
     return declared, files
 
 
 class SchemaPlanner:
-    """Plans the changes of subjects. A schema is registered after the schemas that it refers to."""
+    """Plans changes to subjects, registering each schema after the ones that it references."""
 
     def __init__(self, registry: RegistryClient, wanted: Mapping[str, SchemaDeclaration]) -> None:
         self._registry = registry
         self._wanted = wanted
         self._schemas: dict[str, ResolvedSchema] = {}
         self._versions: dict[str, tuple[str, int]] = {}
-        """The subject and version of each schema in `_schemas` that is registered."""
+        """The subject and version for each schema in `_schemas` that is already registered."""
 
     def plan(self) -> Iterator[PlannedChange]:
         subjects = self._registry.call("GET", "/subjects", list[str])
         graph = {subject: schema.references.values() for subject, schema in self._wanted.items()}
         with naming("schemas", CycleError):
             order = list(TopologicalSorter(graph).static_order())
+
         for name in order:
             with naming(f"schema {name}", RegistryError, Refusal, ValueError):
                 if name in self._wanted:
                     yield from self._plan_subject(name, exists=name in subjects)
                 else:
                     self._load_reference(name)
+
         used = {subject for subject, _ in self._versions.values()}
         extra = [subject for subject in _subjects(self._registry) if subject not in {*used, *self._wanted}]
-        # A subject can't be deleted while another refers to it. That other one usually has a higher id.
+        # A subject can't be deleted while another one references it. The referencing schema usually has the
+        # higher id, so delete those first.
         for subject in sorted(extra, key=lambda subject: -self._registry.version(subject, LATEST).id):
             yield PlannedChange(
                 "delete",
@@ -83,35 +89,40 @@ class SchemaPlanner:
             )
 
     def _refusal(self, operation: Operation, subject: str) -> str | None:
-        """Return a refusal if the registry reports that the user lacks the permission."""
+        """Return an error message if the registry reports that the user lacks the permission."""
         path = subject_path(subject, "ottla/missing-permissions")
         try:
             refusals: dict[str, str] = self._registry.call("GET", path, dict[str, str])
         except RegistryError as error:
             if error.is_temporary:
                 raise
-            return None  # only Ottla's registry has this path
+            return None  # only Ottla's registry supports this endpoint
         return refusals.get(operation.name)
 
     def _load_reference(self, name: str) -> None:
         pinned = re.fullmatch(r"(.+):(\d+)", name)
         subject, version = (pinned[1], int(pinned[2])) if pinned else (name, LATEST)
-        found = self._registry.version(subject, version)
-        self._schemas[name] = with_references(found, self._registry.version)
-        self._versions[name] = subject, found.version
+        response = self._registry.version(subject, version)
+        self._schemas[name] = with_references(response, self._registry.version)
+        self._versions[name] = subject, response.version
 
     def _plan_subject(self, subject: str, *, exists: bool) -> Iterator[PlannedChange]:
         declared = self._wanted[subject]
         path = Path(declared.file)
         if path.suffix not in KINDS_BY_SUFFIX:
             raise ApplyRefused("The file must end with .avsc for Avro, .json for JSON Schema, or .proto.")
+
         references = tuple((name, self._schemas[used]) for name, used in declared.references.items())
         schema = self._schemas[subject] = ResolvedSchema(
             KINDS_BY_SUFFIX[path.suffix], read_text(path), references
         )
         parsed(schema)
-        given = {"compatibilityLevel": declared.compatibility, "compatibilityPolicy": declared.policy}
-        rules = {key: value for key, value in given.items() if value}
+
+        declared_rules = {
+            "compatibilityLevel": declared.compatibility,
+            "compatibilityPolicy": declared.policy,
+        }
+        rules = {key: value for key, value in declared_rules.items() if value}
         old_rules = _own_rules(self._registry, subject)
         if details := difference(old_rules, old_rules | rules):
             body = {key.removesuffix("Level"): value for key, value in rules.items()}
@@ -120,10 +131,12 @@ class SchemaPlanner:
             yield PlannedChange(
                 "change", f"compatibility of {subject}", write, details=details, refusal=refusal
             )
+
         if exists and self._look_up(subject):
             return
         if problems := local_problems(self._registry, subject, schema, rules):
             raise ApplyRefused("\n  ".join(["It is not compatible:", *problems]))
+
         details = [f"+ {path}"]
         if exists:
             old = self._registry.version(subject, LATEST)
@@ -133,6 +146,7 @@ class SchemaPlanner:
             details = [line for line in list(lines)[2:] if line[0] != "@"] or [
                 "+ new versions of its references"
             ]
+
         yield PlannedChange(
             "change" if exists else "create",
             f"schema {subject}",
@@ -142,11 +156,11 @@ class SchemaPlanner:
         )
 
     def _look_up(self, subject: str) -> bool:
-        """Return whether the declared schema is a version of its subject."""
+        """Return whether the declared schema is already registered under its subject."""
         if self._versions.keys() >= set(self._wanted[subject].references.values()):
             try:
-                found = self._registry.look_up(subject, self._definition(subject), normalize=False)
-                self._versions[subject] = subject, found.version
+                response = self._registry.look_up(subject, self._definition(subject), normalize=False)
+                self._versions[subject] = subject, response.version
             except RegistryError as error:
                 if error.error_code != Code.SCHEMA_NOT_FOUND:
                     raise

@@ -1,4 +1,4 @@
-"""Topics."""
+"""Plans and exports topics."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from functools import partial
@@ -58,7 +58,7 @@ async def export_topics(cluster: Cluster) -> dict[str, TopicDeclaration]:
 
 
 async def topics_of_programs(cluster: Cluster) -> list[str]:
-    """Return the topics that an export leaves out."""
+    """Return the topics that hold programs' internal state, which an export skips."""
     return sorted(topic.name for topic in await all_topics(cluster) if holds_program_state(topic.name))
 
 
@@ -68,6 +68,7 @@ async def plan_topics(
     existing = {topic.name: topic for topic in await _topics_after_moves(cluster)}
     configs = await describe_configs(cluster, sorted(wanted.keys() & existing))
     by_metric_name: dict[str, str] = {}
+
     for name, topic in wanted.items():
         with naming(f"topic {name}", PlanningError):
             if (other := by_metric_name.setdefault(collision_key(name), name)) != name:
@@ -75,9 +76,11 @@ async def plan_topics(
                     f"It collides with {other}, because `.` and `_` are treated as the same character in "
                     "metric names."
                 )
+
             if name not in existing:
-                yield await _creation(cluster, name, topic)
+                yield await _plan_creation(cluster, name, topic)
                 continue
+
             resource = ConfigResource(ConfigResourceType.TOPIC, name)
             changes = await config_changes(cluster, resource, configs[name], topic.config)
             counts = _replica_counts(existing[name])
@@ -93,12 +96,15 @@ async def plan_topics(
                     details=details,
                     refusal=await refusal_of_moves(cluster, moves),
                 )
-                # In this order, the topic has enough replicas for its min.insync.replicas at each step.
+                # Order the changes so that the topic has enough replicas for its min.insync.replicas at every
+                # step.
                 changes = [*changes, resize] if factor < max(counts) else [resize, *changes]
+
             if topic.partitions and topic.partitions != len(existing[name].partitions):
-                changes.append(await _more_partitions(cluster, existing[name], topic.partitions))
+                changes.append(await _plan_more_partitions(cluster, existing[name], topic.partitions))
             for change in changes:
                 yield change
+
     undeclared = [name for name in sorted(existing.keys() - wanted) if not holds_program_state(name)]
     refusals = (
         await _refused_deletions(cluster, undeclared) if wanted else dict.fromkeys(undeclared, _NO_TOPICS)
@@ -114,10 +120,12 @@ async def plan_topics(
 
 
 async def _refused_deletions(cluster: Cluster, names: list[str]) -> dict[str, str]:
-    """Return a reason for each topic that the user may not delete. That request has no dry run."""
+    """Return an error message for each topic that the user may not delete. Deletion has no dry run."""
     permissions = await cluster.call(permissions_by_topic(names))
     refused = [name for name, operations in permissions.items() if Operation.DELETE not in operations]
-    # All on the cluster also allows it, and brokers report that permission only by its parts.
+
+    # The All permission on the cluster also allows deletion, but brokers only report it as its individual
+    # operations.
     parts = SUPPORTED_OPERATIONS[ResourceType.CLUSTER]
     if refused and (await cluster.call(cluster_permissions())).issuperset(parts):
         return {}
@@ -125,10 +133,11 @@ async def _refused_deletions(cluster: Cluster, names: list[str]) -> dict[str, st
 
 
 async def _topics_after_moves(cluster: Cluster) -> list[DescribedTopic]:
-    """Describe all topics with the replicas that they will have after the running reassignments."""
+    """Describe all topics, with the replicas that they will have once ongoing reassignments finish."""
     moving = await _reassignments(cluster)
     topics = await all_topics(cluster)
-    moving |= await _reassignments(cluster)  # those that have started meanwhile
+    moving |= await _reassignments(cluster)  # include any that started in the meantime
+
     for topic in topics:
         for index, partition in enumerate(topic.partitions):
             if move := moving.get(TopicPartition(topic.name, partition.partition)):
@@ -141,7 +150,8 @@ async def _reassignments(cluster: Cluster) -> dict[TopicPartition, Reassignment]
     try:
         return await cluster.call(list_reassignments())
     except (AuthorizationFailed, CallTimedOut):
-        # A team can manage its topics without Describe on the cluster, and an export needs no quorum.
+        # A team may manage its topics without Describe on the cluster, and an export shouldn't need a
+        # controller quorum.
         return {}
 
 
@@ -149,7 +159,7 @@ def _replica_counts(topic: DescribedTopic) -> set[int]:
     return {len(partition.replicas) for partition in topic.partitions}
 
 
-async def _creation(cluster: Cluster, name: str, topic: TopicDeclaration) -> PlannedChange:
+async def _plan_creation(cluster: Cluster, name: str, topic: TopicDeclaration) -> PlannedChange:
     call = create_topic(
         name,
         topic.partitions or CLUSTER_DEFAULT,
@@ -157,18 +167,20 @@ async def _creation(cluster: Cluster, name: str, topic: TopicDeclaration) -> Pla
         configs=topic.config,
     )
     await validate(cluster, call)
+
     shown = {"partitions": topic.partitions, "replication_factor": topic.replication_factor, **topic.config}
     return PlannedChange(
         "create", f"topic {name}", partial(cluster.call, call), details=difference({}, shown)
     )
 
 
-async def _more_partitions(cluster: Cluster, topic: DescribedTopic, count: int) -> PlannedChange:
+async def _plan_more_partitions(cluster: Cluster, topic: DescribedTopic, count: int) -> PlannedChange:
     old = len(topic.partitions)
     if count < old:
         raise ApplyRefused(
             f"It has {old} partitions, and partitions can't be removed. Use partitions: {old}."
         )
+
     call = create_partitions({topic.name: count})
     await validate(cluster, call)
     return PlannedChange(
@@ -181,15 +193,15 @@ async def _more_partitions(cluster: Cluster, topic: DescribedTopic, count: int) 
 
 
 async def _declared_min_isr(cluster: Cluster, name: str, topic: TopicDeclaration) -> int:
-    """Return the `min.insync.replicas` in the file, or else the brokers' default."""
+    """Return the declared `min.insync.replicas`, falling back to the brokers' default."""
     entries = (await describe_configs(cluster, [name], synonyms=True))[name]
     synonyms = next(entry.synonyms for entry in entries if entry.name == _MIN_ISR)
-    defaults = (found.value for found in synonyms if found.source != ConfigSource.DYNAMIC_TOPIC_CONFIG)
+    defaults = (synonym.value for synonym in synonyms if synonym.source != ConfigSource.DYNAMIC_TOPIC_CONFIG)
     return int(topic.config.get(_MIN_ISR) or next(defaults, None) or 1)
 
 
 async def _moves_for(cluster: Cluster, goal: Goal, min_isr: int) -> list[Move]:
-    """Return the moves that reach a goal once its topic has this minimum ISR. Raises PlanningError."""
+    """Plan the moves for a goal, assuming its topic has this minimum ISR. Raises PlanningError."""
     layout = await fetch_layout(cluster)
     changed = {
         name: old._replace(min_isr=min_isr) for name, old in layout.partitions.items() if goal.covers(name)

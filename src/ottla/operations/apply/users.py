@@ -1,4 +1,4 @@
-"""SCRAM users."""
+"""Plans and exports SCRAM users."""
 
 from collections.abc import AsyncIterator, Mapping
 from dataclasses import replace
@@ -29,7 +29,7 @@ async def export_users(cluster: Cluster) -> dict[str, UserDeclaration]:
 
 
 async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) -> AsyncIterator[PlannedChange]:
-    """The user that runs the command is never deleted."""
+    """Yield the changes to SCRAM users, never deleting the user who is running the command."""
     existing = {
         (name, mechanism)
         for name, user in (await export_users(cluster)).items()
@@ -39,6 +39,7 @@ async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) ->
         (name, mechanism): user.password for name, user in wanted.items() for mechanism in user.mechanisms
     }
     forbidden = await refusal_without_alter(cluster)
+
     for (name, mechanism), password in passwords.items():
         write = partial(set_password, cluster, name, password or "", mechanism=mechanism)
         if (name, mechanism) not in existing:
@@ -52,23 +53,27 @@ async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) ->
         elif password and not await _can_log_in(cluster, name, password, mechanism):
             detail = f"? The password is set, because a login with it and {mechanism} was not possible."
             yield PlannedChange("change", f"user {name}", write, details=[detail], refusal=forbidden)
-    of_brokers = await broker_mechanisms(cluster)
+
+    used_by_brokers = await broker_mechanisms(cluster)
     deletable = {f"User:{name}" for name, user in wanted.items() if not user.mechanisms}
-    if of_brokers & {mechanism for _, mechanism in existing - passwords.keys()}:
+    if used_by_brokers & {mechanism for _, mechanism in existing - passwords.keys()}:
         deletable |= await application_principals(cluster)
     for name, mechanism in sorted(existing - passwords.keys()):
         if name != cluster.settings.sasl_username:
             delete = partial(delete_password, cluster, name, mechanism=mechanism)
-            refusal = _MAY_BE_BROKER if mechanism in of_brokers and f"User:{name}" not in deletable else None
+            refusal = (
+                _MAY_BE_BROKER if mechanism in used_by_brokers and f"User:{name}" not in deletable else None
+            )
             yield PlannedChange(
                 "delete", f"user {name}", delete, details=[f"- {mechanism}"], refusal=forbidden or refusal
             )
 
 
 async def _can_log_in(cluster: Cluster, user: str, password: str, mechanism: ScramMechanism) -> bool:
-    """Brokers return no passwords, so only a login shows that a password is unchanged."""
+    """Try to log in, which is the only way to tell that a password is unchanged."""
     if "SASL" not in cluster.settings.security_protocol:
         return False
+
     settings = replace(
         cluster.settings,
         sasl_mechanism=mechanism,
@@ -76,6 +81,7 @@ async def _can_log_in(cluster: Cluster, user: str, password: str, mechanism: Scr
         sasl_password=password,
         sasl_tokenauth=False,
     )
+
     probe = Cluster([(node.host, node.port) for node in cluster.bootstrap], settings)
     try:
         await probe.channel(ANYONE)

@@ -1,1 +1,1 @@
-"""Carries out plans. All state is in the cluster, so a command that was killed can simply run again."""
+"""Executes reassignment plans. All state is in the cluster, so a killed command can just be rerun."""

@@ -1,4 +1,4 @@
-"""Starts, observes and completes moves that run together. Each step may be repeated after a failure."""
+"""Starts, monitors and completes a batch of moves. Every step is safe to retry after a failure."""
 
 from collections.abc import Collection, Iterable, Sequence
 from typing import Final, NamedTuple
@@ -15,28 +15,29 @@ from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import TopicPartition
 
 _DEVIATIONS_MAX: Final = 10
-"""A move has been cancelled if it is neither running nor complete in this many polls in a row."""
+"""A move counts as cancelled once it has been neither running nor complete for this many consecutive
+polls."""
 
 
 class CopyProgress(NamedTuple):
-    """How far the unfinished moves of a batch are."""
+    """The progress of a batch's unfinished moves."""
 
     bytes_left: int
     silent_brokers: list[int]
 
 
 class Batch:
-    """Moves that run together. `unfinished` shrinks as they complete, or as their topics are deleted."""
+    """A set of moves that run together. `unfinished` shrinks as they complete or topics are deleted."""
 
     def __init__(self, cluster: Cluster, moves: Sequence[Move]) -> None:
         self._cluster = cluster
         self.unfinished = list(moves)
         self._topic_ids: dict[TopicPartition, bytes] = {}
-        """The topic id of each started move, to notice a topic that is deleted and created again."""
+        """The topic id for each started move, used to detect a topic that is deleted and recreated."""
         self._deviations = 0
 
     async def start(self) -> None:
-        """Start the moves. A partition whose replicas have changed since the plan was made is left alone."""
+        """Start the moves, skipping any partition whose replicas have changed since planning."""
         current = await self._fetch()
         moves = self.unfinished = [
             move
@@ -45,7 +46,9 @@ class Batch:
             and set(current[move.name].replicas) in (set(move.before), set(move.after))
         ]
         self._topic_ids = {move.name: current[move.name].topic_id for move in moves}
-        # If a running move got other brokers, its incomplete copies would count as old replicas.
+
+        # Cancel running moves that are headed for other brokers first. Otherwise their incomplete copies
+        # would count as old replicas.
         redirected = [
             move for move in moves if set(current[move.name].moving_to or move.after) != set(move.after)
         ]
@@ -58,10 +61,11 @@ class Batch:
         self.unfinished = [
             move
             for move in self.unfinished
-            if (found := current.get(move.name))
-            and found.topic_id == self._topic_ids[move.name]
-            and (found.moving_to or found.replicas != move.after)
+            if (assignment := current.get(move.name))
+            and assignment.topic_id == self._topic_ids[move.name]
+            and (assignment.moving_to or assignment.replicas != move.after)
         ]
+
         deviating = [move.name for move in self.unfinished if current[move.name].moving_to != move.after]
         self._deviations = self._deviations + 1 if deviating else 0
         if self._deviations >= _DEVIATIONS_MAX:
@@ -69,17 +73,19 @@ class Batch:
             raise PlanningError(f"Another command has cancelled or changed the move of {deviating[0]}.")
 
     async def measure(self) -> CopyProgress:
-        """Compare the sizes of the new replicas with the plan."""
+        """Measure progress by comparing the new replicas' sizes with the planned sizes."""
         names = [move.name for move in self.unfinished]
         brokers = sorted({broker for move in self.unfinished for broker in (*move.before, *move.after)})
-        found = await call_each(self._cluster, (describe_log_dirs(broker, names) for broker in brokers))
-        responses = dict(zip(brokers, found, strict=True))
+        results = await call_each(self._cluster, (describe_log_dirs(broker, names) for broker in brokers))
+        responses = dict(zip(brokers, results, strict=True))
+
         sizes = {
             (broker, name): replica.size
             for broker, directories in responses.items()
             for directory in directories or ()
             for name, replica in directory.replicas.items()
         }
+
         bytes_left = sum(
             max(move.size - sizes.get((broker, move.name), 0), 0)
             for move in self.unfinished
@@ -88,7 +94,7 @@ class Batch:
         return CopyProgress(bytes_left, [broker for broker in brokers if responses[broker] is None])
 
     async def elect(self) -> None:
-        """Elect the preferred leaders. If one is out of sync, the controller elects it later."""
+        """Elect the preferred leaders. Any that are out of sync are elected later by the controller."""
         results = await self._cluster.call(elect_leaders(ElectionType.PREFERRED, list(self._topic_ids)))
         _raise_first(
             results, harmless=(ErrorCode.ELECTION_NOT_NEEDED, ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
@@ -99,7 +105,7 @@ class Batch:
 
 
 async def cancel_moves(cluster: Cluster, moves: Iterable[Move]) -> None:
-    """Return the partitions that are still moving to their old replicas."""
+    """Revert any partitions that are still moving to their old replicas."""
     if targets := {move.name: None for move in moves}:
         results = await cluster.call(alter_reassignments(targets))
         _raise_first(results, harmless=(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS,))

@@ -1,4 +1,4 @@
-"""Reads where the replicas of a cluster are."""
+"""Fetches a cluster's current replica placement."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
@@ -20,7 +20,7 @@ from ottla.protocol.wire.messages.metadata_response import MetadataResponse
 
 
 class Assignment(NamedTuple):
-    """The replicas of a partition. The fields are those of the planner's `Partition`."""
+    """A partition's replicas. The fields mean the same as in the planner's `Partition`."""
 
     topic_id: bytes
     replicas: Replicas
@@ -32,15 +32,17 @@ class Assignment(NamedTuple):
 async def fetch_assignments(
     cluster: Cluster, topics: Iterable[str] | None
 ) -> dict[TopicPartition, Assignment]:
-    """Return the partitions of these topics, or of all. Deleted topics are left out.
+    """Return the assignments for these topics (or all, if None), skipping deleted topics.
 
-    The metadata of a moving partition lists its old and new replicas together, like a higher replication
-    factor. So the reassignments are listed before and after it, for moves that end or start meanwhile.
+    While a partition is moving, its metadata lists the old and new replicas together, which looks like a
+    higher replication factor. We therefore list the reassignments both before and after fetching the
+    metadata, to catch moves that finish or start in between.
     """
     moving = await cluster.call(list_reassignments())
     assignments = await call_fresh(cluster, Call("metadata", ANYONE, metadata_request(topics), _assignments))
     moving_afterwards = await cluster.call(list_reassignments())
     moving |= moving_afterwards
+
     for name in moving.keys() & assignments.keys():
         replicas, adding, removing = moving[name]
         assignments[name] = assignments[name]._replace(
@@ -51,21 +53,24 @@ async def fetch_assignments(
 
 
 async def fetch_layout(cluster: Cluster) -> Layout:
-    """Return all brokers and partitions. Raises PlanningError, ApiError, CallTimedOut."""
+    """Return all brokers and partitions. Raises PlanningError, ApiError or CallTimedOut."""
     described = await describe_with_fenced(partial(call_fresh, cluster))
     assignments = await fetch_assignments(cluster, None)
     disks = await fetch_disks(
         cluster, [node.id for node in described.nodes if node.id not in described.fenced]
     )
+
     sizes = defaultdict[TopicPartition, int](int)
     for disk in disks:
         for name, size in disk.sizes.items():
             sizes[name] = max(size, sizes[name])
+
     topics = {name.topic for name in assignments}
     await require_visible_topics(cluster, {name.topic for name in sizes} - topics)
     min_isr = await fetch_min_isr(cluster, sorted(topics))
     if unreadable := topics - min_isr.keys():
         raise PlanningError(f"This needs DescribeConfigs on all topics, including {min(unreadable)}.")
+
     used = {
         broker for found in assignments.values() for broker in (*found.replicas, *(found.moving_to or ()))
     }
@@ -73,6 +78,7 @@ async def fetch_layout(cluster: Cluster) -> Layout:
     for node in described.nodes:
         online = [disk for disk in disks if disk.broker == node.id and not disk.is_offline]
         brokers[node.id] = Broker(node.rack or None, _free_bytes(online), is_up=bool(online))
+
     partitions = {
         name: Partition(
             found.replicas,
@@ -104,10 +110,10 @@ def _assignments(response: MetadataResponse) -> dict[TopicPartition, Assignment]
 
 
 def _free_bytes(disks: Sequence[Disk]) -> int | None:
-    """Return the free space of a broker.
+    """Return how much free space a broker can use for new replicas.
 
-    A broker spreads new replicas over its directories whatever their space, so the fullest volume sets the
-    limit. Directories with the same free space count as one volume.
+    A broker spreads new replicas across its directories regardless of their free space, so the fullest volume
+    sets the limit. Directories that report the same free space are counted as one volume.
     """
     volumes = {disk.usable_bytes for disk in disks if disk.usable_bytes is not None}
     return min(volumes) * len(volumes) if volumes else None

@@ -1,4 +1,4 @@
-"""Carries out a plan batch by batch, and waits while brokers or controllers are unavailable."""
+"""Executes a plan one batch at a time, waiting whenever brokers or controllers are unavailable."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -19,15 +19,16 @@ from ottla.protocol.errors import ApiError, ErrorCode
 
 Result = TypeVar("Result")
 _BATCH_S: Final = 15
-"""How long a batch copies at the throttled rate, unless a single partition takes longer."""
+"""How long a batch should take to copy at the throttled rate, unless a single partition takes longer."""
 _STALLED_S: Final = 20
-"""A throttled replica can pause for the 11 s over which brokers measure the rate."""
+"""How long a move can go without progress before it counts as stalled. A throttled replica can pause for the
+11 s window over which brokers measure the rate."""
 _RETRY_S: Final = 1.0
 _OUTAGES: Final = (ErrorCode.NOT_CONTROLLER, ErrorCode.REQUEST_TIMED_OUT)
 
 
 class MoveProgress(NamedTuple):
-    """How far a command is. The totals grow if new topics need moves too."""
+    """The progress of a reassignment. The totals grow if newly created topics also need to be moved."""
 
     moves: int = 0
     moves_done: int = 0
@@ -36,7 +37,7 @@ class MoveProgress(NamedTuple):
 
 
 class Mover:
-    """Moves replicas at `bytes_per_s` for each broker. `on_notice` gets sentences for the operator."""
+    """Moves replicas at `bytes_per_s` per broker. `on_notice` receives messages for the operator."""
 
     def __init__(
         self,
@@ -55,14 +56,14 @@ class Mover:
 
     @property
     def unfinished(self) -> list[Move]:
-        """The moves that may be running."""
+        """The moves that may still be running."""
         return self._batch.unfinished
 
     async def execute_plan(self, goal: Goal, moves: Sequence[Move]) -> None:
-        """Make the planned moves, and unregister the leaving brokers. Raises PlanningError, ApiError.
+        """Execute the moves and unregister the leaving brokers. Raises PlanningError or ApiError.
 
-        A leaving broker gets replicas of new topics until it is unregistered. So the planner runs again,
-        until it finds nothing to do after that.
+        A leaving broker keeps receiving replicas for new topics until it is unregistered, so we rerun the
+        planner until it finds nothing left to do after that point.
         """
         await self._move(moves)
         while goal.leaving or goal.replication_factor:
@@ -72,14 +73,16 @@ class Mover:
             ]
             if not moves and not registered:
                 break
+
             if _can_spare(layout, goal.leaving, moves):
                 for broker in registered:
                     await self._retry(partial(self._unregister, broker))
             await self._move(moves)
+
         await self._retry(self._throttle.remove)
 
     async def cancel(self, moves: Sequence[Move]) -> None:
-        """Cancel running moves, and remove the throttle. Raises ApiError, CallTimedOut."""
+        """Cancel running moves and remove the throttle. Raises ApiError or CallTimedOut."""
         try:
             await cancel_moves(self._cluster, moves)
         finally:
@@ -93,18 +96,20 @@ class Mover:
         try:
             await self._cluster.call(unregister_broker(broker))
         except ApiError as error:
-            if error.code is not ErrorCode.BROKER_ID_NOT_REGISTERED:  # the response to a retry
+            if error.code is not ErrorCode.BROKER_ID_NOT_REGISTERED:  # an earlier attempt unregistered it
                 raise
 
     async def _move(self, moves: Sequence[Move]) -> None:
         self._progress = self._progress._replace(
             moves=self._progress.moves + len(moves), bytes=self._progress.bytes + _bytes_of(moves)
         )
+
         for batch in batches(moves, self._bytes_per_s * _BATCH_S):
             if not await self._retry(partial(self._throttle.apply, batch, self._bytes_per_s)):
                 self._on_notice("The cluster has a default replication throttle. Its rate applies.")
             self._batch = Batch(self._cluster, batch)
             await self._retry(self._batch.start)
+
             self._progress = self._progress._replace(
                 moves_done=self._progress.moves_done + len(batch),
                 bytes_done=self._progress.bytes_done + _bytes_of(batch),
@@ -116,12 +121,14 @@ class Mover:
         now_s = asyncio.get_running_loop().time
         last_progress = None
         changed_s = now_s()
+
         while self.unfinished:
             await self._retry(self._batch.poll)
             bytes_left, silent_brokers = await self._retry(self._batch.measure)
             progress = at_end._replace(
                 moves_done=at_end.moves_done - len(self.unfinished), bytes_done=at_end.bytes_done - bytes_left
             )
+
             if progress != last_progress:
                 self._on_progress(progress)
                 last_progress = progress
@@ -135,7 +142,7 @@ class Mover:
                 )
 
     async def _retry(self, step: Callable[[], Awaitable[Result]]) -> Result:
-        """Repeat a step until no outage prevents it."""
+        """Run a step, retrying for as long as an outage prevents it."""
         while True:
             try:
                 return await step()
@@ -153,9 +160,10 @@ def _bytes_of(moves: Sequence[Move]) -> int:
 
 
 def _can_spare(layout: Layout, leaving: frozenset[int], moves: Sequence[Move]) -> bool:
-    """Return whether the partitions that have yet to move stay writable without the leaving brokers.
+    """Return whether the partitions that still have to move stay writable without the leaving brokers.
 
-    Waiting until the brokers are empty could take forever in a cluster that creates topics all the time.
+    Waiting for the brokers to be empty could take forever in a cluster where topics are constantly being
+    created.
     """
     partitions = (layout.partitions[move.name] for move in moves)
     return all(len(set(partition.isr) - leaving) >= partition.min_isr for partition in partitions)

@@ -1,4 +1,4 @@
-"""Checks the permissions for moves, which would otherwise be found missing after some batches."""
+"""Checks the permissions for moves up front, so that a reassignment doesn't fail halfway through."""
 
 from collections.abc import Sequence
 
@@ -10,16 +10,18 @@ from ottla.protocol.authorization import Operation
 
 
 async def refusal_of_moves(cluster: Cluster, moves: Sequence[Move]) -> str | None:
-    """Return a refusal unless the user may make these moves, throttle them, and unregister brokers."""
+    """Return an error message unless the user may move replicas, throttle them and unregister brokers."""
     on_cluster = await cluster.call(cluster_permissions())
     if Operation.ALTER not in on_cluster:
         return missing_permission(cluster, Operation.ALTER)
+
     throttled = sorted({move.name.topic for move in moves if move.added})
     if not throttled:
         return None
     if Operation.ALTER_CONFIGS not in on_cluster:
         return missing_permission(cluster, Operation.ALTER_CONFIGS, subject="Throttling the moves")
     for topic, operations in (await cluster.call(permissions_by_topic(throttled))).items():
-        if operations and Operation.ALTER_CONFIGS not in operations:  # a topic without any was just deleted
+        # No operations means it was just deleted.
+        if operations and Operation.ALTER_CONFIGS not in operations:
             return missing_permission(cluster, Operation.ALTER_CONFIGS, topic, subject="Throttling the moves")
     return None

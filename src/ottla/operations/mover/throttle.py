@@ -1,11 +1,11 @@
 """Sets and removes the replication throttle (KIP-73).
 
-Each topic lists its throttled replicas. The rate is a default for all brokers, because the setting of one
-broker can't be removed while that broker is down.
+Each topic lists its own throttled replicas. The rate is set as a cluster-wide default, because a per-broker
+setting can't be removed while that broker is down.
 
-An operator's permanent throttle stays: rates of single brokers, topics that list `*`, and a default rate that
-this module has not set. Its own rate for followers is one byte higher than that for leaders, so that it can
-recognize the rate of a command that was killed.
+An operator's permanent throttle is left alone. That covers per-broker rates, topics that list `*`, and any
+default rate that this module didn't set. Our follower rate is always one byte higher than our leader rate,
+which is how we recognize a rate that a killed command left behind.
 """
 
 from collections import defaultdict
@@ -30,14 +30,14 @@ _FOLLOWERS: Final = "follower.replication.throttled.replicas"
 
 
 class Throttle:
-    """The throttle of one command."""
+    """Manages the replication throttle for one command."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
-        # A broker may not show a recent change yet, so the changes are remembered too.
+        # Remember our own changes, since a broker may not report a recent change yet.
         self._has_set_rate = False
         self._listed: dict[str, list[str]] = {}
-        """The names of the settings to remove, by topic."""
+        """The names of the settings to remove later, keyed by topic."""
 
     async def apply(self, moves: Sequence[Move], bytes_per_s: int) -> bool:
         """Throttle these moves. Return False if the operator's own default rate applies instead."""
@@ -47,15 +47,18 @@ class Throttle:
             if move.added:
                 entries[topic][_LEADERS] += [f"{index}:{broker}" for broker in move.before]
                 entries[topic][_FOLLOWERS] += [f"{index}:{broker}" for broker in move.added]
-        # The ordinary traffic of replicas that have finished moving would use up the rate.
+
+        # Unthrottle replicas that have finished moving, or their normal traffic would use up the rate.
         await self._unlist(self._listed.keys() - entries.keys())
         if not entries:
             return True
+
         current = await fetch_topic_configs(self._cluster, list(entries), [_LEADERS, _FOLLOWERS])
         for topic, lists in entries.items():
             added = {name: ",".join(lists[name]) for name in lists if current.get(topic, {}).get(name) != "*"}
             await self._alter_topic(topic, added, [])
             self._listed[topic] = list(added)
+
         if _is_permanent(await self._rates()):
             return False
         rates = {_LEADER_RATE: str(bytes_per_s), _FOLLOWER_RATE: str(bytes_per_s + 1)}
@@ -64,7 +67,7 @@ class Throttle:
         return True
 
     async def remove(self) -> None:
-        """Remove the throttle of this command and of killed ones, except where partitions still move."""
+        """Remove our throttle and any left by killed commands, except where partitions are still moving."""
         moving = {name.topic for name in await self._cluster.call(list_reassignments())}
         topics = [topic.name for topic in await self._cluster.call(list_topics())]
         for topic, lists in (
@@ -73,15 +76,16 @@ class Throttle:
             if names := [name for name, value in lists.items() if value not in ("", "*")]:
                 self._listed[topic] = names
         await self._unlist(self._listed.keys() - moving)
+
         rates = await self._rates()
         if (rates or self._has_set_rate) and not self._listed and not _is_permanent(rates):
             await self._cluster.call(alter_configs(_ALL_BROKERS, {}, [_LEADER_RATE, _FOLLOWER_RATE]))
 
     async def _rates(self) -> dict[str, str | None]:
-        found = await self._cluster.call(
+        described = await self._cluster.call(
             describe_configs([_ALL_BROKERS], names=[_LEADER_RATE, _FOLLOWER_RATE])
         )
-        return {entry.name: entry.value for entry in found[_ALL_BROKERS]}
+        return {entry.name: entry.value for entry in described[_ALL_BROKERS]}
 
     async def _unlist(self, topics: Iterable[str]) -> None:
         for topic in sorted(topics):

@@ -1,1 +1,8 @@
-"""Decides which replicas move to which brokers. Pure: `plan.py` turns a layout and a goal into moves."""
+"""Decides which replicas should move to which brokers. This package is pure.
+
+`plan_moves` takes a `Layout`, which describes the cluster, and a `Goal`, and returns a list of `Move`
+objects. It edits a draft `Placement`: first to satisfy the replication factor and rack constraints, then with
+`ReplicaBalancer` and `LeaderBalancer`.
+
+Start reading at `layout.py`, and then `plan.py`.
+"""

@@ -1,4 +1,4 @@
-"""Divides a plan into batches, so that an interruption wastes little copying, and requests stay small."""
+"""Splits a plan into batches, which keeps requests small and limits the work lost to an interruption."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -10,12 +10,14 @@ _MOVES_MAX: Final = 200
 
 
 def batches(moves: Sequence[Move], bytes_per_broker: int) -> Iterator[list[Move]]:
-    """Yield batches in which a broker gets no further partition once it has `bytes_per_broker` to copy.
+    """Yield batches, adding no more partitions for a broker once it has `bytes_per_broker` to copy.
 
-    Moves in progress come first. The others are sorted by size, so that those of a batch end together.
+    Moves that are already in progress come first. The rest are sorted by size, so that the moves in a batch
+    finish at about the same time.
     """
     if started := [move for move in moves if move.has_started]:
         yield started
+
     waiting = sorted((move for move in moves if not move.has_started), key=lambda move: move.bytes_to_copy)
     while waiting:
         batch: list[Move] = []

@@ -1,4 +1,4 @@
-"""The changes that a partition needs whatever the load is: its number of replicas, and their racks."""
+"""Enforces the constraints that apply regardless of load: replication factor and rack awareness."""
 
 from ottla.operations.planner.layout import PlanningError
 from ottla.operations.planner.placement import FREE_SPACE_SHARE_MAX, Placement
@@ -12,6 +12,7 @@ def resize(placement: Placement, name: TopicPartition, factor: int) -> None:
             f"Topic {name.topic} needs {factor} brokers for its replicas, and the cluster would have "
             f"{len(placement.racks)}. Add a broker, or give the topic a lower replication factor."
         )
+
     while len(placement.replicas[name]) > factor:
         placement.remove(name, _most_dispensable(placement, name))
     while len(placement.replicas[name]) < factor:
@@ -26,7 +27,7 @@ def resize(placement: Placement, name: TopicPartition, factor: int) -> None:
 
 
 def spread_over_racks(placement: Placement, name: TopicPartition) -> None:
-    """Move replicas that share a rack to racks with fewer replicas of the partition, if these have room."""
+    """Move replicas from crowded racks to racks that hold fewer of them, as far as space allows."""
     replicas = placement.replicas[name]
     while len(replicas) < len(placement.racks) and _has_crowded_rack(placement, replicas):
         source = _most_dispensable(placement, name)
@@ -38,7 +39,7 @@ def spread_over_racks(placement: Placement, name: TopicPartition) -> None:
 
 
 def _has_crowded_rack(placement: Placement, replicas: list[int]) -> bool:
-    """Return whether one rack has at least two of the replicas more than another."""
+    """Return whether one rack holds at least two more of the replicas than another."""
     racks = [placement.racks[replica] for replica in replicas]
     counts = [racks.count(rack) for rack in set(racks)]
     return max(counts) - (min(counts) if len(counts) == placement.rack_count else 0) > 1

@@ -1,4 +1,4 @@
-"""The inputs and results of the planner."""
+"""The planner's input and output types."""
 
 from collections.abc import Mapping
 from typing import NamedTuple
@@ -6,33 +6,33 @@ from typing import NamedTuple
 from ottla.protocol.ids import TopicPartition
 
 Replicas = tuple[int, ...]
-"""Broker ids, the preferred leader first."""
+"""Broker ids, with the preferred leader first."""
 
 
 class PlanningError(Exception):
-    """The goal can't be reached. The message says why, and what to do."""
+    """The goal can't be reached. The message explains why, and what to do about it."""
 
 
 class BrokerDown(PlanningError):
-    """The goal can't be reached until a broker returns."""
+    """The goal can't be reached until a broker comes back online."""
 
 
 class Broker(NamedTuple):
-    """A broker that is registered or has replicas."""
+    """A broker that is registered or still holds replicas."""
 
     rack: str | None = None
     free_bytes: int | None = None
-    """None if the broker does not report its free space."""
+    """The broker's free disk space, or None if it doesn't report it."""
     is_up: bool = True
     is_registered: bool = True
 
 
 class Partition(NamedTuple):
-    """A partition. During a reassignment, `replicas` has the old replicas, and `moving_to` the new ones."""
+    """A partition. During a reassignment, `replicas` are the old replicas and `moving_to` the new."""
 
     replicas: Replicas
     size: int
-    """Bytes of one replica."""
+    """The size of one replica, in bytes."""
     leader: int | None
     isr: Replicas
     min_isr: int = 1
@@ -40,21 +40,22 @@ class Partition(NamedTuple):
 
 
 class Layout(NamedTuple):
-    """Where the replicas of a cluster are."""
+    """A cluster's current replica placement."""
 
     brokers: Mapping[int, Broker]
     partitions: Mapping[TopicPartition, Partition]
 
 
 class Goal(NamedTuple):
-    """What the operator wants."""
+    """The outcome that the operator asked for."""
 
     balance: bool = False
-    """Whether to even out the brokers. Otherwise only the replicas move that the other fields require."""
+    """Whether to balance the load across brokers. If false, replicas move only when the other fields require
+    it."""
     leaving: frozenset[int] = frozenset()
-    """The brokers to empty and unregister."""
+    """The brokers to drain and unregister."""
     topics: frozenset[str] = frozenset()
-    """The topics to change. Empty means all."""
+    """The topics to change. An empty set means all topics."""
     replication_factor: int | None = None
 
     def covers(self, name: TopicPartition) -> bool:
@@ -62,7 +63,7 @@ class Goal(NamedTuple):
 
 
 class Move(NamedTuple):
-    """A change of the replicas of a partition, or only of its leader."""
+    """A change to a partition's replicas, or just to its leader."""
 
     name: TopicPartition
     before: Replicas

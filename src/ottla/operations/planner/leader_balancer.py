@@ -1,4 +1,4 @@
-"""Evens out preferred leaders. This only reorders replicas, and copies nothing."""
+"""Balances preferred leaders. This only reorders replica lists, and doesn't copy any data."""
 
 from collections import Counter, defaultdict
 from collections.abc import Sequence
@@ -10,7 +10,7 @@ from ottla.protocol.ids import TopicPartition
 
 
 class LeaderBalancer:
-    """Chooses the leaders of the given partitions. The other partitions count as load."""
+    """Chooses leaders for the given partitions. All other partitions only count towards the load."""
 
     def __init__(self, placement: Placement, names: Sequence[TopicPartition]) -> None:
         self._placement = placement
@@ -20,7 +20,9 @@ class LeaderBalancer:
         self._shared = {
             broker: defaultdict[int, dict[TopicPartition, None]](dict) for broker in placement.racks
         }
-        """The partitions that a leader can hand to a follower, by leader and follower."""
+        """The partitions that each leader could hand over to each follower, keyed by leader and then
+        follower."""
+
         for name in placement.replicas:
             self._count(name, 1)
         for name in names:
@@ -32,13 +34,17 @@ class LeaderBalancer:
         level(self._counts, self._transfer)
 
     def _spread_topic(self, name: TopicPartition) -> None:
-        """Let a new replica lead if its broker leads clearly less of the topic than the current leader."""
+        """Make a new replica the leader if its broker leads clearly fewer of the topic's partitions."""
         for broker in self._placement.replicas[name][1:]:
             if broker not in self._placement.partitions[name].replicas and self._topic_gap(name, broker) > 1:
                 self._elect(name, broker)
 
     def _transfer(self, source: int, destination: int) -> bool:
-        """Shift one leadership. If broker 1 shares no partition with 3, it hands one to 2, and 2 one to 3."""
+        """Shift one leadership from `source` to `destination`, through other brokers if necessary.
+
+        For example, if broker 1 shares no partition with broker 3, then 1 hands a partition to 2, and 2 hands
+        one to 3.
+        """
         path = self._shortest_path(source, destination)
         for leader, follower in pairwise(path):
             candidates = islice(self._shared[leader][follower], sample_size(len(self._names)))
@@ -49,7 +55,7 @@ class LeaderBalancer:
     def _shortest_path(self, source: int, destination: int) -> list[int]:
         paths = [[source]]
         seen = {source}
-        for path in paths:  # a breadth-first search: the list grows
+        for path in paths:  # breadth-first search: the list grows as we iterate
             followers = self._shared[path[-1]]
             if followers.get(destination):
                 return [*path, destination]
@@ -59,7 +65,7 @@ class LeaderBalancer:
         return []
 
     def _topic_gap(self, name: TopicPartition, follower: int) -> int:
-        """Return how many more partitions of the topic the leader leads than the follower does."""
+        """Return how many more of the topic's partitions the leader leads than the follower."""
         leader = self._placement.replicas[name][0]
         return self._topic_counts[leader, name.topic] - self._topic_counts[follower, name.topic]
 

@@ -1,18 +1,18 @@
-"""The loop that evens out any kind of load: replicas, bytes or leaders."""
+"""The generic loop that balances any kind of load: replicas, bytes or leaders."""
 
 from collections.abc import Callable, Mapping
 
 
 def sample_size(partition_count: int) -> int:
-    """Return how many partitions a transfer compares: all in a small cluster, and a few in a large one."""
+    """Return how many candidates a transfer compares: all in a small cluster, a few in a large one."""
     return max(200_000 // max(partition_count, 1), 3)
 
 
 def level(loads: Mapping[int, int], transfer: Callable[[int, int], bool], tolerance: float = 1) -> bool:
-    """Shift load from the heaviest brokers to the lightest, and return whether any was shifted.
+    """Shift load from the heaviest brokers to the lightest, and return whether anything moved.
 
-    `transfer(source, destination)` is called for brokers whose loads differ by more than `tolerance`. It
-    narrows their difference in `loads`, or returns False and is then not called for this pair again.
+    `transfer(source, destination)` is called for brokers whose loads differ by more than `tolerance`. It must
+    either narrow their difference in `loads`, or return False, in which case that pair isn't tried again.
     """
     sources = {broker: set(loads) for broker in loads}
     has_shifted = False

@@ -1,4 +1,4 @@
-"""The planner's draft of where replicas will be, with the load of each broker."""
+"""The planner's working draft of the replica placement, along with each broker's load."""
 
 import math
 from collections import Counter
@@ -9,11 +9,12 @@ from ottla.operations.planner.layout import Broker, Partition
 from ottla.protocol.ids import TopicPartition
 
 FREE_SPACE_SHARE_MAX: Final = 0.8
-"""The share of a broker's free space that a plan may fill. The rest is for what producers write meanwhile."""
+"""The fraction of a broker's free space that a plan may fill. The rest is reserved for what producers write
+in the meantime."""
 
 
 class Placement:
-    """Replicas on the brokers that stay. Reassignments in progress count as complete."""
+    """The replicas on the brokers that are staying. Ongoing reassignments are treated as complete."""
 
     def __init__(self, brokers: Mapping[int, Broker], partitions: Mapping[TopicPartition, Partition]) -> None:
         self.partitions = partitions
@@ -27,7 +28,9 @@ class Placement:
             id_: math.inf if broker.free_bytes is None else broker.free_bytes * FREE_SPACE_SHARE_MAX
             for id_, broker in brokers.items()
         }
-        """Bytes that each broker may still copy. A replica that leaves frees nothing: it may leave last."""
+        """How many more bytes each broker can take. Departing replicas don't free any space, because they may
+        be the last to move."""
+
         for name, partition in partitions.items():
             for broker in partition.moving_to or partition.replicas:
                 if broker in brokers:
@@ -47,11 +50,11 @@ class Placement:
         return partition.size <= self._room[broker] or broker in partition.replicas
 
     def in_rack_of(self, broker: int, replicas: Iterable[int]) -> int:
-        """Return how many of the replicas are in the rack of the broker."""
+        """Return how many of the replicas are in the same rack as `broker`."""
         return [self.racks[replica] for replica in replicas].count(self.racks[broker])
 
     def rack_gain(self, name: TopicPartition, source: int, destination: int) -> int:
-        """Return a positive number if the move spreads the partition better over racks, negative if worse."""
+        """Return a positive number if the move improves the rack spread, or a negative one if it hurts."""
         racks = [self.racks[replica] for replica in self.replicas[name] if replica != source]
         return racks.count(self.racks[source]) - racks.count(self.racks[destination])
 

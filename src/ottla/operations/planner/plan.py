@@ -1,4 +1,4 @@
-"""Plans the moves that reach a goal: first the required changes, then replicas, bytes and leaders."""
+"""Plans the moves for a goal: required changes first, then balancing replicas, bytes and leaders."""
 
 from collections.abc import Iterator
 
@@ -16,14 +16,17 @@ def plan_moves(layout: Layout, goal: Goal) -> list[Move]:
     partitions = {
         name: partition for name, partition in sorted(layout.partitions.items()) if goal.covers(name)
     }
-    # Topics are balanced among themselves, but a required replica goes where the total load is lowest.
+    # The selected topics are balanced among themselves, but a required replica goes wherever the total load
+    # is lowest.
     placement = Placement(_staying_brokers(layout, goal), partitions if goal.balance else layout.partitions)
+
     changeable = []
     for name in sorted(partitions, key=lambda name: -partitions[name].size):  # small ones fit anywhere
         factor = goal.replication_factor or len(partitions[name].moving_to or partitions[name].replicas)
         if len(placement.replicas[name]) != factor:
             resize(placement, name, factor)
             changeable.append(name)
+
     if goal.balance:
         changeable = [name for name, partition in partitions.items() if partition.leader is not None]
         at_rest = [name for name in changeable if partitions[name].moving_to is None]
@@ -31,11 +34,12 @@ def plan_moves(layout: Layout, goal: Goal) -> list[Move]:
             spread_over_racks(placement, name)
         ReplicaBalancer(placement, at_rest).balance()
     LeaderBalancer(placement, changeable).balance()
+
     return sorted(_moves(placement, goal))
 
 
 def moves_in_progress(layout: Layout, goal: Goal) -> list[Move]:
-    """Return the running reassignments of the goal's topics, or those that empty its leaving brokers."""
+    """Return the ongoing reassignments that affect the goal's topics or its leaving brokers."""
     return [
         Move(name, partition.replicas, partition.moving_to, partition.size, has_started=True)
         for name, partition in sorted(layout.partitions.items())
@@ -60,12 +64,13 @@ def _check_topics(layout: Layout, goal: Goal) -> None:
 
 
 def _staying_brokers(layout: Layout, goal: Goal) -> dict[int, Broker]:
-    """Return the brokers that can get replicas. A broker that is down is ignored only if it is empty."""
+    """Return the brokers that can receive replicas. A broker that is down is ignored only if empty."""
     brokers = {
         id_: broker
         for id_, broker in sorted(layout.brokers.items())
         if broker.is_up and id_ not in goal.leaving
     }
+
     used = {
         broker
         for partition in layout.partitions.values()
@@ -78,6 +83,7 @@ def _staying_brokers(layout: Layout, goal: Goal) -> dict[int, Broker]:
         )
     if not brokers:
         raise PlanningError("No running broker would be left. Add a broker first.")
+
     without_rack = [id_ for id_, broker in brokers.items() if broker.rack is None]
     if 0 < len(without_rack) < len(brokers):
         raise PlanningError(
@@ -95,6 +101,7 @@ def _moves(placement: Placement, goal: Goal) -> Iterator[Move]:
         needs_election = (
             goal.balance and partition.leader not in (None, after[0]) and after[0] in partition.isr
         )
+
         if not (is_changed or is_continued or needs_election):
             continue
         if partition.leader is None:

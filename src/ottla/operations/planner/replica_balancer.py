@@ -1,4 +1,4 @@
-"""Evens out the number of replicas on each broker, and then their bytes."""
+"""Balances the number of replicas on each broker, and then their total size."""
 
 from collections import OrderedDict
 from collections.abc import Iterable, Iterator
@@ -11,24 +11,27 @@ from ottla.operations.planner.placement import Placement
 from ottla.protocol.ids import TopicPartition
 
 _TOLERATED_SHARE: Final = 0.1
-"""Two brokers are even if their bytes differ by at most this share of the mean, or by `_TOLERATED_BYTES`."""
+"""Two brokers count as balanced if their sizes differ by at most this fraction of the mean, or by
+`_TOLERATED_BYTES`."""
 _TOLERATED_BYTES: Final = 1_000_000
 _Queue = OrderedDict[TopicPartition, None]
 
 
 class ReplicaBalancer:
-    """Moves replicas of the given partitions. No move spreads a partition worse over the racks."""
+    """Moves the given partitions' replicas, without ever making their rack spread worse."""
 
     def __init__(self, placement: Placement, names: Iterable[TopicPartition]) -> None:
         self._placement = placement
         self._sizes = {name: placement.partitions[name].size for name in names}
         self._held = {broker: _Queue() for broker in placement.racks}
         self._may_leave_rack = {broker: _Queue() for broker in placement.racks}
-        """The part of `_held` without partitions that need the same number of replicas in each rack."""
-        # In this shuffled order, a few neighbours are a fair sample of a broker's topics.
+        """Like `_held`, but excluding partitions that need the same number of replicas in every rack."""
+
+        # Shuffle the partitions, so that a few consecutive entries are a fair sample of a broker's topics.
         for name in sorted(self._sizes, key=lambda name: crc32(str(name).encode())):
             for broker in placement.replicas[name]:
                 self._append(name, broker)
+
         total_bytes = sum(placement.bytes.values())
         self._tolerated_bytes = max(_TOLERATED_SHARE * total_bytes / len(placement.racks), _TOLERATED_BYTES)
         self._mean_size = total_bytes / max(sum(placement.counts.values()), 1)
@@ -41,11 +44,12 @@ class ReplicaBalancer:
             pass
 
     def _move_one(self, source: int, destination: int) -> bool:
-        """Move the replica that spreads its topic best, and among those the one that evens out the bytes."""
+        """Move the replica that best spreads out its topic, breaking ties by what best balances bytes."""
         placement = self._placement
         candidates = list(islice(self._movable(source, destination), sample_size(len(self._sizes))))
         if not candidates:
             return False
+
         byte_gap = placement.bytes[source] - placement.bytes[destination]
         ideal_size = byte_gap / (placement.counts[source] - placement.counts[destination])
         at_source = placement.topic_counts[source]
@@ -57,21 +61,24 @@ class ReplicaBalancer:
                 abs(self._sizes[name] - ideal_size),
             ),
         )
+
         self._move(best, source, destination)
         return True
 
     def _swap(self, heavy: int, light: int) -> bool:
-        """Exchange large replicas of one broker for the smallest of another, which keeps their counts."""
+        """Swap one broker's large replicas for another's smallest, leaving their counts unchanged."""
         placement = self._placement
         sizes = self._sizes
         small = sorted(self._movable(light, heavy), key=sizes.__getitem__, reverse=True)
+
         has_swapped = False
         for large in sorted(self._movable(heavy, light), key=sizes.__getitem__, reverse=True):
             gap = placement.bytes[heavy] - placement.bytes[light]
             if not small or gap <= self._tolerated_bytes:
                 break
             shifted = sizes[large] - sizes[small[-1]]
-            # Shifting half of the gap closes it. Shifting very little, or almost all, is not worth copying.
+            # Shifting half the gap closes it. Shifting very little, or almost all of it, isn't worth the
+            # copying.
             is_worthwhile = max(sizes[large], self._mean_size) / 4 <= shifted <= gap * 3 / 4
             if is_worthwhile and placement.has_room(large, light) and placement.has_room(small[-1], heavy):
                 self._move(large, heavy, light)
@@ -80,7 +87,7 @@ class ReplicaBalancer:
         return has_swapped
 
     def _movable(self, source: int, destination: int) -> Iterator[TopicPartition]:
-        """Yield the partitions that may move. Each call continues where the last one has stopped."""
+        """Yield the partitions that may move. Each call resumes where the previous one left off."""
         placement = self._placement
         is_same_rack = placement.racks[source] == placement.racks[destination]
         queue = (self._held if is_same_rack else self._may_leave_rack)[source]

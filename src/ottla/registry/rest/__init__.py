@@ -1,1 +1,1 @@
-"""The REST interface, with one file for each top-level resource."""
+"""The registry's REST API, with one module for each top-level resource."""

@@ -1,4 +1,4 @@
-"""A request to the registry, with the parameters and bodies that many paths share."""
+"""Wraps a registry request, and parses the parameters and bodies that many endpoints share."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -25,7 +25,7 @@ Item = TypeVar("Item")
 
 
 class SchemaBody(Struct):
-    """A schema in a request body. Null or a number below 1 means that a field is not set."""
+    """A schema in a request body. A field that is null, or a number below 1, counts as unset."""
 
     schema: str
     kind: Kind | None = field(name="schemaType", default=None)
@@ -45,7 +45,7 @@ class SchemaBody(Struct):
 
 @dataclass(frozen=True)
 class Call:
-    """One request to the registry. All methods can raise Refusal and HttpError."""
+    """A single request to the registry. Any method may raise Refusal or HttpError."""
 
     request: Request
     store: Store
@@ -78,7 +78,7 @@ class Call:
         return self.request.parameter(name).lower() == "true"
 
     def page(self, items: Sequence[Item]) -> Sequence[Item]:
-        """Apply the parameters `offset` and `limit`."""
+        """Apply the `offset` and `limit` query parameters."""
         try:
             offset, limit = (int(self.request.parameter(name) or 0) for name in ("offset", "limit"))
         except ValueError:
@@ -95,15 +95,17 @@ class Call:
 
         The user must be allowed to read the referenced schemas, because error messages can quote them.
         """
-        given = self.json_object()
-        if not given.get("schema"):
+        fields = self.json_object()
+        if not fields.get("schema"):
             raise Refusal(Code.INVALID_SCHEMA, "Empty schema")
-        read_json(self.request.body.decode(errors="replace"))  # limits the nesting of the metadata
+
+        read_json(self.request.body.decode(errors="replace"))  # enforces the nesting limit on metadata
         try:
-            body = convert(given, SchemaBody, strict=False)
+            body = convert(fields, SchemaBody, strict=False)
         except ValidationError as error:
             advice = " Send the schema as a string, with its quotes escaped." * ("$.schema`" in str(error))
             raise InvalidSchema(f"{error}.{advice}") from None
+
         body.references = tuple(
             replace(reference, subject=reference.subject.removeprefix(":.:"))
             for reference in body.references or ()
@@ -114,10 +116,11 @@ class Call:
         return body
 
     async def shown(self, version: Version, *, with_place: bool = True) -> dict[str, Any]:
-        """Return the JSON of a version. With `format=serialized`, Protobuf is a descriptor in base64."""
+        """Return a version as JSON. With `format=serialized`, Protobuf schemas are base64 descriptors."""
         shown: dict[str, Any] = to_builtins(version)
         if version.kind == "PROTOBUF" and self.request.parameter("format") == "serialized":
             shown["schema"] = await self.store.serialized(version)
+
         return (
             shown
             if with_place

@@ -1,4 +1,4 @@
-"""`/config` and `/mode`, of one subject or of all."""
+"""The `/config` and `/mode` endpoints, both globally and per subject."""
 
 from ottla.protocol.authorization import Operation
 from ottla.registry.rest.call import Call
@@ -13,8 +13,8 @@ async def get_config(call: Call) -> object:
 
 async def put_config(call: Call) -> object:
     subject = await call.subject_or_all(Operation.ALTER_CONFIGS)
-    given = call.json_object()
-    return await call.store.execute(lambda: configuring.set_config(call.store.state, subject, given))
+    body = call.json_object()
+    return await call.store.execute(lambda: configuring.set_config(call.store.state, subject, body))
 
 
 async def delete_config(call: Call) -> object:

@@ -1,4 +1,4 @@
-"""`GET /metrics`: totals of this instance. They name no subject, so each user may read them."""
+"""The `GET /metrics` endpoint. Its totals don't name any subjects, so every user may read them."""
 
 from collections import Counter
 
@@ -9,7 +9,7 @@ from ottla.web.metrics import metrics_response
 
 
 async def get_metrics(store: Store, responses: Counter[tuple[str, int]], _: Request) -> Response:
-    """Return the metrics. `responses` has the number of responses by route and status."""
+    """Return this instance's metrics. `responses` counts the responses by route and status."""
     is_current = await store.reader.refresh()
     versions = [len(store.state.versions(subject)) for subject in store.state.subjects()]
     return metrics_response(

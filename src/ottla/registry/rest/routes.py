@@ -1,4 +1,4 @@
-"""The routes of the REST interface. Reads reflect all changes that any instance has acknowledged."""
+"""The REST API's routes. Reads reflect every change that any instance has acknowledged."""
 
 from collections import Counter
 from collections.abc import Awaitable, Callable
@@ -21,7 +21,7 @@ from ottla.web.messages import Request, Response
 from ottla.web.routes import Route
 
 Handler = Callable[[Call], Awaitable[object]]
-"""Returns a value for JSON, or the bytes of the body."""
+"""A function that returns either a JSON-serializable value or the body as bytes."""
 _CONTENT_TYPE: Final = "application/vnd.schemaregistry.v1+json"
 
 
@@ -40,7 +40,8 @@ _UNCHANGING: Final[dict[str, Handler]] = {
     "GET /": _constant({}),
     "POST /": _constant({}),
     "GET /contexts": _constant(["."]),
-    "GET /associations/resources/{namespace}/{name}": _constant([]),  # serializers then use the topic's name
+    # Serializers fall back to the topic name.
+    "GET /associations/resources/{namespace}/{name}": _constant([]),
     "POST /associations": _refuse_association,
     "DELETE /associations/resources/{id}": _refuse_association,
     "GET /schemas/types": schemas.list_types,
@@ -48,7 +49,7 @@ _UNCHANGING: Final[dict[str, Handler]] = {
     "GET /schemas/ids/{id}/schema": schemas.get_text,
     "GET /schemas/guids/{id}": schemas.get_schema,
 }
-"""Routes whose successful responses never change, so they need not catch up with the topic."""
+"""Routes whose successful responses never change, so they don't need to catch up with the topic first."""
 _OTHERS: Final[dict[str, Handler]] = {
     "GET /schemas": schemas.list_schemas,
     "GET /schemas/ids/{id}/subjects": schemas.list_subjects,
@@ -127,13 +128,14 @@ async def _result(handler: Handler, call: Call, is_unchanging: bool) -> object:
     if is_unchanging:
         with suppress(Refusal):
             return await handler(call)
+
     is_current = await call.store.reader.refresh()
     try:
         return await handler(call)
     except Refusal as refusal:
         if is_current or refusal.code.status != HTTPStatus.NOT_FOUND:
             raise
-        # A consumer would take "not found" as final, and skip its record.
+        # Don't return "not found", which a consumer would treat as final, and skip its record.
         text = f"Kafka can't be reached, so this instance may lack the newest changes. It has: {refusal}"
         raise Refusal(Code.STORE_ERROR, text) from None
 

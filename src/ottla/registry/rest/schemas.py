@@ -1,4 +1,4 @@
-"""`/schemas`: the schemas of all subjects, by their ids."""
+"""The `/schemas` endpoints, which look up schemas by id across all subjects."""
 
 from http import HTTPStatus
 
@@ -54,24 +54,25 @@ async def _places(call: Call) -> list[tuple[str, int]]:
 
 
 async def _version(call: Call) -> Version:
-    """Return a version with the id, preferably of the requested subject: imported ids can be ambiguous."""
+    """Return a version with the id, preferring the requested subject, as imported ids can be ambiguous."""
     versions = await _versions(call)
     subject = call.request.parameter("subject").removeprefix(":.:")
     return next((version for version in versions if version.subject == subject), versions[0])
 
 
 async def _versions(call: Call) -> list[Version]:
-    """Return the readable versions with the id in the path. Refuse the request if there are none."""
+    """Return the readable versions that have the id in the path, or reject the request if none are."""
     text = call.request.parts["id"]
     is_number = text.isascii() and text.isdecimal() and len(text) < 12
     versions = find_id(call.store.state, int(text) if is_number else text[:50].lower())
+
     visible = await call.visible(versions)
-    if not visible:  # "not found" would let a consumer skip the record
+    if not visible:  # "not found" would make a consumer skip the record
         try:
             await permissions.require(call.request.user, Operation.DESCRIBE, versions[0].subject)
         except HttpError as refusal:
             if refusal.status != HTTPStatus.FORBIDDEN:
                 raise
-            # The usual message would reveal the name of the topic.
+            # The usual message would reveal the topic's name.
             raise HttpError(refusal.status, "Reading this schema needs Describe on its topic.") from None
     return visible or versions[:1]

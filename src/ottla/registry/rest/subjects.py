@@ -1,4 +1,4 @@
-"""`/subjects` and `/compatibility`: the versions of subjects."""
+"""The `/subjects` and `/compatibility` endpoints, which manage each subject's versions."""
 
 from http import HTTPStatus
 from typing import Any
@@ -75,10 +75,12 @@ async def register(call: Call) -> object:
     subject = await call.subject(Operation.WRITE)
     body = await call.schema_body()
     schema = body.to_schema()
+
     id_ = max(body.id or 0, 0)
     number = max(body.version or 0, 0)
-    if id_:  # all subjects share one sequence of ids
+    if id_:  # all subjects share one id sequence
         await permissions.require(call.request.user, Operation.ALTER_CONFIGS, None)
+
     version = await call.store.execute(
         lambda: (
             call.registrar.import_(subject, schema, id_, number, str(body.guid or ""))
@@ -86,8 +88,10 @@ async def register(call: Call) -> object:
             else call.registrar.register(subject, schema, number, normalize=call.flag("normalize"))
         )
     )
+
     shown = await call.shown(version)
-    # Clients cache the response. A client that sends a Protobuf descriptor can't parse `.proto` source.
+    # Return the schema as it was sent. Clients cache the response, and one that sends a Protobuf descriptor
+    # can't parse `.proto` source.
     return {**shown, "schema": schema.text} if schema.kind == "PROTOBUF" else shown
 
 
@@ -99,6 +103,7 @@ async def check_compatibility(call: Call) -> object:
     texts = await call.store.compute(
         lambda: call.registrar.check(subject, schema, number, normalize=normalize)
     )
+
     messages: dict[str, Any] = {"messages": texts} if call.flag("verbose") else {}
     return {"is_compatible": not texts, **messages}
 
@@ -115,7 +120,7 @@ async def delete_version(call: Call) -> object:
     state = call.store.state
     subject = await call.subject(Operation.DELETE)
     is_permanent = call.flag("permanent")
-    # Resolve `latest` only once. Otherwise a retry after an uncertain commit would delete another version.
+    # Resolve `latest` only once. Otherwise a retry after an uncertain commit would delete a second version.
     number = deleting.delete_version(state, subject, call.version, is_permanent=is_permanent).result
     return await call.store.execute(
         lambda: deleting.delete_version(state, subject, number, is_permanent=is_permanent)
@@ -123,7 +128,7 @@ async def delete_version(call: Call) -> object:
 
 
 async def list_missing_permissions(call: Call) -> object:
-    """Return the refusal of each operation that the user may not use to change the subject."""
+    """Return an error message for each modifying operation that the user is denied on the subject."""
     refusals = {}
     for operation in (Operation.WRITE, Operation.ALTER_CONFIGS, Operation.DELETE):
         try:
