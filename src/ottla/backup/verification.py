@@ -114,7 +114,9 @@ async def _list_mirror(mirror: ObjectStore | None, cluster_id: str) -> _MirrorLi
         return _MirrorListing(set(), "Its history is in a mirror, which was not checked. Add --mirror URL.")
     if not await is_mirror_of(mirror, cluster_id):
         owner = mirror_owner(cluster_id)
-        return _MirrorListing(set(), f"The mirror is empty, or its object `owner` does not say `{owner}`.")
+        return _MirrorListing(
+            set(), f"The mirror is empty, or its `owner` object does not contain `{owner}`."
+        )
     return _MirrorListing(await segment_keys(mirror))
 
 

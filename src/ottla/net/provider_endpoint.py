@@ -33,7 +33,7 @@ class ProviderEndpoint:
     def fetch(self, *, body: bytes | None = None, headers: Mapping[str, str] | None = None) -> bytes:
         """Fetch the URL, using POST if there is a `body`. This blocks, so use a thread. Raises OSError."""
         if not self.url.lower().startswith(("http://", "https://", "file:")):
-            raise OSError(f"{self.url} has no protocol that can be used: http, https or file")
+            raise OSError(f"{self.url} must use the http, https or file protocol")
 
         request = Request(self.url, body, dict(headers or {}))  # noqa: S310  checked above
         try:

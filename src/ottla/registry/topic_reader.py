@@ -56,8 +56,8 @@ class TopicReader:
                     self._skip_lost_ids()
                     if ids := self.state.ambiguous_ids():
                         _log.warning(
-                            "Each of the ids %s stands for different schemas in %s. A client that names no "
-                            "subject can get the wrong one.",
+                            "Each of the ids %s refers to several different schemas in %s. A client that "
+                            "doesn't specify a subject may get the wrong one.",
                             ids[:_SHOWN_IDS_MAX],
                             self._config.topic,
                         )

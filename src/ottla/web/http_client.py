@@ -105,7 +105,7 @@ class HttpClient:
             reason = _reason(error.__cause__ or error) + (" (through the proxy)" if self._proxy else "")
             may_have_arrived = False
         except ClientHttpProxyError as error:
-            reason = f"the proxy has returned {error.status}"
+            reason = f"the proxy returned {error.status}"
             may_have_arrived = False
         except TlsError as error:
             reason = str(error)
@@ -123,7 +123,7 @@ class HttpClient:
         while chunk := await response.content.readany():
             body += chunk
             if bytes_max is not None and len(body) > bytes_max:
-                text = f"{base_url} has sent a response of more than {bytes_max} bytes."
+                text = f"{base_url} sent a response of more than {bytes_max} bytes."
                 raise PeerUnreachable(text, response.status)
         return bytes(body)
 
@@ -136,7 +136,7 @@ def _reason(error: BaseException) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"certificate verify failed: {error.verify_message.rstrip('.')}"
     if isinstance(error, ssl.SSLError):
-        return f"the TLS handshake has failed ({error.reason})"
+        return f"the TLS handshake failed ({error.reason})"
     if isinstance(error, OSError) and error.errno:
         return error_text(error)
     return type(error).__name__

@@ -99,8 +99,8 @@ class _Stages:
         except Exception as error:  # noqa: BLE001  # only this request fails
             # Log only the stack: the error message could quote a password or a record.
             frames = "".join(format_tb(error.__traceback__))
-            _log.error("%s has failed with %s at\n%s", self._service.name, type(error).__name__, frames)
-            text = f"The request has failed with {type(error).__name__}. The log of the service has details."
+            _log.error("%s failed with %s at\n%s", self._service.name, type(error).__name__, frames)
+            text = f"The request failed with {type(error).__name__}. See the service's log for details."
             response = self._refusal(request, HttpError(HTTPStatus.INTERNAL_SERVER_ERROR, text))
 
         headers |= {**response.headers, **({"Content-Type": response.content_type} if response.body else {})}

@@ -63,7 +63,7 @@ def test_a_corrupt_ca_is_reported(tmp_path: Path, capsys: pytest.CaptureFixture[
     run(["certificates", str(tmp_path), "alice"])
     (tmp_path / "authority.pem").write_text("damaged")
     assert run(["certificates", str(tmp_path), "ben"]) == 2
-    assert "the authority is damaged" in capsys.readouterr().err
+    assert "The authority's key or certificate is damaged" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("name", ["Año 2028", r"C:\temp"])

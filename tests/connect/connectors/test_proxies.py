@@ -46,7 +46,7 @@ def test_the_error_includes_the_status_when_a_proxy_rejects_a_tunnel() -> None:
         SinkDriver(
             HttpSink, through(proxy) | keys(http_api_url="https://lab.invalid", ssl_enabled=True)
         ) as driver,
-        pytest.raises(ConnectError, match="the proxy has returned 501"),
+        pytest.raises(ConnectError, match="the proxy returned 501"),
     ):
         driver.write(1)
 

@@ -191,4 +191,4 @@ def test_a_corrupt_replacement_certificate_is_not_used(
     first = current()
     used.write_text("damaged")
     assert current() is first
-    assert "The changed certificates are not used" in caplog.text
+    assert "Ignoring the changed certificates" in caplog.text

@@ -342,7 +342,7 @@ class Backup:
                 raise BackupError("The cluster was restored. Start its backup with a new URL.") from None
             except (UnstableCluster, Disconnected, CallTimedOut, ApiError) as error:
                 if failing_s >= _GIVE_UP_AFTER_S and not self._options.follows:
-                    raise BackupError(f"No restore point was made. {error}") from None
+                    raise BackupError(f"Could not create a restore point. {error}") from None
                 if failing_s >= _WARN_AFTER_S:
                     self._report(
                         "A broker is not responding."

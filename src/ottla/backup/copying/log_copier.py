@@ -296,5 +296,5 @@ def _valid_batches(partition: TopicPartition, data: memoryview) -> list[tuple[in
         for position, header in parsed:
             validate(data, position, header)
     except CorruptBatch as damage:
-        raise UnstableCluster(f"The leader of {partition} has a damaged batch: {damage}") from None
+        raise UnstableCluster(f"The leader of {partition} returned a corrupt batch: {damage}") from None
     return parsed

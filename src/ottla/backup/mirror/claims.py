@@ -53,8 +53,8 @@ class Claimant:
             await self._store.create(OWNER, expected_owner.encode())
         if (owner := await read_owner(self._store)) != expected_owner:
             raise BackupError(
-                f"The mirror does not belong to {expected_owner}: its owner is {owner or 'not named'}. Mount the right "
-                "store, or start the backup with an empty directory or prefix as --mirror."
+                f"The mirror does not belong to {expected_owner}: its owner is {owner or 'not named'}. Mount "
+                "the right store, or start the backup with an empty directory or prefix as --mirror."
             )
 
         last = await _last_claim(self._store)

@@ -21,7 +21,7 @@ from ottla.protocol.topics import METADATA_TOPIC, topic_name_error
 FORMAT_VERSION: Final = 1
 _HEADER: Final = "backup.json"
 _OWNER: Final = "owner"
-_CONCURRENT: Final = "Another backup is writing to this URL, so this one stops."
+_CONCURRENT: Final = "Another backup is writing to this URL, so this one is stopping."
 
 
 class _Header(msgspec.Struct):

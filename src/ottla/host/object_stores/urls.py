@@ -30,4 +30,4 @@ def store_at(
             except ModuleNotFoundError:
                 raise StoreUnavailable(f"S3 needs the package obstore. {install_advice('s3')}") from None
             return S3Objects(url, s3_options or {})
-    raise StoreUnavailable("The URL of a store is a directory, or s3://BUCKET/PREFIX.")
+    raise StoreUnavailable("A store URL must be a directory or s3://BUCKET/PREFIX.")

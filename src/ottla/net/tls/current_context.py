@@ -34,7 +34,7 @@ class CurrentContext:
             try:
                 self._replace(version[0])
             except TlsError as error:
-                _log.error("The changed certificates are not used: %s", error)
+                _log.error("Ignoring the changed certificates: %s", error)
             else:
                 _log.info("Loaded the changed certificates: %s", ", ".join(version[0].files))
         return self._context

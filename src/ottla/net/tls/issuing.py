@@ -55,7 +55,7 @@ class Authority(NamedTuple):
             signing_key = load_pem_private_key(self.key, None)
             authority = x509.load_pem_x509_certificate(self.certificate)
         except ValueError:
-            raise ValueError("The key or the certificate of the authority is damaged.") from None
+            raise ValueError("The authority's key or certificate is damaged.") from None
         assert isinstance(signing_key, ec.EllipticCurvePrivateKey), "authorities are created with such a key"
 
         key = ec.generate_private_key(ec.SECP256R1())

@@ -125,7 +125,7 @@ def patterns_of(rule: AclRule) -> list[tuple[ResourceType, str, PatternType]]:
 def operation_code(name: str) -> int:
     """Parse an operation such as `describe_configs` or `DescribeConfigs`. Raises ApplyRefused."""
     if (code := _OPERATIONS.get(name.upper().replace("_", ""))) is None:
-        raise ApplyRefused(f"{name} is none of the operations {_operation_names(_OPERATIONS.values())}.")
+        raise ApplyRefused(f"{name} is not one of the operations {_operation_names(_OPERATIONS.values())}.")
     return code
 
 

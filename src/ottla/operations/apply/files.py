@@ -42,7 +42,7 @@ class Files:
                 f"line {line}: {error.problem}. Put quotes around text with * or other special characters."
             ) from None
         except (yaml.YAMLError, RecursionError):
-            raise ApplyRefused("The file has control characters, or an alias of itself.") from None
+            raise ApplyRefused("The file contains control characters or a recursive alias.") from None
 
     def _value(self, node: yaml.Node, directory: Path) -> Any:
         if isinstance(node, yaml.SequenceNode):
