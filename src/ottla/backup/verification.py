@@ -44,11 +44,9 @@ class _MirrorListing(NamedTuple):
             return self.failure
 
         missing = [key for copy in history.copies for key in keys_of(copy) if key not in self.keys]
-        return (
-            (f"The mirror is missing {len(missing)} of its objects, such as {missing[0]}.")
-            if missing
-            else None
-        )
+        if not missing:
+            return None
+        return f"The mirror is missing {len(missing)} of its objects, such as {missing[0]}."
 
 
 class _Holes:

@@ -40,7 +40,8 @@ def without_salts(keys: Iterable[str]) -> dict[str, str]:
     """Return a redacted name for each setting whose name contains a salt, numbered to stay unique."""
     salted = sorted(key for key in keys if SALT_MARK in key and HIDDEN not in key)
     return {
-        key: f"{key.partition(SALT_MARK)[0]}{SALT_MARK}{HIDDEN}{at or ''}" for at, key in enumerate(salted)
+        key: f"{key.partition(SALT_MARK)[0]}{SALT_MARK}{HIDDEN}{index or ''}"
+        for index, key in enumerate(salted)
     }
 
 

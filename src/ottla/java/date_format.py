@@ -78,7 +78,9 @@ def _format_field(field: PatternField, at: datetime) -> str:
         name = WEEKDAYS[at.isoweekday() % 7] if letter == "E" else MONTHS[at.month - 1]
         return name if width > 3 else name[:3]
     if letter in "Ga":
-        return "AD" if letter == "G" else "AM" if at.hour < 12 else "PM"
+        if letter == "G":
+            return "AD"
+        return "AM" if at.hour < 12 else "PM"
     if letter == "z":
         return "Coordinated Universal Time" if width > 3 and at.tzname() == "UTC" else str(at.tzname())
 

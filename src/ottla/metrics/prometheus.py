@@ -92,7 +92,9 @@ def _number(value: float) -> str:
         return str(int(value))  # True is 1
     if -inf < value < inf:
         return repr(value)
-    return "+Inf" if value > 0 else "-Inf" if value < 0 else "NaN"
+    if value > 0:
+        return "+Inf"
+    return "-Inf" if value < 0 else "NaN"
 
 
 def _escape_help(text: str) -> str:

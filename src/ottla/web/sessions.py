@@ -73,9 +73,8 @@ class Sessions:
             self._by_address.check(address)
             self._by_address.spend(address)
             user = asyncio.create_task(self._verify(credentials, address, name))
-            user.add_done_callback(
-                lambda task: task.cancelled() or task.exception()
-            )  # the client may be gone
+            # Retrieve any error, since the client may have disconnected by then.
+            user.add_done_callback(lambda task: task.cancelled() or task.exception())
             self._sessions[credentials] = _Session(user, _now_s() + SESSION_S)
 
         return await asyncio.shield(self._sessions[credentials].user)

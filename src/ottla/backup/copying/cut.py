@@ -131,4 +131,6 @@ def _stage(partition: TopicPartition) -> int:
     be missing its schema. See the module docstring for details.
     """
     name = partition.topic.lower()
-    return 0 if "offset" in name else 2 if "schema" in name else 1
+    if "offset" in name:
+        return 0
+    return 2 if "schema" in name else 1

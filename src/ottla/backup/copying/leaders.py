@@ -107,7 +107,9 @@ class Leaders:
             with suppress(AuthorizationFailed):  # the restore point reports the missing permission
                 for log_dir in call.read(await self.request(leader, call.request)):
                     sizes |= {
-                        at: replica.size for at, replica in log_dir.replicas.items() if not replica.is_future
+                        partition: replica.size
+                        for partition, replica in log_dir.replicas.items()
+                        if not replica.is_future
                     }
         return sizes
 

@@ -95,9 +95,9 @@ class LogCopier:
             if self._manifest.copy_of(partition).has_history and partition.topic not in metadata.tiered:
                 self._restart_copy(partition, starts[partition])
 
-        await self._follow_compaction([at for at in online if at.topic in metadata.compacted])
+        await self._follow_compaction([part for part in online if part.topic in metadata.compacted])
         if self._history:
-            await self._history.update([at for at in online if at.topic in metadata.tiered])
+            await self._history.update([part for part in online if part.topic in metadata.tiered])
 
         await self.copy(await self._leaders.offsets(online), progress=progress)
         for partition in online:

@@ -27,8 +27,9 @@ async def fill(
         stage.begin(repository.cluster_id, cluster, planned)
         logs += planned
 
-    for log in logs if repository.on_damage else ():  # so no later restore trusts them
-        log.damage = f"The log of {log.partition} was restored with --skip-damage."
+    if repository.on_damage:
+        for log in logs:  # mark them so that later restores don't trust them
+            log.damage = f"The log of {log.partition} was restored with --skip-damage."
 
     unsaved_bytes = 0
     reading = reading_for(cluster.manifest, logs)

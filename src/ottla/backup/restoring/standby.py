@@ -95,8 +95,9 @@ class Standby:
     async def catch_up(self, progress: ProgressCallback = no_progress) -> None:
         """Load all new restore points, and rebuild corrupt logs. Raises KafkaError or StorageError."""
         await self._resume()
-        for stage in self._stages if self._is_open else ():
-            require_claim(stage.node)
+        if self._is_open:
+            for stage in self._stages:
+                require_claim(stage.node)
 
         repository = self._repository = self._repository or await self._open_backup()
         check_backup(repository, self._stages)
@@ -139,8 +140,9 @@ class Standby:
 
     async def close(self) -> None:
         """Close the logs cleanly, so that the next process doesn't have to recover them."""
-        for stage in self._stages if self._is_open else ():
-            await stage.save(closes=True)
+        if self._is_open:
+            for stage in self._stages:
+                await stage.save(closes=True)
 
     async def _resume(self) -> None:
         """Resume from the restore points that an earlier process left on disk, without using the store."""

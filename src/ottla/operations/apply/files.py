@@ -78,12 +78,14 @@ class Files:
             if section not in _SECTIONS:
                 raise ApplyRefused(f"{section} is not one of the sections {', '.join(_SECTIONS)}.")
 
-            for name, entry in content.items() if isinstance(content, dict) else ():
-                with naming(f"{section}: {name}"):  # msgspec's own message lacks the name
-                    _convert(section, {name: entry})
+            if isinstance(content, dict):
+                for name, entry in content.items():
+                    with naming(f"{section}: {name}"):  # msgspec's own message omits the name
+                        _convert(section, {name: entry})
             added = _convert(section, content)
-            for schema in added.values() if section == "schemas" else ():
-                schema.file = str(directory / schema.file)
+            if section == "schemas":
+                for schema in added.values():
+                    schema.file = str(directory / schema.file)
             setattr(self.declared, section, _merged(section, getattr(self.declared, section), added))
 
 

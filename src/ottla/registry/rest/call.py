@@ -121,8 +121,6 @@ class Call:
         if version.kind == "PROTOBUF" and self.request.parameter("format") == "serialized":
             shown["schema"] = await self.store.serialized(version)
 
-        return (
-            shown
-            if with_place
-            else {k: v for k, v in shown.items() if k not in ("subject", "version", "deleted")}
-        )
+        if with_place:
+            return shown
+        return {k: v for k, v in shown.items() if k not in ("subject", "version", "deleted")}
