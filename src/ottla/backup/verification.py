@@ -1,4 +1,4 @@
-"""Verifies that a backup is intact, and that its mirror holds every segment that it needs."""
+"""Verifies that a backup is intact, and that its mirror holds the segments for all restore points."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

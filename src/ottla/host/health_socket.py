@@ -25,7 +25,7 @@ def is_in_container() -> bool:
 
 @asynccontextmanager
 async def reporting_health(check: HealthCheck) -> AsyncIterator[None]:
-    """Answer `ask_for_problem` within the block, unless another process in the container already does."""
+    """In a container, answer `ask_for_problem` within the block, unless another process already does."""
     import asyncio  # a top-level import would double the cost of `ottla health`
 
     async def respond(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -1,4 +1,4 @@
-"""Compiles regular expressions from configuration files with `java.util.regex` semantics.
+"""Compiles regular expressions from configuration values with `java.util.regex` semantics.
 
 Each character or character class is translated into a Python expression that matches a single character.
 Syntax that can't be translated is rejected, so an expression never matches differently than it would in Java.
@@ -162,9 +162,9 @@ class _Translator:
 
     def _group_number(self, number: str) -> str:
         """Read a backreference's number. Like Java, keep taking digits as long as such a group exists."""
-        while (digit := _DIGIT.match(self._text, self._position)) and int(
-            number + digit[0]
-        ) <= self._group_count:
+        while digit := _DIGIT.match(self._text, self._position):
+            if int(number + digit[0]) > self._group_count:
+                break
             number = number + digit[0]
             self._position = digit.end()
         return number

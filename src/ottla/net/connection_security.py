@@ -12,7 +12,7 @@ class Security(NamedTuple):
     """The encryption and authentication to use for new connections."""
 
     tls: Callable[[], ssl.SSLContext] | None = None
-    """A function that returns the TLS context for a new connection, or None if connections aren't
+    """A function that returns the TLS context for a new connection. The field is None if connections aren't
     encrypted."""
     authenticate: Callable[[str], SaslClient] | None = None
     """A function that creates a SASL mechanism for one authentication with a host. It may take several

@@ -23,7 +23,7 @@ async def stop_listening(server: asyncio.Server) -> None:
 
 
 def bind_hosts(host: str) -> str | list[str] | None:
-    """Return the addresses to bind for `host`, expanding `localhost` to both IPv4 and IPv6."""
+    """Return the addresses to bind for `host`, expanding `localhost` to IPv4 and, if available, IPv6."""
     if host != "localhost":
         return host or None
     return ["127.0.0.1", "::1"] if _has_ipv6_loopback() else ["127.0.0.1"]

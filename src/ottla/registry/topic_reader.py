@@ -29,7 +29,7 @@ _log = logging.getLogger("ottla.registry")
 
 
 class TopicReader:
-    """Applies the records that any instance has committed to the registry's state."""
+    """Updates the registry's state with the committed records from all instances."""
 
     def __init__(self, config: RegistryConfig) -> None:
         self.state = State(config.level)
@@ -69,7 +69,7 @@ class TopicReader:
     async def refresh(self) -> bool:
         """Catch up with the topic.
 
-        Return False if Kafka is unavailable, without waiting in a known outage.
+        Return False if Kafka is unavailable. During a known outage, this returns immediately.
         """
         if not self._is_unavailable.is_set() and not await self._try_catch_up():
             self._is_unavailable.set()

@@ -201,7 +201,7 @@ class Mirror:
         await delete_all(self._store, keys - {key for copy in kept.values() for key in keys_of(copy)})
 
     async def claim(self) -> None:
-        """Claim the mirror for this backup, if it hasn't been claimed already.
+        """Claim the mirror for this backup, or check that our claim still holds.
 
         Raises:
             BackupError: If the mirror belongs to another backup.

@@ -20,7 +20,7 @@ def open_tier(settings: StoreSettings, store: ObjectStore | None = None) -> Obje
 
 
 def mirror_owner(cluster_id: str) -> str:
-    """Return the owner name for a cluster's mirror. It isn't a cluster id, so brokers won't write there."""
+    """Return the owner name for a cluster's mirror. It isn't a cluster id, so brokers won't modify it."""
     return f"the backup of {cluster_id}"
 
 

@@ -134,7 +134,7 @@ class RestorePoint(Struct):
     """The offset from which a restore skips non-transactional batches in the `POSITION_TOPICS`, keyed by copy
     id."""
     rolled_back: dict[int, list[int]]
-    """The offsets of the commit markers that a restore turns into aborts, keyed by copy id."""
+    """The offsets of the commit markers whose transactions a restore aborts, keyed by copy id."""
     excluded: list[str] = field(default_factory=list)
     """The topics that the user excluded."""
     raised_ends: dict[int, int] = field(default_factory=dict)

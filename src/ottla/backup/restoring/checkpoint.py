@@ -86,7 +86,10 @@ class Checkpoint(Struct):
     """Whether the logs were closed cleanly."""
 
     def plan(self, copies: dict[PartitionId, PartitionCopy], *, is_same_series: bool) -> list[StagedLog]:
-        """Return a log for each copy. Pass `is_same_series` if their manifest comes after `target`'s."""
+        """Return a log for each copy.
+
+        `is_same_series` means that the copies come from `target`, or from a later manifest in its series.
+        """
         current = {log.partition: log for log in map(self.logs.get, self.current) if log}
         planned = []
         last_id = self.last_id

@@ -59,7 +59,7 @@ async def restore_nodes(
     stages = await check_restore(repository, cluster, nodes)
     for stage in stages:
         claim(stage)
-        # Else free their space, in case the disk is full.
+        # If the node already holds the restore point, delete unfinished logs in case the disk is full.
         await stage.open(keeps_unfinished=bool(stage.lack(cluster)))
 
     if lacking := [stage for stage in stages if stage.lack(cluster)]:

@@ -192,7 +192,10 @@ def now() -> Now:
 
 
 def _open_transactions(log: PartitionLog, start_offset: int) -> list[ProducerEntry]:
-    """Return the open transactions, except those with deleted records, which only some replicas know."""
+    """Return the producers that have an open transaction.
+
+    Transactions whose records have all been deleted are skipped, because only some replicas know about them.
+    """
     return [
         producer
         for producer in sorted(log.producers())

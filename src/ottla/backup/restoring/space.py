@@ -16,7 +16,7 @@ from ottla.protocol.disk_reserve import writable_bytes
 async def check_space(repository: Repository, cluster: NewCluster, stages: Sequence[StagedLogs]) -> None:
     """Raise BackupError if the nodes' missing batches won't fit on their disks. May raise OSError."""
     nodes = [stage.node for stage in stages]
-    # Else skip reading manifests.
+    # If the whole series fits for every node, there is no need to read the manifests.
     if max(map(_free_bytes, nodes)) < cluster.manifest.series_bytes * len(nodes):
         require_space(nodes, sum([await _missing_bytes(repository, cluster, stage) for stage in stages]))
 

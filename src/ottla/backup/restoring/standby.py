@@ -64,7 +64,7 @@ class Standby:
         return self._newest.manifest if self._newest else None
 
     def problem(self) -> str | None:
-        """Return why a promotion would currently fail or lose more than a few minutes of data, if so."""
+        """Return why a promotion would currently fail or lose more than a few minutes of data, or None."""
         if self._newest is None:
             return "The standby has no restore point yet."
         point_ms = self._newest.manifest.point_ms

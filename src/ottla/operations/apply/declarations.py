@@ -18,7 +18,7 @@ class Declaration(Struct, forbid_unknown_fields=True, omit_defaults=True):
 
 
 class TopicDeclaration(Declaration):
-    """A topic. Omitted numbers use the cluster's default if it is new, and are otherwise unchanged."""
+    """A topic. If a number is omitted, a new topic gets the default, and an existing one keeps its value."""
 
     partitions: Annotated[int, Meta(ge=1, lt=2**31)] | None = None
     replication_factor: Annotated[int, Meta(ge=1, lt=2**15)] | None = None

@@ -47,7 +47,7 @@ class Batch:
         ]
         self._topic_ids = {move.name: current[move.name].topic_id for move in moves}
 
-        # Cancel running moves that are headed for other brokers first. Otherwise their incomplete copies
+        # First cancel any running moves that are headed for other brokers. Otherwise their incomplete copies
         # would count as old replicas.
         redirected = [
             move for move in moves if set(current[move.name].moving_to or move.after) != set(move.after)
@@ -105,7 +105,7 @@ class Batch:
 
 
 async def cancel_moves(cluster: Cluster, moves: Iterable[Move]) -> None:
-    """Revert any partitions that are still moving to their old replicas."""
+    """Cancel any moves that are still running, which returns the partitions to their old replicas."""
     if targets := {move.name: None for move in moves}:
         results = await cluster.call(alter_reassignments(targets))
         _raise_first(results, harmless=(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS,))

@@ -21,7 +21,7 @@ async def refusal_of_moves(cluster: Cluster, moves: Sequence[Move]) -> str | Non
     if Operation.ALTER_CONFIGS not in on_cluster:
         return missing_permission(cluster, Operation.ALTER_CONFIGS, subject="Throttling the moves")
     for topic, operations in (await cluster.call(permissions_by_topic(throttled))).items():
-        # No operations means it was just deleted.
+        # A topic with no allowed operations at all has just been deleted.
         if operations and Operation.ALTER_CONFIGS not in operations:
             return missing_permission(cluster, Operation.ALTER_CONFIGS, topic, subject="Throttling the moves")
     return None

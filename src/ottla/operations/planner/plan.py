@@ -39,7 +39,7 @@ def plan_moves(layout: Layout, goal: Goal) -> list[Move]:
 
 
 def moves_in_progress(layout: Layout, goal: Goal) -> list[Move]:
-    """Return the ongoing reassignments that affect the goal's topics or its leaving brokers."""
+    """Return the ongoing moves that involve the goal's leaving brokers or, if it has none, its topics."""
     return [
         Move(name, partition.replicas, partition.moving_to, partition.size, has_started=True)
         for name, partition in sorted(layout.partitions.items())

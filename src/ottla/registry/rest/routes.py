@@ -40,7 +40,7 @@ _UNCHANGING: Final[dict[str, Handler]] = {
     "GET /": _constant({}),
     "POST /": _constant({}),
     "GET /contexts": _constant(["."]),
-    # Serializers fall back to the topic name.
+    # An empty list makes serializers fall back to the topic name.
     "GET /associations/resources/{namespace}/{name}": _constant([]),
     "POST /associations": _refuse_association,
     "DELETE /associations/resources/{id}": _refuse_association,

@@ -61,7 +61,7 @@ async def _version(call: Call) -> Version:
 
 
 async def _versions(call: Call) -> list[Version]:
-    """Return the readable versions that have the id in the path, or reject the request if none are."""
+    """Return the readable versions with the id in the path, or reject the request if there are none."""
     text = call.request.parts["id"]
     is_number = text.isascii() and text.isdecimal() and len(text) < 12
     versions = find_id(call.store.state, int(text) if is_number else text[:50].lower())
