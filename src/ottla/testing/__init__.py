@@ -1,4 +1,4 @@
-"""A real broker for tests. With pytest, use the fixture `kafka` (see plugin.py).
+"""Run a real broker in your tests. With pytest, use the `kafka` fixture (see plugin.py).
 
 with broker() as kafka:
     topic = kafka.topic()
@@ -38,10 +38,10 @@ _MODULES = {
 }
 
 
-if not TYPE_CHECKING:  # type checkers would accept any misspelt name
+if not TYPE_CHECKING:  # otherwise type checkers would accept any misspelt name
 
     def __getattr__(name: str) -> object:
-        """Import the broker lazily: pytest loads this package even without the broker's dependencies."""
+        """Import names lazily, as pytest loads this package even if the broker's dependencies are missing."""
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         module = _MODULES.get(name, "brokers")

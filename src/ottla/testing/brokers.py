@@ -1,4 +1,4 @@
-"""Brokers for tests. They store their data in a temporary directory."""
+"""Brokers for tests, which store their data in a temporary directory."""
 
 import asyncio
 import logging
@@ -35,35 +35,38 @@ from ottla.testing.kafka import Kafka
 from ottla.testing.loop_thread import LoopThread
 from ottla.testing.settings import Setting, properties
 
-# A node imports this package lazily, so without it, a broker would start but fail on some requests.
+# A node imports re2 lazily, so check for it now. Otherwise the broker would start, and then fail on some
+# requests.
 if find_spec("re2") is None:
     raise MissingExtra("re2", "server")
 
 _SMALL: Mapping[str, Setting] = {
-    # The first group and the first transaction create topics, with 50 partitions each by default.
+    # The first group and the first transaction each create a topic, which has 50 partitions by default.
     "offsets_topic_num_partitions": 1,
     "transaction_state_log_num_partitions": 1,
-    # Consumers with `group.protocol=consumer` get partitions only by heartbeats, every 5 seconds by default.
+    # With `group.protocol=consumer`, partitions are only assigned in heartbeats, which default to every 5
+    # seconds.
     "group_consumer_min_heartbeat_interval_ms": 100,
     "group_consumer_heartbeat_interval_ms": 100,
 }
 """Settings that make tests fast."""
 _KNOWN = (*BROKER.names(), *OWN_BROKER.names(), *AUTHORIZER.names())
 _TIMEOUT_S: float = 60
-"""Time limit for the startup of a broker, and for its shutdown."""
+"""How long a broker may take to start up or to shut down."""
 _LOG_FILES_MAX = 64
-"""Limit for the open log files of an in-process broker. `select()` fails with descriptors from 1,024 on."""
+"""How many log files an in-process broker keeps open, since `select()` fails on descriptors of 1,024 and
+above."""
 READY = "bootstrap.servers="
-"""Prefix of the line that `ottla start` prints when clients can connect."""
+"""The prefix of the line that `ottla start` prints once clients can connect."""
 
 
 @contextmanager
 def broker(**config: Setting) -> Iterator[Kafka]:
-    """Run a broker in a thread of this process. Setting names use `_` instead of dots.
+    """Run a broker in a thread of this process. In setting names, write `_` instead of dots.
 
     Raises:
-        RuntimeError: The broker hit a fatal error. Raised on entering or leaving the `with` block.
-        TimeoutError: The broker did not start or stop within a minute. It is killed.
+        RuntimeError: If the broker hits a fatal error. Raised on entering or leaving the `with` block.
+        TimeoutError: If the broker doesn't start or stop within a minute, in which case it is killed.
     """
     with running_node(**config) as (_, ports, loop):
         yield Kafka("localhost", ports.broker, loop)
@@ -71,13 +74,15 @@ def broker(**config: Setting) -> Iterator[Kafka]:
 
 @contextmanager
 def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
-    """Run a combined node in a thread of this process. Yields the node, its ports and its thread."""
+    """Run a combined node in a thread of this process, and yield the node, its ports and its thread."""
     require_unix("The test broker")
     overrides = _properties(config)
+
     with TemporaryDirectory(prefix="ottla-") as directory:
         ports = choose_ports(0)
         node_settings = node_config(alone_properties(directory, ports) | overrides)
         check_node_supported(node_settings)
+
         disk = LocalDisk(_cannot_remove, divide_open_files(_LOG_FILES_MAX))
         with closing(disk), closing(LoopThread()) as loop:
             supervisor = _Supervisor(node_settings, disk, loop)
@@ -90,18 +95,21 @@ def running_node(**config: Setting) -> Iterator[tuple[Node, Ports, LoopThread]]:
 
 @contextmanager
 def broker_process(**config: Setting) -> Iterator[Kafka]:
-    """Run a broker in its own process, which does not share the tests' global interpreter lock."""
+    """Run a broker in its own process, so that it doesn't share the tests' global interpreter lock."""
     require_unix("The test broker")
     check_server_is_installed()
+
     overrides = [f"--override={key}={value}" for key, value in _properties(config).items()]
     command = [sys.executable, "-m", "ottla", "start", "--temporary", "--port", "0", *overrides]
-    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}  # imports what the tests import
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}  # use the tests' import path
+
     loop = LoopThread()
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=environment) as process:
-        assert process.stdout is not None, "asked for"
+        assert process.stdout is not None, "stdout is a pipe"
         ready: Future[str] = Future()
         reading = threading.Thread(target=_read, args=(process.stdout, ready))
         reading.start()
+
         try:
             if not wait([ready], _TIMEOUT_S).done:
                 process.kill()
@@ -144,7 +152,7 @@ class _Supervisor:
         self._complete("stop", self.node.stop)
 
     def _complete(self, verb: str, step: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Run `step` to its end. If that is not possible, kill the node and raise the reason."""
+        """Run `step` to completion. If it can't finish, kill the node and raise an error that says why."""
         running: Future[Any] = Future() if self._halted.done() else self._loop.submit(step())
         try:
             wait([running, self._halted], _TIMEOUT_S, FIRST_COMPLETED)
@@ -162,20 +170,20 @@ class _Supervisor:
             raise
 
     def _halt(self, reason: str) -> None:
-        """Kill a node that cannot continue. In its own process the node would exit here."""
+        """Kill a node that can't continue. If it had its own process, it would exit at this point."""
         if not self._halted.done():
             logging.getLogger("ottla.testing").critical("The broker has ended: %s", reason)
             self._halted.set_result(reason)
             self._loop.submit(self._kill())
 
     async def _kill(self) -> None:
-        await self.node.acceptor.close()  # the kernel closes the connections of a killed process
+        await self.node.acceptor.close()  # as the kernel would for a killed process
         self.node.kill()
-        await asyncio.sleep(0.05)  # cancelled tasks close their connections
+        await asyncio.sleep(0.05)  # let the cancelled tasks close their connections
 
 
 def _read(output: IO[str], ready: "Future[str]") -> None:
-    """Read all output: a full pipe would block the broker."""
+    """Watch for the ready line, and keep reading afterwards, as a full pipe would block the broker."""
     for line in output:
         if line.startswith(READY):
             ready.set_result(line.strip().removeprefix(READY))
@@ -186,4 +194,4 @@ def _read(output: IO[str], ready: "Future[str]") -> None:
 
 
 def _cannot_remove(path: str, error: OSError) -> None:
-    """Ignore the error: the temporary directory is removed as a whole."""
+    """Ignore the error, because the whole temporary directory will be removed anyway."""

@@ -1,4 +1,4 @@
-"""Helpers for tests: create topics, write and read records, run services."""
+"""Test helpers for creating topics, writing and reading records, and running services."""
 
 import asyncio
 from collections.abc import Coroutine, Iterator
@@ -47,13 +47,14 @@ class Kafka:
     ) -> str | Topic[Any, Any]:
         """Create a topic and return its name, or a `Topic` with the types of `like`.
 
-        Setting names use `_` instead of dots: `retention_ms=9`.
+        In setting names, write `_` instead of dots, as in `retention_ms=9`.
         """
         if not isinstance(partitions, int):
             raise TypeError(f"partitions is the number of partitions, not {partitions!r}.")
+
         name = f"test-{uuid4().hex[:12]}"
-        known = properties(config, TOPIC.names(), "partitions", "like")
-        self._loop.run(self._create(name, partitions, known))
+        configs = properties(config, TOPIC.names(), "partitions", "like")
+        self._loop.run(self._create(name, partitions, configs))
         return name if like is None else Topic(name, key=like.key, value=like.value)
 
     @overload
@@ -69,9 +70,10 @@ class Kafka:
     def produce(
         self, topic: str | Topic[Any, Any], *values: Any, key: Any = None, partition: int | None = None
     ) -> None:
-        """Write one record for each of `values`; all are acknowledged when this returns.
+        """Write one record for each of `values`, and wait until all of them are acknowledged.
 
-        Raises ApiError, or TypeError for keys and values that do not match the topic's types.
+        Raises ApiError if the broker rejects a record, or TypeError if a key or value doesn't match the
+        topic's types.
         """
         self._loop.run(self._produce(topic, values, key, partition))
 
@@ -94,8 +96,8 @@ class Kafka:
         This method blocks. In an async test, use `await asyncio.to_thread(kafka.read, topic, count)`.
 
         Raises:
-            TimeoutError: The topic or the records did not appear in time.
-            Exception: The error of a service that `running` started, as soon as that service fails.
+            TimeoutError: If the topic or the records don't appear in time.
+            Exception: The error from a service that `running` started, as soon as that service fails.
         """
         failures = [*self._failures]
         reading = self._loop.run(_run_until_failure(self._read(topic, count, timeout_ms / 1000), failures))
@@ -172,16 +174,18 @@ class Kafka:
 async def _read_to_end(
     consumer: Consumer[Any, Any], topic: str, records: list[ConsumerRecord[Any, Any]]
 ) -> None:
-    """Add all records that are committed now."""
+    """Append every record that has been committed so far to `records`."""
     cluster = cluster_of(consumer)
     while not (numbers := cluster.view.partitions_of(topic)):
         records += await consumer.poll(timeout_ms=_POLL_MS)
+
     partitions = [TopicPartition(topic, number) for number in numbers]
     starts = await find_offsets(cluster, dict.fromkeys(partitions, EARLIEST))
     ends = await find_offsets(cluster, dict.fromkeys(partitions, LATEST), read_committed=True)
-    unread = {place: ends.results[place].offset for place in partitions}
+    unread = {partition: ends.results[partition].offset for partition in partitions}
     while any(
-        (consumer.position(place) or starts.results[place].offset) < end for place, end in unread.items()
+        (consumer.position(partition) or starts.results[partition].offset) < end
+        for partition, end in unread.items()
     ):
         records += await consumer.poll(timeout_ms=_POLL_MS)
 
@@ -191,7 +195,7 @@ async def _run_until_failure(
 ) -> "asyncio.Task[Result]":
     """Run `work`, and cancel it if a service fails first. Return its finished task."""
     task = asyncio.create_task(work)
-    outcomes: list[asyncio.Future[Any]] = [task, *(asyncio.wrap_future(each) for each in failures)]
+    outcomes: list[asyncio.Future[Any]] = [task, *(asyncio.wrap_future(failure) for failure in failures)]
     await asyncio.wait(outcomes, return_when=asyncio.FIRST_COMPLETED)
 
     task.cancel()
@@ -222,15 +226,16 @@ async def _stop(service: "asyncio.Task[object]") -> None:
 
 
 async def _encoded(topic: str | Topic[Any, Any], value: Any, key: Any) -> tuple[bytes | None, bytes | None]:
-    """Return value and key as bytes. Raises TypeError."""
+    """Encode a value and key as bytes, raising TypeError if they don't match the topic's types."""
     if isinstance(topic, str):
         for field in (key, value):
             if not isinstance(field, bytes | None):
                 raise TypeError(f"Keys and values are bytes, like b'text' or 'text'.encode(), not {field!r}.")
         return value, key
+
     await topic.register()
     encoded = topic.serialize(value, key)
-    try:  # the fields of a dataclass are only checked when they are read
+    try:  # read it back, because dataclass fields are only checked on reading
         await load_and_deserialize(topic, ConsumerRecord(topic.name, 0, 0, 0, encoded[1], encoded[0]))
     except UndecodableRecord as error:
         raise TypeError(f"{value!r} does not fit topic {topic.name}: {error.__cause__}") from None

@@ -1,8 +1,9 @@
-"""Fixtures for pytest, which are available when the package is installed.
+"""pytest fixtures, which are available automatically once the package is installed.
 
-`kafka` is a new broker for each test. `kafka_process` runs in its own process, and is shared by all tests.
-`kafka_topic` is a new topic for each test, and `schema_registry_url` a new registry.
-`streams_driver` runs a Streams application, and needs the extra `streams`. The other fixtures need `server`.
+`kafka` provides a new broker for each test, while `kafka_process` provides one that runs in its own process
+and is shared by all tests. `kafka_topic` creates a new topic for each test, and `schema_registry_url` starts
+a new registry. `streams_driver` runs a Streams application, and needs the `streams` extra. The other fixtures
+need the `server` extra.
 
 pytest loads this module in every project that has Ottla installed. It must therefore work with old pytest
 versions, and must not depend on other plug-ins or add fixtures to unrelated tests.
@@ -41,8 +42,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Keep the state of applications under test out of the home directory, also in child processes."""
-    with suppress(OSError):  # without a writable temporary directory, unrelated tests must still run
+    """Keep the state of applications under test, and their child processes, out of the home directory."""
+    with suppress(OSError):  # unrelated tests must still run if there is no writable temporary directory
         directory = tempfile.mkdtemp(prefix="ottla-state-")
         config.add_cleanup(partial(_remove_state, directory, os.environ.get(_STATE_VARIABLE)))
         os.environ[_STATE_VARIABLE] = directory
@@ -89,7 +90,7 @@ def kafka_process() -> Iterator[Kafka]:
 
 @pytest.fixture
 def schema_registry_url(kafka: Kafka) -> Iterator[str]:
-    """The address of an empty schema registry, for Ottla's client and for any other."""
+    """The URL of an empty schema registry, which works with Ottla's client or any other."""
     with _fails_without("server"):
         check_server_is_installed()
         from ottla.testing.registries import schema_registry
@@ -106,13 +107,14 @@ def kafka_topic(kafka: Kafka) -> str:
 
 @pytest.fixture
 def streams_driver(_ottla_seed: int | None) -> Iterator[Callable[[App], Driver]]:
-    """Creates a driver for an application. The test runs once without faults, and then in the simulator."""
+    """A factory for application drivers. The test runs once without faults, and then in the simulator."""
     with _fails_without("streams"):
         from ottla.streams import TopologyTestDriver
 
     if _ottla_seed is None:
         yield TopologyTestDriver
         return
+
     with _fails_without("streams"):
         from ottla.testing.streams import SimulatedTestDriver
 
@@ -122,7 +124,7 @@ def streams_driver(_ottla_seed: int | None) -> Iterator[Callable[[App], Driver]]
 
 @contextmanager
 def _fails_without(extra: str) -> Iterator[None]:
-    """Fail the test with one line, and without a traceback, if the block misses a package or Unix."""
+    """Fail the test with a one-line message if the block needs a missing package or a Unix system."""
     try:
         with needs_extra(extra):
             yield

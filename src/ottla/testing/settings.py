@@ -1,4 +1,4 @@
-"""Configurations as keyword arguments: `cleanup_policy="compact"` is cleanup.policy=compact."""
+"""Settings as keyword arguments, in which `cleanup_policy="compact"` stands for cleanup.policy=compact."""
 
 from collections.abc import Iterable, Mapping
 
@@ -9,13 +9,13 @@ Setting = str | int | float
 
 
 def properties(given: Mapping[str, Setting], known: Iterable[str], *parameters: str) -> dict[str, str]:
-    """Return the configurations as Kafka writes them.
+    """Convert keyword arguments to the names and string values that Kafka uses.
 
-    Raises TypeError for a name that is neither among the `known` ones nor among the function's own
-    `parameters`, and for a value of another type.
+    Raises TypeError if a name isn't in `known`, or a value has an unsupported type. `parameters` lists the
+    calling function's own parameters, so that they can be suggested for a misspelt name.
     """
     names = {key.replace(".", "_"): key for key in known}
-    found = {}
+    converted = {}
     for keyword, value in given.items():
         if keyword not in names:
             meant = similar(keyword, (*names, *parameters))
@@ -23,5 +23,5 @@ def properties(given: Mapping[str, Setting], known: Iterable[str], *parameters: 
             raise TypeError(f"Unknown configuration {keyword}.{hint}")
         if not isinstance(value, Setting):
             raise TypeError(f"{keyword} must be a string, a number, True or False, not {value!r}.")
-        found[names[keyword]] = str(value).lower() if isinstance(value, bool) else str(value)
-    return found
+        converted[names[keyword]] = str(value).lower() if isinstance(value, bool) else str(value)
+    return converted

@@ -1,4 +1,4 @@
-"""Runs a test of an application of `ottla.streams` in the simulator, where brokers and processes fail."""
+"""Tests an `ottla.streams` application in the simulator, where brokers and processes fail."""
 
 import asyncio
 import logging
@@ -25,7 +25,7 @@ with needs_extra("streams"):
     from ottla.streams.topology.results import Output
 
 _MUTED_LOGGERS: Final = ("kafka", "org.apache.kafka", "ottla.server", "ottla.coordinators", "ottla.client")
-"""Loggers that are muted, because their errors about injected faults would hide the application's log."""
+"""The loggers to mute, because their errors about injected faults would drown out the application's log."""
 
 
 class SimulatedTestDriver(Driver):
@@ -122,13 +122,14 @@ class SimulatedTestDriver(Driver):
             raise RuntimeError("The simulation was ended by an error or by `close`. Create another driver.")
 
     def _wall_s(self) -> float:
-        return (self.now_ms + 0.5) / 1000  # the middle of the millisecond, which survives rounding
+        return (self.now_ms + 0.5) / 1000  # use the middle of the millisecond, so that it survives rounding
 
 
 class _SimulatedView(StoreView[Key, Value]):
-    """A view that reads all entries before a loop over them begins.
+    """A view that reads all of its entries up front, before a loop over them starts.
 
-    The body of the loop may send records. This causes faults, which move tasks and would end the loop.
+    The body of the loop may send records, which triggers faults that move tasks and would otherwise end the
+    loop early.
     """
 
     def __iter__(self) -> Iterator[Key]:

@@ -1,4 +1,11 @@
-"""The connectors that come with Ottla."""
+"""The built-in connectors.
+
+`PLUGINS` lists the four that this module imports directly: Kafka's file source and file sink, `FolderSource`,
+and `GeneratorSource` for test data. Each subpackage holds the connectors for one protocol or kind of system,
+such as `sql`, `postgres`, `http`, `hl7` and `fhir`.
+
+To see how a connector is written, start with `generator.py` (a source) and `file_stream_sink.py` (a sink).
+"""
 
 from typing import Final
 

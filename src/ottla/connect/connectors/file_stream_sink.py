@@ -17,13 +17,13 @@ from ottla.host.system_calls import full_sync
 
 
 class FileStreamSink(Sink, SelfReconnecting):
-    """Appends the value of each record to a file, as a line in UTF-8. After a crash, lines can repeat."""
+    """Appends each record's value to a file as a line of UTF-8. Lines may be repeated after a crash."""
 
     class_name = "org.apache.kafka.connect.file.FileStreamSinkConnector"
     plugin_version = KAFKA_VERSION
 
     file: Path | None = setting(default=None, importance="HIGH")
-    """The file to append to. Default: the standard output of the worker."""
+    """The file to append to. Defaults to the worker's standard output."""
 
     def open(self) -> None:
         self._text = StringConverter()
@@ -31,15 +31,16 @@ class FileStreamSink(Sink, SelfReconnecting):
         self._descriptor = (
             os.dup(sys.stdout.fileno()) if self.file is None else os.open(self.file, flags, 0o666)
         )
+
         status = os.fstat(self._descriptor)
         self._is_on_disk = self.file is not None and stat.S_ISREG(status.st_mode)
         if self._is_on_disk and status.st_size and os.pread(self._descriptor, 1, status.st_size - 1) != b"\n":
-            self._append(b"\n")  # a full disk has cut the last line, which is written again
+            self._append(b"\n")  # terminate a line that a full disk cut short; its record will be rewritten
 
     def write(self, records: Sequence[SinkRecord]) -> None:
-        """Write all lines with one call, so that they do not interleave with the lines of other tasks."""
+        """Write all lines in a single call, so that they don't interleave with other tasks' lines."""
         if self._is_on_disk:
-            self._follow_name()
+            self._reopen_if_rotated()
         self._append(b"\n".join([*map(self._line, records), b""]))
 
     def flush(self) -> None:
@@ -49,14 +50,16 @@ class FileStreamSink(Sink, SelfReconnecting):
     def close(self) -> None:
         os.close(self._descriptor)
 
-    def _follow_name(self) -> None:
-        """Reopen the file after a rotation or a deletion, so that no records go to an unlinked file."""
-        assert self.file is not None, "it is on a disk"
+    def _reopen_if_rotated(self) -> None:
+        """Reopen the file if it was rotated or deleted, so that records don't go to an unlinked file."""
+        assert self.file is not None, "only files on disk are reopened"
         with suppress(FileNotFoundError):
             if os.path.samestat(self.file.stat(), os.fstat(self._descriptor)):
                 return
+
         if not self.task.allows(self.file):
             raise ConnectError(f"{self.file} now leads out of the worker's allowed.paths.")
+
         self.flush()
         old = self._descriptor
         self.open()
@@ -69,6 +72,6 @@ class FileStreamSink(Sink, SelfReconnecting):
         return b"null" if line is None else line
 
     def _append(self, data: bytes) -> None:
-        with as_connect_error():  # only `open` repairs a line that a full disk has cut
+        with as_connect_error():  # don't retry here: only `open` can repair a half-written line
             while data:
                 data = data[os.write(self._descriptor, data) :]

@@ -19,7 +19,7 @@ from ottla.connect.connectors.lines import complete_lines, padding_size
 
 _STRING: Final = Schema(Type.STRING)
 _READ_BYTES: Final = [2**17, 2**21, 2**26]
-"""The read sizes to try in order. A larger size is used only if a line does not fit into the smaller size."""
+"""The read sizes to try, in order. The next size is used only when a line is too long for the current one."""
 _MISSING_S_MAX: Final = 60
 _TAIL_BYTES: Final = 256
 _HEAD_BYTES: Final = 4096
@@ -34,25 +34,27 @@ class FileStreamSource(Source):
     can_resume_exactly = True
 
     file: Path | None = setting(default=None, importance="HIGH")
-    """The file to read. It need not exist yet."""
+    """The file to read. It doesn't have to exist yet."""
     topic: str = setting(check=not_empty, importance="HIGH")
-    """The topic that gets the lines."""
+    """The topic to write the lines to."""
     batch_size: int = setting(default=2000, type="INT", importance="LOW")
     """The maximum number of lines per poll."""
 
     def open(self) -> None:
         if self.file is None:
             raise ConnectError("A task has no standard input. Set `file` to a path.")
+
         self._path = self.file
         self._descriptor = -1
-        self._found_s = current_ports().wall_s()
+        self._last_seen_s = current_ports().wall_s()
         self._partition: Position = {"filename": str(self.file)}
         self._position = 0
         self._tail = b""
-        """The bytes before the position. If they change, the file was overwritten."""
+        """The last bytes read. If they change on disk, the file has been overwritten."""
         self._head: str | None = None
-        """The length and the checksum of the file's first bytes. Java ignores this field of an offset."""
-        # Java stores the file name as it was configured, such as `./a`.
+        """The length and checksum of the file's first bytes. The Java connector ignores this offset field."""
+
+        # Compare paths, because the Java connector stores the name as configured, such as `./a`.
         for partition, offset in self.task.offsets():
             if Path(str(partition.get("filename"))) == self.file:
                 self._position = offset.get("position", 0)
@@ -66,6 +68,7 @@ class FileStreamSource(Source):
         if lines:
             end = self._position + sum(map(len, lines))
             self._head = _head_of(self._descriptor, min(end, _HEAD_BYTES))
+
         for line in lines:
             self._position += len(line)
             records.append(
@@ -95,6 +98,7 @@ class FileStreamSource(Source):
             raise ConnectError(
                 "The value for the 'position' key in the offset should be a non-negative value"
             )
+
         if partition is None:
             raise ConnectError("Partition objects cannot be null")
         if "filename" not in partition:
@@ -103,16 +107,19 @@ class FileStreamSource(Source):
     def _read(self) -> list[bytes]:
         now_s = current_ports().wall_s()
         if self._descriptor < 0 and not self._open_file():
-            if now_s - self._found_s >= _MISSING_S_MAX:
+            if now_s - self._last_seen_s >= _MISSING_S_MAX:
                 self.task.warn(f"The source waits for the file {self._path}, which does not exist.")
             return []
-        self._found_s = now_s
+
+        self._last_seen_s = now_s
         self.task.warn(None)
+
         # Check before reading, so that the last lines of the old file are not lost.
         is_replaced = self._is_replaced()
         while not self._tail.strip(b"\0") and (size := self._padding_size()):
             self._position = self._position + size
             self._tail = b"\0"
+
         for size in _READ_BYTES:
             data = os.pread(self._descriptor, size, self._position)
             if os.pread(self._descriptor, len(self._tail), self._position - len(self._tail)) != self._tail:
@@ -121,13 +128,14 @@ class FileStreamSource(Source):
             if lines := complete_lines(data):
                 return lines
             if len(data) < size:
-                if is_replaced and data.strip(b"\0"):  # this line will never end
+                if is_replaced and data.strip(b"\0"):  # this line will never be completed
                     return [data]
                 break
         else:
             raise ConnectError(
                 f"The line at byte {self._position} of {self._path} has more than {size} bytes."
             )
+
         if is_replaced:
             self._go_to_next_file()
         return []
@@ -136,8 +144,8 @@ class FileStreamSource(Source):
         return padding_size(os.pread(self._descriptor, _READ_BYTES[0], self._position))
 
     def _go_to_next_file(self) -> None:
-        """Switch to the next file: first any files that were rotated later, then the current file."""
-        for path in self._rotated_later():
+        """Switch to the oldest file that was rotated after the open one, or else to the current file."""
+        for path in self._newer_rotated_files():
             with suppress(FileNotFoundError):
                 descriptor = os.open(path, os.O_RDONLY)
                 if self._head is None or not self._has_head(descriptor):  # skip copies of the open file
@@ -148,23 +156,24 @@ class FileStreamSource(Source):
                     self._head = None
                     return
                 os.close(descriptor)
-        self._begin_again()
+        self._start_over()
 
-    def _rotated_later(self) -> list[Path]:
+    def _newer_rotated_files(self) -> list[Path]:
         """Return the rotated files, such as `a.log.1`, that are newer than the open file, sorted by age."""
-        own = os.fstat(self._descriptor)
-        found = []
+        open_status = os.fstat(self._descriptor)
+        rotated = []
         with suppress(FileNotFoundError, PermissionError):
-            # After a truncation, the rotated files are only copies.
-            if os.path.samestat(own, self._path.stat()):
+            # If the file was truncated in place, the rotated files are just copies of it.
+            if os.path.samestat(open_status, self._path.stat()):
                 return []
+
             for path in self._path.parent.iterdir():
                 is_rotated = re.fullmatch(re.escape(self._path.name) + r"[._-][0-9._-]+", path.name)
                 if is_rotated and path.is_file() and self.task.allows(path):
-                    found.append((path.stat().st_mtime_ns, path))
-        return [path for changed_ns, path in sorted(found) if changed_ns > own.st_mtime_ns]
+                    rotated.append((path.stat().st_mtime_ns, path))
+        return [path for changed_ns, path in sorted(rotated) if changed_ns > open_status.st_mtime_ns]
 
-    def _begin_again(self) -> None:
+    def _start_over(self) -> None:
         _log.warning("%s was replaced or truncated. It is read from its beginning.", self._path)
         self.close()
         self._position = 0
@@ -176,14 +185,16 @@ class FileStreamSource(Source):
             raise ConnectError(f"The worker does not allow {self._path}. Add its directory to allowed.paths.")
         if self._path.exists() and not self._path.is_file():
             raise ConnectError(f"{self._path} is not a file. To read a directory, use FolderSource.")
+
         try:
             self._descriptor = os.open(self._path, os.O_RDONLY)
         except FileNotFoundError:
             return False
+
         if not self._has_head(self._descriptor):
             self.close()
             if not self._open_rotated():
-                self._begin_again()
+                self._start_over()
                 return self._open_file()
         return True
 
@@ -200,19 +211,19 @@ class FileStreamSource(Source):
         return False
 
     def _has_head(self, descriptor: int) -> bool:
-        """Return whether a file starts with the bytes that the offset identifies.
+        """Return whether a file's first bytes match the checksum in the offset.
 
-        Offsets written by Java or by an operator have no such checksum.
+        Offsets written by the Java connector or by an operator lack a checksum, so they match any file.
         """
         size = str(self._head).partition(":")[0]
         return not size.isdecimal() or _head_of(descriptor, min(int(size), _HEAD_BYTES)) == self._head
 
     def _is_replaced(self) -> bool:
         try:
-            named = self._path.stat()
+            status = self._path.stat()
         except FileNotFoundError:
             return False
-        return named.st_size < self._position or not os.path.samestat(named, os.fstat(self._descriptor))
+        return status.st_size < self._position or not os.path.samestat(status, os.fstat(self._descriptor))
 
 
 def _head_of(descriptor: int, size: int) -> str:

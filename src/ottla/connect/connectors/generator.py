@@ -1,4 +1,4 @@
-"""The connector `GeneratorSource`."""
+"""`GeneratorSource`, a connector that produces test data."""
 
 import json
 import re
@@ -32,23 +32,24 @@ class GeneratorSource(Source):
     poll_interval_ms = 50
 
     topic: str = setting(check=not_empty, importance="HIGH")
-    """The topic that gets the records."""
+    """The topic to write the records to."""
     template: str = '{"number": "{number}", "bed": "bed-{1..9}", "pulse": "{55..110}", "time": "{now}"}'
-    """The value of each record."""
+    """The JSON template for each record's value."""
     key_field: str | None = None
-    """The field of the value that is also the key. Default: no key."""
+    """The field of the value to use as the record key. By default, records have no key."""
     records_per_second: float = setting(default=10.0, at_least=0)
-    """The rate at which records are generated. With 0, the rate is unlimited."""
+    """How many records to generate per second. Set it to 0 for no limit."""
     records_max: int | None = setting(default=None, at_least=0)
     """The number of records to generate. Default: unlimited."""
     seed: int = 0
-    """The same seed gives the same random values."""
+    """The seed for the random values. The same seed always produces the same values."""
 
     def __post_init__(self) -> None:
         try:
             self._template = json.loads(self.template)
         except (ValueError, RecursionError):
             raise invalid("template", self.template, "It is not JSON") from None
+
         if self.key_field and not (isinstance(self._template, dict) and self.key_field in self._template):
             raise invalid("key.field", self.key_field, "The template has no such field")
 
@@ -64,20 +65,22 @@ class GeneratorSource(Source):
         self._due = (
             min(self._due + added, _RECORDS_PER_POLL) if self.records_per_second else _RECORDS_PER_POLL
         )
+
         end = self._next + int(self._due)
         numbers = range(self._next, end if self.records_max is None else min(end, self.records_max))
+
         self._next = self._next + len(numbers)
         self._due = self._due % 1
         self._polled_s = now_s
-        return [self._record(number, int(now_s * 1000)) for number in numbers]
+        return [self._generate_record(number, int(now_s * 1000)) for number in numbers]
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
         if type(offset.get("next")) is not int:
             raise ConnectError("An offset has the field next, with the number of the next record.")
 
-    def _record(self, number: int, now_ms: int) -> SourceRecord:
+    def _generate_record(self, number: int, now_ms: int) -> SourceRecord:
         random = Random(self.seed * 2**64 + number)  # noqa: S311
-        value = _filled(self._template, {"number": number, "now": now_ms}, random)
+        value = _fill_template(self._template, {"number": number, "now": now_ms}, random)
         return SourceRecord(
             topic=self.topic,
             key=value[self.key_field] if self.key_field else None,
@@ -87,21 +90,21 @@ class GeneratorSource(Source):
         )
 
 
-def _filled(template: Any, known: Mapping[str, int], random: Random) -> Any:
+def _fill_template(template: Any, variables: Mapping[str, int], random: Random) -> Any:
     def value_of(placeholder: re.Match[str]) -> int | str:
         if "|" in placeholder[1]:
             return str(random.choice(placeholder[1].split("|")))
-        if placeholder[1] in known:
-            return known[placeholder[1]]
+        if placeholder[1] in variables:
+            return variables[placeholder[1]]
         return random.randint(*sorted(map(int, placeholder[1].split(".."))))
 
     match template:
         case dict():
-            return {name: _filled(item, known, random) for name, item in template.items()}
+            return {name: _fill_template(item, variables, random) for name, item in template.items()}
         case list():
-            return [_filled(item, known, random) for item in template]
-        case str() if alone := _PLACEHOLDER.fullmatch(template):
-            return value_of(alone)
+            return [_fill_template(item, variables, random) for item in template]
+        case str() if placeholder_match := _PLACEHOLDER.fullmatch(template):
+            return value_of(placeholder_match)
         case str():
             return _PLACEHOLDER.sub(lambda found: str(value_of(found)), template)
     return template

@@ -1,4 +1,4 @@
-"""Splits the bytes of a file that may still grow into lines."""
+"""Line splitting for files that may still be growing."""
 
 import re
 from typing import Final
@@ -8,13 +8,15 @@ _WIDE_LINE: Final = {
     "utf-16-be": re.compile(rb"(?:..)*?(?:\0\r\0\n|\0\n|\0\r(?=..))", re.DOTALL),
 }
 PADDING: Final = b"\0\0"
-"""A run of NULs is padding. It is left by a crash, or by a writer whose file was truncated."""
+"""A run of NUL bytes counts as padding. A crash can leave one, and so can a writer whose file was
+truncated."""
 
 
 def padding_size(data: bytes, encoding: str = "utf-8") -> int:
-    """Return the length of the run of NULs at the beginning of `data`."""
+    """Return the number of NUL padding bytes at the start of `data`."""
     if not data.startswith(PADDING):
         return 0
+
     size = len(data) - len(data.lstrip(b"\0"))
     if size == len(data):  # Leave enough NULs for the next read to recognize the rest of the run
         size -= len(PADDING)
@@ -22,16 +24,17 @@ def padding_size(data: bytes, encoding: str = "utf-8") -> int:
 
 
 def complete_lines(data: bytes, encoding: str = "utf-8") -> list[bytes]:
-    r"""Return the lines that have ended, each with its `\n`, `\r\n` or `\r`.
+    r"""Return the complete lines in `data`, each with its trailing `\n`, `\r\n` or `\r`.
 
-    A `\r` at the end of `data` ends no line yet, because `\n` may follow.
+    A `\r` at the very end of `data` doesn't complete a line yet, because a `\n` may follow.
     """
     if encoding not in _WIDE_LINE:
         lines = data.splitlines(keepends=True)
         return lines if data.endswith(b"\n") else lines[:-1]
+
     lines = []
     position = 0
-    while found := _WIDE_LINE[encoding].match(data, position):
-        lines.append(found[0])
-        position = found.end()
+    while match := _WIDE_LINE[encoding].match(data, position):
+        lines.append(match[0])
+        position = match.end()
     return lines

@@ -1,11 +1,11 @@
-"""Looks up the time zones that settings name."""
+"""Time zone lookup for connector settings."""
 
 from datetime import UTC, tzinfo
 from zoneinfo import ZoneInfo
 
 
 def time_zone(name: str) -> tzinfo:
-    """Look up a time zone by name. Raises ValueError."""
+    """Look up a time zone by name, raising ValueError if it is unknown."""
     try:
         return UTC if name == "UTC" else ZoneInfo(name)
     except (KeyError, ValueError, OSError):

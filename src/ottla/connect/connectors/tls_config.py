@@ -19,7 +19,8 @@ JAVA_TLS_KEYS: Final = (
     "*ssl.*manager.algorithm",
     "*ssl.secure.random.*",
 )
-"""Harmless settings: the type of a store is detected, and `ssl.enabled.protocols` limits the versions."""
+"""Settings that are safe to ignore: store types are auto-detected, and `ssl.enabled.protocols` limits the TLS
+versions."""
 ACCESS_KEYS: Final = (
     "*auth*",
     "*user*",
@@ -31,24 +32,24 @@ ACCESS_KEYS: Final = (
     "*whitelist*",
     "security.*",
 )
-"""Patterns for unknown settings that may be meant to protect a port."""
+"""Patterns that match unknown settings which were probably meant to restrict access to a port."""
 
 
 class _Stores(Configurable):
     ssl_truststore_location: Path | None = None
-    """The certificates to trust, as PEM, PKCS12 or JKS. Default: those of the system."""
+    """The certificates to trust, as a PEM, PKCS12 or JKS file. Defaults to the system's certificates."""
     ssl_truststore_password: Secret | None = None
-    """The password of the trust store."""
+    """The password for the trust store."""
     ssl_keystore_location: Path | None = None
-    """The connector's own key with its certificates, as PEM, PKCS12 or JKS."""
+    """The connector's private key and certificate chain, as a PEM, PKCS12 or JKS file."""
     ssl_keystore_password: Secret | None = None
-    """The password of the key store."""
+    """The password for the key store."""
     ssl_key_password: Secret | None = None
-    """The password of the key."""
+    """The password for the private key."""
     ssl_enabled_protocols: list[str] = setting(default=["TLSv1.2", "TLSv1.3"], importance="LOW")
-    """The allowed versions of TLS."""
+    """The TLS versions to allow."""
     ssl_cipher_suites: list[str] = setting(default=[], importance="LOW")
-    """The allowed cipher suites. Default: those of Python."""
+    """The cipher suites to allow. Python's defaults apply if this is empty."""
 
     def _stores(self) -> TlsSettings:
         return TlsSettings(
@@ -63,22 +64,22 @@ class _Stores(Configurable):
 
 
 class TlsClientConfig(_Stores):
-    """The TLS settings of a connector that acts as a client."""
+    """TLS settings for a connector that acts as a client."""
 
     ssl_endpoint_identification_algorithm: Literal["https", ""] = "https"
-    """An empty string disables host name verification."""
+    """How to verify the server's host name. An empty string disables the check."""
 
     def tls_context(self) -> ssl.SSLContext:
-        """Create the client's TLS context. Raises TlsError."""
+        """Create the client's TLS context, raising TlsError if that fails."""
         algorithm = self.ssl_endpoint_identification_algorithm
         return client_context(self._stores()._replace(endpoint_identification_algorithm=algorithm))
 
 
 class TlsServerConfig(_Stores):
-    """The TLS settings of a connector that acts as a server. A key store enables TLS."""
+    """TLS settings for a connector that acts as a server. Setting a key store enables TLS."""
 
     ssl_client_auth: Literal["none", "requested", "required"] = "none"
-    """Whether senders need a certificate that the trust store accepts."""
+    """Whether senders must present a certificate that the trust store accepts."""
 
     def __post_init__(self) -> None:
         if self.ssl_keystore_location is None and (
@@ -96,12 +97,16 @@ class TlsServerConfig(_Stores):
 
     @cached_property
     def tls_context(self) -> CurrentContext | None:
-        """The listener's self-reloading context, or None without TLS. Raises ConfigException."""
+        """The listener's TLS context, which reloads itself, or None if TLS is disabled.
+
+        Raises:
+            ConfigException: If the TLS settings can't be used.
+        """
         settings = self.tls_settings()
         return None if settings is None else listener_context(settings)
 
     def certificate_expiries(self) -> dict[str, float]:
-        """Return when the certificate in use and its issuers expire, in epoch seconds by subject."""
+        """Return the expiry times of the current certificate chain, in epoch seconds, keyed by subject."""
         return {} if self.tls_context is None else self.tls_context.expiries()
 
 

@@ -1,4 +1,4 @@
-"""Checks what every connector must do: stop promptly, resume at its offsets, and lose nothing."""
+"""Checks for what every connector must do: stop promptly, resume from its offsets, and lose nothing."""
 
 from collections.abc import Callable, Sequence
 from itertools import product
@@ -16,7 +16,7 @@ def check_source(
 ) -> None:
     """Check that a source resumes correctly if it is stopped or killed after any of its records.
 
-    Raises AssertionError or TimeoutError.
+    Raises AssertionError or TimeoutError if the check fails.
 
     Args:
         prepare: Refills the external system, and returns the connector's settings. Called for each run.
@@ -33,6 +33,7 @@ def check_source(
         with SourceDriver(source, prepare()) as driver:
             before = _values(driver.read(count))
             assert before == list(values[:count]), f"The source has read {before}, not {values[:count]}."
+
             driver.restart(kill=is_killed)
             if count == len(values):
                 again = [
@@ -40,6 +41,7 @@ def check_source(
                 ]
                 assert not again, f"Restarted after its last record, the source repeats {again}."
                 continue
+
             after = _values(driver.read(1))
             first = values.index(after[0]) if after[0] in values else len(values)
             where = f"Restarted after {count} records, the source continues with {after[0]!r}"
@@ -60,7 +62,7 @@ def check_sink(
 ) -> None:
     """Check that a sink loses nothing if it is stopped or killed after any write or commit.
 
-    Raises AssertionError or TimeoutError.
+    Raises AssertionError or TimeoutError if the check fails.
 
     Args:
         prepare: Empties the target, and returns the connector's settings. Called for each run.
@@ -76,20 +78,21 @@ def check_sink(
     """
     for crash, is_killed in product(range(2 * len(values)), {False, kill}):
         with SinkDriver(sink, prepare()) as driver:
-            for at, value in enumerate(values):
+            for index, value in enumerate(values):
                 driver.write(value)
-                if crash == 2 * at:
+                if crash == 2 * index:
                     driver.restart(kill=is_killed)
                     driver.write()
                 driver.commit()
                 assert value in target(), f"{value!r} is not in the target after `flush`. A crash loses it."
-                if crash == 2 * at + 1:
+                if crash == 2 * index + 1:
                     driver.restart(kill=is_killed)
-        found = list(target())
-        lost = [value for value in values if value not in found]
+
+        stored = list(target())
+        lost = [value for value in values if value not in stored]
         assert not lost, f"After a restart, the target has lost {lost}."
-        is_exact = len(found) == len(values) or sink.stored_offsets is Sink.stored_offsets
-        assert is_exact, f"The target has {found}, although the sink has `stored_offsets`."
+        is_exact = len(stored) == len(values) or sink.stored_offsets is Sink.stored_offsets
+        assert is_exact, f"The target has {stored}, although the sink has `stored_offsets`."
 
 
 def _values(records: list[SourceRecord]) -> list[Any]:

@@ -1,4 +1,4 @@
-"""What the drivers of sources and sinks share."""
+"""The common base of the source and sink drivers."""
 
 import asyncio
 import gc
@@ -23,7 +23,7 @@ from ottla.testing.loop_thread import LoopThread
 
 Result = TypeVar("Result")
 Config = Mapping[str, object]
-"""The settings of a connector. Values are converted to strings."""
+"""A connector's settings. Values are converted to strings."""
 _CANCEL_S: Final = 0.05
 _WORKER: Final = {
     "allowed.paths": "/",
@@ -31,11 +31,11 @@ _WORKER: Final = {
     "key.converter.schemas.enable": "false",
     "value.converter.schemas.enable": "false",
 }
-"""The worker's settings, with the same formats as `ottla connect start`."""
+"""The worker's settings, which use the same data formats as `ottla connect start`."""
 
 
 class Driver(ABC):
-    """Runs the first task of a connector on an event loop in a thread, and acts as its `Task`."""
+    """Runs a connector's first task on an event loop in a thread, and stands in for its `Task`."""
 
     connector = "test"
     id = 0
@@ -46,12 +46,14 @@ class Driver(ABC):
     ) -> None:
         self._worker = WorkerConfig.from_properties(_WORKER)
         self._worker.plugins = Plugins(self._worker.plugin_path, known=[connector, *plugins])
+
         texts = {key: _text(value) for key, value in config.items()}
         self._properties = {"name": self.connector, "connector.class": connector.class_name, **texts}
         refusals, ignored_keys = classify_connector_keys(connector, self._properties, self._worker.plugins)
         if refusals:
             raise ConfigException(" ".join(refusals.values()))
         warn_of_ignored(connector.__name__, ignored_keys)
+
         self._timeout_s = timeout_s
         self._is_open = False
         self._loop = LoopThread()
@@ -65,10 +67,11 @@ class Driver(ABC):
         return self._worker.allows(path)
 
     def restart(self, *, kill: bool = False) -> None:
-        """Stop the task without a commit, and start a new one at the committed offsets.
+        """Stop the task without committing, and start a new one from the committed offsets.
 
         Args:
-            kill: Do not call the connector's `close`. Garbage collection frees its files, sockets and locks.
+            kill: Simulate a crash by not calling the connector's `close`. Its files, sockets and locks are
+                freed by garbage collection instead.
         """
         with catch_warnings(action="ignore", category=ResourceWarning):
             self._run("stop", self._stop(kill))
@@ -97,7 +100,7 @@ class Driver(ABC):
         self._configured = configure_connector({**self._properties, **first}, self._worker)
         self._pipeline = Pipeline(self._configured, self._worker)
         self._is_connected = True
-        """False between the `close` and the `open` that follow an outage."""
+        """False after an outage, from the time the connector is closed until it has been reopened."""
         await self._open()
         self._is_open = True
 

@@ -21,7 +21,7 @@ _PAUSE_S: Final = 0.001
 
 
 class SinkDriver(Driver):
-    """Runs a sink without a worker. It simulates the first topic in `topics`, with one partition.
+    """Runs a sink without a worker, simulating the first topic in `topics` with a single partition.
 
     It takes the same arguments as `SourceDriver`. A sink method that raises Retry is called again
     immediately. Before a retry of `write`, the sink is reopened, unless it overrides `flush` or
@@ -58,6 +58,7 @@ class SinkDriver(Driver):
         topic = self._partition.topic
         pipeline = self._pipeline
         raw_key = key if isinstance(key, bytes) else pipeline.key_converter.serialize(topic, None, key)
+
         for value in values:
             raw = (
                 value
@@ -92,11 +93,12 @@ class SinkDriver(Driver):
 
     async def _open(self) -> None:
         sink = self._configured.connector
-        assert isinstance(sink, Sink), "the argument has this type"
+        assert isinstance(sink, Sink), "SinkDriver needs a Sink class"
         self._rejected = list[tuple[int, Exception]]()
         self._postponed: list[SinkRecord] = []
         self._sink = sink
         self._partition = TopicPartition(self._properties["topics"].partition(",")[0].strip(), 0)
+
         sink.task = self
         await self._call(sink.open)
         try:
@@ -115,12 +117,14 @@ class SinkDriver(Driver):
                 if not error.is_invalid_record:
                     raise
                 self._rejected.append((raw.offset, error))
+
         kept = self._postponed + [record for record in records if record is not None]
         self._postponed = []
         if self._sink.commits_each_write:
             await self._write_parts(await self._call(self._sink.batches, kept))
         else:
             await self._write(kept)
+
         rejected = sorted(self._rejected, key=lambda entry: entry[0])
         self._rejected = []
         if rejected and self._configured.config.errors_tolerance == "none":

@@ -30,7 +30,7 @@ class SourceDriver(Driver):
     """Runs a source without a worker or a broker. A record becomes durable when your test reads it.
 
     Args:
-        config: The settings of the connector, including converters and transformations.
+        config: The connector's settings, including converters and transformations.
         plugins: Any other plugin classes that `config` refers to.
         timeout_ms: How long a method waits before raising TimeoutError, which shows where the source is
             blocked.
@@ -45,7 +45,7 @@ class SourceDriver(Driver):
     """
 
     is_exactly_once = True
-    """A record and its offset become durable together."""
+    """Always true, because a record and its offset become durable together."""
 
     def __init__(
         self,
@@ -62,7 +62,7 @@ class SourceDriver(Driver):
         self.warning: str | None = None
         """The ongoing problem that the source has reported with `warn`."""
         self.activity: str | None = None
-        """The progress that the source has shown with `report`."""
+        """The progress that the source has reported with `report`."""
         self._stored: dict[bytes, SourceOffset] = {}
         super().__init__(source, config, plugins, timeout_ms / 1000)
 
@@ -70,8 +70,8 @@ class SourceDriver(Driver):
         """Return the next records, with transformations applied. Source errors propagate.
 
         Args:
-            count: How many records to wait for. Default: all records up to the first empty `poll`, or all
-                that `run` has emitted so far.
+            count: How many records to wait for. By default, returns all records up to the first empty `poll`,
+                or all that `run` has emitted so far.
         """
         return self._run(f"pass {count or 'its'} records", self._read(count))
 
@@ -126,18 +126,19 @@ class SourceDriver(Driver):
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
-        """Group records as an at-least-once worker does: the records of a failed block are kept."""
+        """Group records as an at-least-once worker would, which keeps them even if the block fails."""
         yield
 
     # --- the work --------------------------------------------------------------------------------
 
     async def _open(self) -> None:
         source = self._configured.connector
-        assert isinstance(source, Source), "the argument has this type"
+        assert isinstance(source, Source), "SourceDriver needs a Source class"
         self._source = source
         self._calls = SourceCalls(source, self._caller)
         self._latest = dict(self._stored)
         self._buffer = deque[_Buffered]()
+
         source.task = self
         await self._caller.call(source.open)
         is_pushed = type(source).run is not Source.run
@@ -151,15 +152,17 @@ class SourceDriver(Driver):
             await asyncio.sleep(_PAUSE_S)
 
     async def _reopen_after_outage(self) -> None:
-        """Close and open the source as a task does. Raises Retry after any error of `open`."""
+        """Close and reopen the source as a real task would. Any error from `open` becomes Retry."""
         if not self._calls.needs_reopening:
             return
         if any(buffered.on_durable for buffered in self._buffer):
             raise Retry("The records of the last connection are not durable yet.")
+
         if self._is_connected:
             self._is_connected = False
-            with suppress(Exception):  # a broken connection may refuse to close
+            with suppress(Exception):  # a broken connection may fail to close
                 await self._caller.call(self._source.close)
+
         try:
             await self._caller.call(self._source.open)
         except Exception as error:
@@ -212,7 +215,7 @@ class SourceDriver(Driver):
         )
 
     def _round_trip_offset(self, offset: SourceOffset) -> SourceOffset:
-        """Return the offset as it reads back from Kafka. Raises ConnectError, as a worker does."""
+        """Return the offset as it would be read back from Kafka, raising ConnectError as a worker would."""
         check_positions(*offset)
         _, copy = decode_offset(*encode_offset("", offset))
         self._latest[encode_key("", copy.partition)] = copy

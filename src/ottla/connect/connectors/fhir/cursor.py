@@ -1,9 +1,9 @@
-"""Follows the changes of one resource type by `_lastUpdated`, without I/O.
+"""Tracks changes to one resource type by `_lastUpdated`, without doing any I/O.
 
-A changed resource moves to the end of the search results, which shifts the later pages. So each page is a new
-search from the last timestamp read. If more resources share one timestamp than fit on a page, the cursor
-follows the `next` links instead. It repeats that pass until two passes return the same resources, which
-proves that no page has shifted.
+When a resource changes, it moves to the end of the search results and shifts the later pages. To avoid
+missing anything, each page is fetched with a new search that starts at the last timestamp read. If more
+resources share one timestamp than fit on a page, the cursor follows the `next` links instead, and repeats
+that pass until two passes return the same resources, which proves that no page has shifted.
 """
 
 from datetime import UTC, datetime
@@ -17,22 +17,22 @@ from ottla.connect.connectors.fhir.resources import Resource, objects
 from ottla.schemas.iso_times import parse_iso_timestamp
 
 _STORED_MAX: Final = 20
-"""The maximum number of resources with the last timestamp that an offset lists.
+"""How many of the resources that share the latest timestamp an offset can list.
 
-Resources beyond this limit are read again after a restart.
+Any further resources with that timestamp are read again after a restart.
 """
 _BEGINNING: Final = datetime.min.replace(tzinfo=UTC)
 
 
 class ResourceChange(NamedTuple):
-    """A version of a resource, and the offset after it."""
+    """One version of a resource, together with the offset that follows it."""
 
     resource: Resource
     offset: Position
 
 
 def parse_instant(text: object) -> datetime:
-    """Parse a timestamp with a time zone. Raises ValueError."""
+    """Parse a timestamp, raising ValueError if it is malformed or lacks a time zone."""
     try:
         instant = parse_iso_timestamp(str(text))
     except ValueError:
@@ -42,7 +42,7 @@ def parse_instant(text: object) -> datetime:
     return instant
 
 
-def _name(resource: Resource) -> str:
+def _version_key(resource: Resource) -> str:
     return f"{resource.get('id')}/{resource['meta'].get('versionId', '')}"
 
 
@@ -56,13 +56,13 @@ class Cursor:
         """The last timestamp in the server's own notation, because its precision affects a search."""
         self._time = parse_instant(self._text) if self._text else _BEGINNING
         self._seen = dict.fromkeys(offset.get("seen", "").split())
-        """Ids and versions of the resources with the last timestamp."""
+        """The ids and versions of the resources already read at the latest timestamp."""
         self._is_time_complete = False
         self._last_pass: set[str] = set()
         self.restart()
 
     def restart(self) -> None:
-        """Begin a new search, for example because the server has forgotten the pages of the last one."""
+        """Start a new search, for example because the previous search's pages have expired."""
         self.next_page: str | None = None
         self.has_more, self._pass, self._horizon_s = True, set[str](), 0.0
 
@@ -77,31 +77,37 @@ class Cursor:
         return {"last_updated": self._text, "seen": " ".join(islice(self._seen, _STORED_MAX))}
 
     def read(self, page: Resource, horizon_s: float) -> list[ResourceChange]:
-        """Return the new resources in the response to `url`. Raises ConnectError.
+        """Process the response to `url`, and return the resources that haven't been seen yet.
 
         Args:
-            horizon_s: Later resources wait, because a transaction with an earlier time may still be open.
+            horizon_s: Resources updated after this time are held back, because a transaction with an earlier
+                timestamp may still be open.
+
+        Raises:
+            ConnectError: If the results are unsorted or lack `meta.lastUpdated`.
         """
         is_following = self.next_page is not None
         start = self._time
         changes = list[ResourceChange]()
-        known = len(self._pass)
+        pass_size = len(self._pass)
         self._horizon_s = self._horizon_s if is_following else horizon_s
         horizon = datetime.fromtimestamp(max(self._horizon_s, 0), UTC)
-        for time, resource in self._matches(page):
-            is_too_young = time > horizon
-            if self._time == start <= time and not is_too_young:
-                # Includes the first newer resource, which a page shift could also skip.
-                self._pass.add(_name(resource))
+
+        for time, resource in self._timestamped_resources(page):
+            is_too_recent = time > horizon
+            if self._time == start <= time and not is_too_recent:
+                # This includes the first newer resource, since a page shift could skip it too.
+                self._pass.add(_version_key(resource))
             if time > start and is_following and self._pass != self._last_pass:
                 self._repeat_pass()
                 return changes
-            if is_too_young:
+            if is_too_recent:
                 self._finish()
                 return changes
             if change := self._advance(time, resource):
                 changes.append(change)
-        link = self._next_link(page, has_news=len(self._pass) > known)
+
+        link = self._next_link(page, has_news=len(self._pass) > pass_size)
         if link is not None and self._time == start:
             self.next_page = link
             self.has_more = True
@@ -118,14 +124,14 @@ class Cursor:
         self.restart()
 
     def _finish(self) -> None:
-        # In a search, a time without a fraction covers its whole second. So `gt` would skip the rest of that
-        # second.
+        # In a search, a timestamp without a fraction covers the whole second, so `gt` would skip the rest of
+        # that second. Only use it once the second is behind the horizon.
         self._is_time_complete = self._time.timestamp() + 1 <= self._horizon_s
         self.restart()
         self.has_more = False
 
     def _advance(self, time: datetime, resource: Resource) -> ResourceChange | None:
-        name = _name(resource)
+        name = _version_key(resource)
         if time > self._time:
             self._time = time
             self._text = resource["meta"]["lastUpdated"]
@@ -136,19 +142,21 @@ class Cursor:
         self._seen[name] = None
         return ResourceChange(resource, self.offset)
 
-    def _matches(self, page: Resource) -> list[tuple[datetime, Resource]]:
+    def _timestamped_resources(self, page: Resource) -> list[tuple[datetime, Resource]]:
         resources = [entry.get("resource") for entry in objects(page, "entry")]
         wanted = [
             resource
             for resource in resources
             if isinstance(resource, dict) and resource.get("resourceType") == self.resource_type
         ]
+
         try:
             times = [parse_instant(resource["meta"]["lastUpdated"]) for resource in wanted]
         except (ValueError, LookupError, TypeError):
             raise ConnectError(
                 f"The server has returned a {self.resource_type} without meta.lastUpdated."
             ) from None
+
         if times != sorted(times):
             raise ConnectError("The server ignores _sort=_lastUpdated, so the source would miss resources.")
         return list(zip(times, wanted, strict=True))
@@ -160,9 +168,9 @@ class Cursor:
 
 
 def next_link(page: Resource, path: str) -> str | None:
-    """Return the link `next` of a page that was read at `path`, without its host.
+    """Return the `next` link of the page fetched from `path`, with the host removed.
 
-    The host is often wrong behind a proxy, and other hosts must not get the credentials.
+    The host is often wrong behind a proxy, and we must never send the credentials to another host.
     """
     for link in objects(page, "link"):
         if link.get("relation") == "next":

@@ -1,4 +1,4 @@
-"""Finds the deleted resources of one type in the server's `_history`, because a search omits them."""
+"""Finds deleted resources in the server's `_history`, because searches don't return them."""
 
 from contextlib import suppress
 from datetime import UTC, datetime
@@ -15,22 +15,25 @@ _NOT_OFFERED: Final = (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_IMPLEMENTED)
 
 
 class Deletions:
-    """Reads the history in passes. It is sorted newest first, so `since` advances only after a whole pass."""
+    """Reads one resource type's history in passes, looking for deletions.
+
+    The history is sorted newest first, so `since` can only advance once a pass is complete.
+    """
 
     def __init__(self, server: Server, resource_type: str, *, page_size: int, since: str) -> None:
         self._server = server
         self._type = resource_type
         self._page_size = page_size
         self.since = since
-        """All deletions before this time were returned. Empty until the first search."""
+        """Every deletion before this time has been returned. Empty until the first search."""
         self._until = since
         self.next_page: str | None = None
-        """The next URL of the pass, or None between passes."""
+        """The next URL to fetch in the current pass, or None between passes."""
         self.warning: str | None = None
         """Why the last pass could not read the history."""
 
     def note_search(self, horizon_s: float) -> None:
-        """Let the next pass end where a search has ended. Deletions before the first search don't matter."""
+        """Extend the next pass up to a search's horizon. Deletions before the first search are ignored."""
         self._until = datetime.fromtimestamp(max(horizon_s, 0), UTC).isoformat(timespec="seconds")
         self.since = self.since or self._until
 
@@ -39,11 +42,16 @@ class Deletions:
             self.next_page = self._first_page()
 
     async def read(self) -> list[str]:
-        """Return the references to the deleted resources of the next page. Raises Retry and ConnectError."""
+        """Fetch the next page of the history, and return references to the resources that it deletes.
+
+        Raises Retry or ConnectError if a request fails.
+        """
         url = self.next_page
         assert url is not None, "a pass is under way"
-        self.next_page = None  # A history that fails must not hold up the searches
+
+        self.next_page = None  # A failing history request must not block the searches
         response = await self._server.get(url, expected=_NOT_OFFERED)
+
         if response.resource.get("type") != "history":
             if url != self._first_page():
                 raise Retry(f"{response.describe()} It has no next page, so the history is read again.")
@@ -52,14 +60,16 @@ class Deletions:
                 "to it, or set read.deletions=false."
             )
             return []
+
         self.warning = None
         candidates = dict.fromkeys(map(self._deleted_by, reversed(objects(response.resource, "entry"))))
-        # A resource may have been created again after its deletion.
+        # Check that each one is still gone, since it may have been recreated after its deletion.
         deleted = [
             reference
             for reference in candidates
             if reference and (await self._server.get(reference)).status in GONE
         ]
+
         link = next_link(response.resource, f"{self._type}/_history")
         if link in (None, url):
             self.since = self._until
@@ -72,7 +82,7 @@ class Deletions:
 
     def _deleted_by(self, entry: dict[str, Any]) -> str | None:
         """Return the resource that an entry deletes, unless the entry belongs to the next pass."""
-        with suppress(ValueError):  # The time is optional
+        with suppress(ValueError):  # The timestamp is optional
             if parse_instant(child(entry, "response").get("lastModified")) >= parse_instant(self._until):
                 return None
         request = child(entry, "request")

@@ -1,4 +1,4 @@
-"""Converts what a sender asks a FHIR server to do into a record."""
+"""Converts a FHIR write request into a record."""
 
 from typing import Final
 from urllib.parse import parse_qsl
@@ -19,15 +19,16 @@ def to_record(
 
 
 def check_write(method: object, url: str) -> None:
-    """Raise DataError unless a request is a create, or names the resource that it updates or deletes."""
+    """Raise DataError unless the request is a create, or an update or delete with a clear target."""
     path, _, query = url.partition("?")
     segments = without_version(path).strip("/").split("/")
     if method not in ("POST", "PUT", "DELETE") or segments[-1].startswith(("$", "%24", "_")):
         raise DataError("Only creates, updates and deletions can be passed on: no read, patch or operation.")
+
     if method == "POST" or is_reference("/".join(segments[-2:])):
         return
     values = [value for _, value in parse_qsl(query, keep_blank_values=True)]
-    # Servers ignore an empty value, and `SYSTEM|` matches every identifier of the system.
+    # Servers ignore an empty value, and `SYSTEM|` matches every identifier in that system.
     if not (TYPE.fullmatch(segments[-1]) and values and all(v.rpartition("|")[2].strip() for v in values)):
         raise DataError(
             "An update or a deletion needs an id, or a condition with a value for each parameter, as in "

@@ -18,7 +18,7 @@ _ISSUE_CODES: Final = re.compile(
 def checked(value: object) -> Resource:
     """Check that a resource's type and id are safe to use in a URL, and return the resource.
 
-    Raises DataError.
+    Raises DataError if they aren't.
     """
     if not isinstance(value, dict) or not _matches(TYPE, value.get("resourceType")):
         raise DataError("The value is no FHIR resource: it needs the field resourceType.")
@@ -57,7 +57,7 @@ def child(parent: object, name: str) -> dict[str, Any]:
 
 
 def issue_codes(outcome: object) -> str:
-    """Return the codes of an OperationOutcome, such as ` (invalid)`.
+    """Format an OperationOutcome's issue codes for an error message, as in ` (invalid)`.
 
     The messages are omitted, because they may quote the resource.
     """

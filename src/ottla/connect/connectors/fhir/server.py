@@ -1,4 +1,4 @@
-"""The REST interface of a FHIR server."""
+"""A client for a FHIR server's REST API."""
 
 from collections.abc import Container
 from contextlib import suppress
@@ -22,10 +22,10 @@ _READING: Final = {"Accept": _JSON, "Cache-Control": "no-cache", "Prefer": "hand
 
 
 class ServerConfig(ClientConfig):
-    """The settings of connectors that call a FHIR server."""
+    """Settings shared by the connectors that call a FHIR server."""
 
     fhir_url: str = setting(syntax="URL", importance="HIGH")
-    """The base address of the server, such as `https://fhir.example/r4`."""
+    """The server's base URL, such as `https://fhir.example/r4`."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -37,20 +37,20 @@ class ServerConfig(ClientConfig):
 
 
 class FhirResponse(NamedTuple):
-    """A response of the server."""
+    """A response from the FHIR server."""
 
     status: int
     resource: Resource
     """The parsed response body. Empty if the body is not a JSON object."""
     time_s: float
-    """The time of the response, by the server's clock."""
+    """When the response was sent, according to the server's clock."""
 
     def describe(self) -> str:
         return f"The FHIR server returned {self.status}{issue_codes(self.resource)}."
 
 
 class Server:
-    """A client for one FHIR server. Methods raise Retry and ConnectError."""
+    """A client for one FHIR server. Failed requests raise Retry or ConnectError."""
 
     def __init__(self, config: ServerConfig, task_count: int) -> None:
         url = config.base_url()
@@ -61,10 +61,12 @@ class Server:
         """Send a request. `url` is relative to the base URL, or to the origin if it starts with a slash."""
         target = url if url.startswith("/") else f"{self._base}/{url}".removesuffix("/") or "/"
         response = await self._client.call("GET", target, _READING, expected=expected)
+
         value: Any = None
         with suppress(DataError, RecursionError):
-            # Lenient, so that one malformed string does not fail the page.
+            # Parse leniently, so that one malformed string doesn't fail the whole page.
             value = read_json(response.body, Decimal)
+
         if response.status < HTTPStatus.MULTIPLE_CHOICES and response.body.strip() and value is None:
             raise Retry("The response is not JSON. It may be a page of a proxy. Check fhir.url.")
         return FhirResponse(

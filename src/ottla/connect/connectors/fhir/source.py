@@ -1,4 +1,4 @@
-"""The connector `FhirSource`."""
+"""`FhirSource`, a connector that polls a FHIR server."""
 
 import asyncio
 import json
@@ -43,21 +43,22 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
     refused_keys = SPLIT_KEYS
 
     topic: str = setting(check=not_empty, importance="HIGH")
-    """The topic that gets the resources. `${type}` stands for their type, as in `fhir.${type}`."""
+    """The topic to write resources to. `${type}` is replaced by the resource type, as in `fhir.${type}`."""
     resource_types: list[str] = setting(check=_check_types, importance="HIGH")
     """The types to read, such as `Patient,Observation`. The types are divided among the tasks."""
     search_query: str = setting(default="", check=_check_query)
-    """Further parameters of each search, such as `status=final&category=laboratory`."""
+    """Extra parameters to add to each search, such as `status=final&category=laboratory`."""
     since: str | None = setting(default=None, check=parse_instant)
-    """Without an offset, the source reads only changes since this time, such as `2026-01-31T00:00:00Z`."""
+    """Read only changes made since this time, such as `2026-01-31T00:00:00Z`. Ignored once an offset is
+    stored."""
     page_size: int = setting(default=100, at_least=1, type="INT")
-    """How many resources a request asks for."""
+    """How many resources to request per page."""
     search_interval_ms: int = setting(default=5_000, at_least=0, key="poll.interval.ms")
-    """The pause before the next search, after a search has returned its last result."""
+    """How long to wait after a search has returned its last result before searching again."""
     timestamp_delay_interval_ms: int = setting(default=60_000, at_least=0)
-    """How old a change must be before it is read. It must exceed the longest transaction of the server."""
+    """How old a change must be before it is read. This must exceed the server's longest transaction."""
     read_deletions: bool = True
-    """Whether deletions are read from the history of each type."""
+    """Whether to read deletions from each resource type's history."""
 
     def split(self, tasks_max: int) -> Sequence[Mapping[str, str]]:
         count = min(tasks_max, len(self.resource_types))
@@ -78,6 +79,7 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
         query = "&".join(filter(None, [self.search_query.strip("?&"), f"_count={self.page_size}"]))
         start = {"last_updated": self.since or ""}
         self._server = Server(self, self.task.count)
+
         self._deletions: dict[Cursor, Deletions] = {}
         for resource_type in self.resource_types:
             offset = self.task.offset({"type": resource_type}) or start
@@ -86,6 +88,7 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
             self._deletions[cursor] = Deletions(
                 self._server, resource_type, page_size=self.page_size, since=since
             )
+
         self._cursors = deque(self._deletions)
         self._due_s = dict.fromkeys(self._cursors, 0.0)
 
@@ -94,17 +97,17 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
             cursor = self._cursors[0]
             self._cursors.rotate(-1)  # Rotate first, so that a failing type does not starve the others
             if self._deletions[cursor].next_page:
-                if records := await self._tombstones(cursor):
+                if records := await self._read_tombstones(cursor):
                     return records
             elif _now_s() >= self._due_s[cursor] and (changes := await self._search(cursor)):
-                return [record for change in changes for record in self._records(cursor, change)]
+                return [record for change in changes for record in self._to_records(cursor, change)]
         return []
 
     async def close(self) -> None:
         await self._server.aclose()
 
     async def _search(self, cursor: Cursor) -> list[ResourceChange]:
-        began_s = _now_s()
+        started_s = _now_s()
         response = await self._server.get(cursor.url)
         if response.resource.get("resourceType") != "Bundle":
             if cursor.next_page is not None:
@@ -114,18 +117,20 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
                 f"{response.describe()} It has no results for {cursor.resource_type}. Check fhir.url, "
                 "resource.types and search.query."
             )
-        searched_s = response.time_s - (_now_s() - began_s)
+
+        searched_s = response.time_s - (_now_s() - started_s)
         horizon_s = searched_s - self.timestamp_delay_interval_ms / 1000
         changes = cursor.read(response.resource, horizon_s)
         self._deletions[cursor].note_search(horizon_s)
+
         if not cursor.has_more:
             self._due_s[cursor] = _now_s() + self.search_interval_ms / 1000
-            if self.read_deletions and cursor.offset["last_updated"]:  # else there is nothing to delete
+            if self.read_deletions and cursor.offset["last_updated"]:  # else nothing was read yet
                 self._deletions[cursor].begin_pass()
         return changes
 
-    async def _tombstones(self, cursor: Cursor) -> list[SourceRecord]:
-        """Read the history up to the next page with deletions, or to its end."""
+    async def _read_tombstones(self, cursor: Cursor) -> list[SourceRecord]:
+        """Read the history until a page contains deletions, or until it ends."""
         deletions = self._deletions[cursor]
         records: list[SourceRecord] = []
         while deletions.next_page and not records:
@@ -136,14 +141,14 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
         self.task.warn(next(filter(None, (other.warning for other in self._deletions.values())), None))
         return self._with_offset(records, cursor, cursor.offset)
 
-    def _records(self, cursor: Cursor, change: ResourceChange) -> list[SourceRecord]:
+    def _to_records(self, cursor: Cursor, change: ResourceChange) -> list[SourceRecord]:
         topic = self._topic_of(cursor)
         try:
             if (reference := reference_to(checked(change.resource))) is None:
                 raise DataError("The resource has no id.")
             record = to_record(topic, reference, ForwardedRequest("PUT", reference), change.resource)
         except DataError as error:
-            record = SourceRecord(topic=topic, value=_as_it_is(change.resource), rejection=str(error))
+            record = SourceRecord(topic=topic, value=_dead_letter_json(change.resource), rejection=str(error))
         return self._with_offset([record], cursor, change.offset)
 
     def _topic_of(self, cursor: Cursor) -> str:
@@ -152,7 +157,7 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
     def _with_offset(
         self, records: list[SourceRecord], cursor: Cursor, offset: Position
     ) -> list[SourceRecord]:
-        """Give the offset only to the last record, so that a restart skips none of the records."""
+        """Attach the offset to the last record only, so that a restart can't skip any of the records."""
         partition = {"type": cursor.resource_type}
         offset = {**offset, "deletions_since": self._deletions[cursor].since}
         return [
@@ -163,8 +168,8 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
         ]
 
 
-def _as_it_is(resource: Resource) -> bytes:
-    """Return JSON for a dead letter, also if a string is not valid Unicode."""
+def _dead_letter_json(resource: Resource) -> bytes:
+    """Encode a resource as JSON for a dead letter, even if it contains invalid Unicode."""
     try:
         return as_json(resource)
     except DataError:

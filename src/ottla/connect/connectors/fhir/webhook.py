@@ -1,4 +1,4 @@
-"""The connector `FhirWebhookSource`."""
+"""`FhirWebhookSource`, a connector that accepts FHIR writes over HTTP."""
 
 from http import HTTPStatus
 from typing import Final
@@ -36,13 +36,13 @@ def _check_topic(topic: str) -> None:
 
 
 class FhirWebhookSource(ListeningSource):
-    """Receives FHIR resources, bundles and deletions, also from a Subscription."""
+    """Receives FHIR resources, bundles and deletions, including Subscription notifications."""
 
     class_name = "ottla.connect.FhirWebhookSource"
     refused_keys = {**ListeningSource.refused_keys, **SPLIT_KEYS}  # noqa: RUF012
 
     topic: str = setting(check=_check_topic, importance="HIGH")
-    """The topic that gets the requests."""
+    """The topic to write the requests to."""
     body_max_bytes = 2**23
 
     def routes(self) -> list[Route]:
@@ -57,19 +57,21 @@ class FhirWebhookSource(ListeningSource):
     def receive(self, request: Request) -> tuple[list[SourceRecord], Response]:
         if request.method == "DELETE" and self.hmac_secret and not self.authenticates_senders():
             raise DataError("A signature does not cover the URL, so a DELETE also needs a token or password.")
+
         resource = None if request.method == "DELETE" else checked(parse_json(request.body))
         response = Response(HTTPStatus.OK, content_type=_JSON)
-        if resource is not None and _is_executed(resource) and "id" not in request.parts:
+        if resource is not None and _is_transaction_or_batch(resource) and "id" not in request.parts:
             forwarded = ForwardedRequest("POST", "")
             response = _response_to_bundle(resource)
             key = _key_of_bundle(resource)
         else:
-            forwarded = _forwarded(request, resource)
+            forwarded = _request_to_forward(request, resource)
             key = _key_of(forwarded)
             if forwarded.method == "POST":
-                response = response._replace(status=HTTPStatus.ACCEPTED)  # only the server can give the id
-        # No key keeps all requests for a resource in order, because a sender can name it by its id, by a
-        # condition, or inside a transaction. So there is one partition.
+                response = response._replace(status=HTTPStatus.ACCEPTED)  # only the server can assign an id
+
+        # Use a single partition. No key could keep all the requests for a resource in order, because a sender
+        # can refer to it by id, by a condition, or inside a transaction.
         record = to_record(self.topic, key, forwarded, resource)
         return [record.replace(partition=0)], response
 
@@ -78,16 +80,20 @@ async def _capabilities(_: Request) -> Response:
     return Response(HTTPStatus.OK, as_json(_CAPABILITIES), _JSON)
 
 
-def _is_executed(resource: Resource) -> bool:
+def _is_transaction_or_batch(resource: Resource) -> bool:
     return resource["resourceType"] == "Bundle" and resource.get("type") in ("transaction", "batch")
 
 
-def _forwarded(request: Request, resource: Resource | None) -> ForwardedRequest:
-    """Describe a request. A notification, whose URL says nothing of its resource, becomes an update."""
+def _request_to_forward(request: Request, resource: Resource | None) -> ForwardedRequest:
+    """Build the request to forward.
+
+    A notification, whose URL doesn't name its resource, becomes an update.
+    """
     method = request.method
     path = "/".join(request.parts[name] for name in ("type", "id") if name in request.parts)
     conditions = {name: request.headers[name] for name in CONDITIONS if name in request.headers}
     search = [(name, value) for name, value in request.parameters if name not in ("_format", "_pretty")]
+
     if resource is not None:
         reference = reference_to(resource)
         if request.parts.get("type") != resource["resourceType"]:
@@ -100,6 +106,7 @@ def _forwarded(request: Request, resource: Resource | None) -> ForwardedRequest:
                 raise DataError("The URL of an update must have the type and the id of its resource.")
             resource.setdefault("id", request.parts["id"])
             checked(resource)
+
     if search:
         path += f"?{urlencode(search, quote_via=quote, errors='replace')}"
     check_write(method, path)
@@ -107,7 +114,7 @@ def _forwarded(request: Request, resource: Resource | None) -> ForwardedRequest:
 
 
 def _key_of(request: ForwardedRequest) -> str:
-    """Return the id or the condition. Any other request gets a key of its own, so that it can wait alone."""
+    """Return the id or condition as the key. Other requests get a unique key, so they block nothing else."""
     if request.method != "POST":
         return request.path if "/" not in (name := request.path.partition("?")[0]) else name
     condition = request.conditions.get("If-None-Exist")
@@ -115,7 +122,7 @@ def _key_of(request: ForwardedRequest) -> str:
 
 
 def _key_of_bundle(bundle: Resource) -> str:
-    """Combine the keys of the entries, so that bundles that write the same resources keep their order."""
+    """Combine the entries' keys, so that bundles that write the same resources stay in order."""
     keys = []
     for entry in objects(bundle, "entry"):
         request = child(entry, "request")
@@ -125,10 +132,11 @@ def _key_of_bundle(bundle: Resource) -> str:
 
 
 def _response_to_bundle(bundle: Resource) -> Response:
-    """Check a transaction or batch, and return a response for each entry. Raises DataError."""
+    """Validate a transaction or batch, and build a response for each entry. May raise DataError."""
     requests = [child(entry, "request") for entry in objects(bundle, "entry")]
     for request in requests:
         check_write(request.get("method"), str(request.get("url", "")))
+
     entries = [{"response": {"status": "202 Accepted"}}] * len(requests)
     response = {"resourceType": "Bundle", "type": f"{bundle['type']}-response"}
     return Response(HTTPStatus.OK, as_json({**response, "entry": entries} if entries else response), _JSON)

@@ -11,41 +11,45 @@ from ottla.connect.api.schema import Schema, Type
 
 _STRING: Final = Schema(Type.STRING)
 SKIP: Final = object()
-"""Returned instead of a value for a line that produces no record."""
+"""A sentinel that `parse` returns for lines that don't produce a record."""
 
 
 class Incomplete(DataError):
-    """The record continues in the next line."""
+    """The record continues on the next line."""
 
 
 class NotCsv(DataError):
-    """A row has invalid quotes or line breaks, so its end is unknown."""
+    """A row has invalid quotes or line breaks, so there is no way to tell where it ends."""
 
 
 class Lines:
-    """Each line is a string."""
+    """Parses each line as a plain string."""
 
     schema: Schema | None = _STRING
 
     def parse(self, text: str) -> Any:
-        """Return the value of one or more lines. Raises DataError."""
+        """Parse a record's line or lines into its value, raising DataError if they are invalid."""
         return text.rstrip("\r\n")
 
 
 class JsonLines(Lines):
-    """Each line that is not blank is JSON."""
+    """Parses each non-blank line as JSON."""
 
     schema = None
 
     def parse(self, text: str) -> Any:
         try:
-            return json.loads(text, parse_float=_fraction, parse_constant=_refuse) if text.strip() else SKIP
+            return (
+                json.loads(text, parse_float=_parse_fraction, parse_constant=_reject_constant)
+                if text.strip()
+                else SKIP
+            )
         except (ValueError, ArithmeticError, RecursionError):
             raise DataError("The line is not JSON.") from None
 
 
 class Csv(Lines):
-    """Each row is a struct of strings. Without `columns`, the first row is a header that names the fields."""
+    """Parses each row as a struct of strings. Without `columns`, the first row supplies the field names."""
 
     def __init__(self, delimiter: str, columns: Sequence[str], *, is_empty_null: bool) -> None:
         self._delimiter = delimiter
@@ -64,7 +68,7 @@ class Csv(Lines):
         if not row:
             return SKIP
         if self.schema is None:
-            self.schema = self._struct_of(_unique(row))
+            self.schema = self._struct_of(_unique_names(row))
             return SKIP
 
         names = self.schema.fields
@@ -78,8 +82,8 @@ class Csv(Lines):
         return Schema(Type.STRUCT, fields=dict.fromkeys(names, cell))
 
 
-def _unique(header: list[str]) -> list[str]:
-    """Return the names of the fields. An empty or repeated name gets the number of its column."""
+def _unique_names(header: list[str]) -> list[str]:
+    """Return unique field names, by appending the column number to empty or repeated names."""
     names: dict[str, None] = {}
     for number, name in enumerate(header, 1):
         unique = name
@@ -89,10 +93,10 @@ def _unique(header: list[str]) -> list[str]:
     return list(names)
 
 
-def _fraction(text: str) -> float | Decimal:
+def _parse_fraction(text: str) -> float | Decimal:
     """Parse a number as a float, or as a Decimal if a float would lose digits.
 
-    Some programs print floats with 17 digits.
+    Some programs print floats with 17 digits, so that form also counts as a float.
     """
     number = float(text)
     if repr(number) == text:
@@ -101,5 +105,5 @@ def _fraction(text: str) -> float | Decimal:
     return number if exact in (Decimal(repr(number)), Decimal(f"{number:.17g}")) else exact
 
 
-def _refuse(constant: str) -> None:
+def _reject_constant(constant: str) -> None:
     raise ValueError(constant)

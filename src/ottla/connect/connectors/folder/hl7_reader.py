@@ -21,20 +21,23 @@ class Hl7Reader:
         self._bytes_max = record_bytes_max
         self._overrides = overrides
         self.has_open_message = False
-        """Whether the last `read` has left a message unread, because more segments may follow."""
+        """Whether the last `read` held back a message because more segments may follow."""
 
     def read(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[ParsedRange]:
-        """Return the ranges from `position` on. The value of each range is a `Message`."""
+        """Yield the ranges that start at or after `position`, each with a `Message` as its value."""
         data = os.pread(self._descriptor, self._bytes_max, position)
         is_full = len(data) == self._bytes_max
         is_last = is_finished and not is_full
         ends = boundaries(data + b"\r" * is_last)
+
         if is_full and not ends:
             yield ParsedRange(data[:-_BOUNDARY_BYTES_MAX], rejection=_TOO_LONG, is_in_line=True)
             return
+
         if is_last and data:
             ends.append(len(data))
         self.has_open_message = not is_envelope(data[max(ends, default=0) :])
+
         for start, end in zip([0, *ends], ends, strict=False):
             raw = data[start:end]
             yield ParsedRange(raw, rejection=_TOO_LONG) if is_in_line and not start else self._parse(raw)
@@ -42,9 +45,11 @@ class Hl7Reader:
     def _parse(self, data: bytes) -> ParsedRange:
         if is_envelope(data):
             return ParsedRange(data)
-        message, _, rest = data.rpartition(b"\x1c")  # a capture of MLLP traffic includes framing bytes
+
+        message, _, rest = data.rpartition(b"\x1c")  # captured MLLP traffic includes framing bytes
         if not message or rest.strip(PADDING):
             message = data
+
         try:
             parsed = parse_single(message.removesuffix(b"\x0b"), self._encoding, overrides=self._overrides)
         except Hl7Error as error:

@@ -1,4 +1,4 @@
-"""Reads the next records of one file."""
+"""Reads records from a single file, starting at a given position."""
 
 import codecs
 import os
@@ -22,11 +22,11 @@ class ParsedRange(NamedTuple):
     value: Any = SKIP
     rejection: str | None = None
     is_in_line: bool = False
-    """Whether the bytes end within a line."""
+    """Whether the range ends in the middle of a line."""
 
 
 class Reader:
-    """Reads one open file. If the file has a byte order mark, that mark decides the encoding."""
+    """Reads one open file. A byte order mark, if present, overrides the configured encoding."""
 
     def __init__(
         self, descriptor: int, format_: Lines, *, encoding: str, record_bytes_max: int, skipped_lines: int
@@ -34,7 +34,8 @@ class Reader:
         self._descriptor = descriptor
         self._skipped_lines = skipped_lines
         self._format = format_
-        self._bytes_max = record_bytes_max - record_bytes_max % 2  # UTF-16 must not be cut within a character
+        self._bytes_max = record_bytes_max - record_bytes_max % 2  # never split a UTF-16 code unit
+
         start = os.pread(descriptor, len(codecs.BOM_UTF32), 0)
         if start in (codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE):
             raise ConnectError("The file is in UTF-32, which is not supported.")
@@ -42,7 +43,7 @@ class Reader:
         self._encoding = _MARKS.get(self._mark, codecs.lookup(encoding).name)
 
     def read(self, position: int, *, is_in_line: bool, is_finished: bool) -> Iterator[ParsedRange]:
-        """Return the ranges from `position` on. In a finished file, the last line needs no line break."""
+        """Yield the ranges from `position` on. A finished file's last line doesn't need a line break."""
         start = self._find_content()
         if start is None:
             return
@@ -56,7 +57,7 @@ class Reader:
         yield from self._ranges(position, is_in_line=is_in_line, is_finished=is_finished)
 
     def _find_content(self) -> int | None:
-        """Return the position after the byte order mark and the skipped lines, or None until they end.
+        """Return the position after the byte order mark and skipped lines, or None if they're incomplete.
 
         Skipped lines aren't parsed, because a title can contain a stray quote.
         """
@@ -82,23 +83,26 @@ class Reader:
         if not is_in_line and (size := padding_size(data, self._encoding)):
             yield ParsedRange(data[:size])
             return
+
         is_full = len(data) == self._bytes_max
         lines = complete_lines(data, self._encoding)
         rest = data[sum(map(len, lines)) :]
         if is_full and not lines:
             yield ParsedRange(data, rejection="The line is longer than record.max.bytes.", is_in_line=True)
             return
+
         is_last = is_finished and not is_full
         lines += [rest] if rest and is_last else []
         if is_in_line and lines:
             yield self._rest_of_line(lines.pop(0), is_in_line=bool(rest) and is_last and not lines)
-        at = 0
-        while at < len(lines) and not lines[at].startswith(PADDING):  # the next read skips it
-            parsed, count = self._parse(lines, at, may_grow=not is_last and (at > 0 or not is_full))
+
+        index = 0
+        while index < len(lines) and not lines[index].startswith(PADDING):  # the next read skips padding
+            parsed, count = self._parse(lines, index, may_grow=not is_last and (index > 0 or not is_full))
             if parsed is None:
                 return
-            at += count
-            yield parsed._replace(is_in_line=True) if at == len(lines) and rest and is_last else parsed
+            index += count
+            yield parsed._replace(is_in_line=True) if index == len(lines) and rest and is_last else parsed
 
     def _read_header(self, position: int, end: int) -> None:
         start = -1
@@ -114,33 +118,34 @@ class Reader:
         reason = "This is the rest of a line that was too long, or that came after last.line.wait.ms."
         return ParsedRange(data, rejection=None if is_blank else reason, is_in_line=is_in_line)
 
-    def _parse(self, lines: list[bytes], at: int, *, may_grow: bool) -> tuple[ParsedRange | None, int]:
-        """Return the record that begins with line `at`, and its number of lines.
+    def _parse(self, lines: list[bytes], start: int, *, may_grow: bool) -> tuple[ParsedRange | None, int]:
+        """Return the record that starts at `lines[start]`, and the number of lines that it spans.
 
-        Returns None if the record is not complete yet.
+        The record is None if it isn't complete yet.
         """
-        end = at + 1
+        end = start + 1
         reason = ""
         for _ in range(_ATTEMPTS_PER_RECORD_MAX):
-            data = b"".join(lines[at:end])
+            data = b"".join(lines[start:end])
             try:
                 text = data.decode(self._encoding)
                 if "\0" in text:
-                    return self._rejected(data, _HAS_NUL), end - at
-                return ParsedRange(data, self._format.parse(text)), end - at
+                    return self._reject(data, _HAS_NUL), end - start
+                return ParsedRange(data, self._format.parse(text)), end - start
             except Incomplete as error:
                 reason = str(error)
-            except NotCsv as error:  # after a stray quote, the next lines are rows of their own
-                return self._rejected(lines[at], str(error)), 1
+            except NotCsv as error:  # assume a stray quote, and parse the next lines as separate rows
+                return self._reject(lines[start], str(error)), 1
             except DataError as error:
-                return self._rejected(data, str(error)), end - at
+                return self._reject(data, str(error)), end - start
             except UnicodeDecodeError:
                 reason = f"The line is not {self._encoding}. Change the setting encoding."
-                return self._rejected(data, reason), end - at
+                return self._reject(data, reason), end - start
+
             end = next((index + 1 for index in range(end, len(lines)) if self._closes_quote(lines[index])), 0)
             if not end:
-                return None if may_grow else self._rejected(lines[at], reason), 1
-        return self._rejected(lines[at], reason), 1
+                return None if may_grow else self._reject(lines[start], reason), 1
+        return self._reject(lines[start], reason), 1
 
     def _closes_quote(self, line: bytes) -> bool:
         return '"' in line.decode(self._encoding, errors="replace").replace('""', "")
@@ -149,7 +154,7 @@ class Reader:
     def _needs_header(self) -> bool:
         return isinstance(self._format, Csv) and self._format.schema is None
 
-    def _rejected(self, data: bytes, reason: str) -> ParsedRange:
+    def _reject(self, data: bytes, reason: str) -> ParsedRange:
         if self._needs_header:  # otherwise the next row would become the header
             raise ConnectError(f"The header can't be read. {reason}")
         return ParsedRange(data, rejection=reason)

@@ -1,4 +1,4 @@
-"""The connector `FolderSource`."""
+"""`FolderSource`, a connector that reads the files in a directory."""
 
 import asyncio
 import codecs
@@ -49,9 +49,10 @@ def _check_columns(names: list[str]) -> None:
 
 
 class FolderSource(Source, PatientKey):
-    """Reads each file in a directory once, and follows files that grow or are rotated. Modifies no file.
+    """Reads each file in a directory once, following files that grow or are rotated.
 
-    Each record has the header `file.name`. Subdirectories, links and names that start with a dot are skipped.
+    Files are never modified. Each record carries a `file.name` header. Subdirectories, links and names that
+    start with a dot are skipped.
     """
 
     class_name = "ottla.connect.FolderSource"
@@ -62,39 +63,40 @@ class FolderSource(Source, PatientKey):
     folder: Path = setting(importance="HIGH")
     """The directory to watch."""
     topic: str = setting(check=not_empty, importance="HIGH")
-    """The topic that gets the records."""
+    """The topic to write the records to."""
     pattern: str = "*"
-    """The names of the files to read, such as `*.csv`. A file that is renamed is still read to its end."""
+    """A glob pattern for the files to read, such as `*.csv`. A file that gets renamed is still read to the
+    end."""
     format: Literal["lines", "json", "csv", "hl7"] = "lines"
-    """`lines`: each line is a string.
+    """How to parse the files.
 
-    `json`: each line is JSON. `csv`: each row is a struct of strings.
-    `hl7`: each HL7 v2 message is a record.
+    `lines` reads each line as a string, and `json` parses each line as JSON. `csv` turns each row into a
+    struct of strings, and `hl7` turns each HL7 v2 message into a record.
     """
     csv_delimiter: str = setting(default=",", check=_check_delimiter)
-    """The character between the fields of a row, or `tab`."""
+    """The character that separates the fields in a row, or `tab`."""
     csv_first_row_as_header: bool = True
-    """Whether the first row contains the field names. With `false`, set `csv.columns`."""
+    """Whether the first row contains the field names. If it doesn't, set `csv.columns`."""
     csv_columns: list[str] = setting(default=[], check=_check_columns)
     """The field names, in order, for files without a header."""
     csv_skip_lines: int = setting(default=0, at_least=0)
     """The number of lines to ignore at the start of each file, before the header or the first row."""
     csv_null_field_indicator: Literal["NEITHER", "BOTH"] = "NEITHER"
-    """`NEITHER`: an empty cell is an empty string. `BOTH`: it is null, which date and number columns need.
+    """Whether an empty cell becomes an empty string (`NEITHER`) or null (`BOTH`).
 
-    `BOTH` also turns a quoted empty string (`""`) into null.
+    Date and number columns need `BOTH`, which also turns a quoted empty string (`""`) into null.
     """
     encoding: str = setting(default="utf-8", check=_check_encoding)
     """The encoding of files without a byte order mark, such as `cp1252` or `utf-16-le`."""
     encoding_override: bool = False
-    """Whether `encoding` applies to all HL7 messages, whatever MSH-18 says. MSH-18 is then corrected."""
+    """Whether to use `encoding` for all HL7 messages, regardless of MSH-18. MSH-18 is corrected to match."""
     last_line_wait_ms: int = setting(default=60_000, at_least=-1)
-    """A last line without a line break is read when its file has not changed for this time.
+    """How long a file must stay unchanged before a final line that lacks a line break is read.
 
     With -1, such a line is never read.
     """
     record_max_bytes: int = setting(default=1_000_000, at_least=1024, at_most=2**28)
-    """The maximum length of a line in bytes. A longer line is an invalid record."""
+    """The maximum line length in bytes. Longer lines are treated as invalid records."""
 
     def __post_init__(self) -> None:
         if self.format == "hl7" and codecs.lookup(self.encoding).name.startswith("utf-16"):
@@ -118,9 +120,9 @@ class FolderSource(Source, PatientKey):
         self._tracker = Tracker(self.folder, self.task.offsets())
         self._unread: deque[TrackedFile] = deque()
         self._unfinished: TrackedFile | None = None
-        """The file whose last record waits for `last.line.wait.ms`. Newer files must not overtake it."""
+        """The file whose last record is waiting out `last.line.wait.ms`. Newer files must not overtake it."""
         self._growing: set[TrackedFile] = set()
-        """The files that have changed while they had unread bytes."""
+        """The files that changed while they still had unread bytes."""
         self._changed_s: dict[TrackedFile, tuple[os.stat_result, float]] = {}
         """When each file with unread bytes was last seen to change.
 
@@ -164,23 +166,27 @@ class FolderSource(Source, PatientKey):
         return fnmatchcase(name, self.pattern) and not name.startswith(".")
 
     def _last_change(self, file: TrackedFile, now_s: float) -> tuple[os.stat_result, float]:
-        assert file.seen is not None, "the scan has found it"
-        known = self._changed_s.get(file)
-        return known if known is not None and is_unchanged(known[0], file.seen) else (file.seen, now_s)
+        assert file.seen is not None, "the scan sets `seen` on every file that it returns"
+        previous = self._changed_s.get(file)
+        return (
+            previous if previous is not None and is_unchanged(previous[0], file.seen) else (file.seen, now_s)
+        )
 
     def _read(self, file: TrackedFile, now_s: float) -> list[SourceRecord]:
         path = self.folder / file.name
         (seen, changed_s) = self._changed_s[file]
+
         try:
             descriptor = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
         except FileNotFoundError:
             return []
+
         try:
-            now = os.fstat(descriptor)
-            if not os.path.samestat(seen, now) or file.read_edges(descriptor) != file.edges:
-                return []  # the next scan finds out what has happened
+            status = os.fstat(descriptor)
+            if not os.path.samestat(seen, status) or file.read_edges(descriptor) != file.edges:
+                return []  # the next scan will work out what happened
             if file.position >= seen.st_size:
-                return []  # so a file that always grows does not keep the others waiting
+                return []  # stop here, so that a constantly growing file can't starve the others
             if os.pread(descriptor, len(_GZIP_MAGIC), 0) == _GZIP_MAGIC:
                 raise ConnectError(
                     "The file is compressed with gzip, which is not supported. "
@@ -188,23 +194,27 @@ class FolderSource(Source, PatientKey):
                 )
 
             has_waited = 0 <= self.last_line_wait_ms <= (now_s - changed_s) * 1000
-            records = self._records(file, descriptor, is_finished=has_waited and is_unchanged(seen, now))
+            records = self._parse_records(
+                file, descriptor, is_finished=has_waited and is_unchanged(seen, status)
+            )
             file.edges = file.read_edges(descriptor)
+
             if self.format in ("csv", "json"):
-                # A growing file may never be finished, so it could hold up the others forever.
-                waits = file.position < seen.st_size and self.last_line_wait_ms >= 0 and not has_waited
-                self._unfinished = file if waits and file not in self._growing else None
+                # Don't wait for a growing file: it may never be finished, and would block the others.
+                is_waiting = file.position < seen.st_size and self.last_line_wait_ms >= 0 and not has_waited
+                self._unfinished = file if is_waiting and file not in self._growing else None
         except ConnectError as error:
             raise ConnectError(f"{path}: {error} Correct the file, or move it away.") from None
         finally:
             os.close(descriptor)
         return records
 
-    def _records(self, file: TrackedFile, descriptor: int, *, is_finished: bool) -> list[SourceRecord]:
+    def _parse_records(self, file: TrackedFile, descriptor: int, *, is_finished: bool) -> list[SourceRecord]:
         format_ = self._new_format()
         records = []
         headers = (Header("file.name", file.printable_name, Schema(Type.STRING)),)
         reader = self._new_reader(descriptor, format_)
+
         for parsed in reader.read(file.position, is_in_line=file.is_in_line, is_finished=is_finished):
             file.advance(parsed.data, is_in_line=parsed.is_in_line)
             if parsed.rejection is not None or parsed.value is not SKIP:
@@ -226,8 +236,9 @@ class FolderSource(Source, PatientKey):
                         original=parsed.data if self.format == "hl7" else None,
                     )
                 )
-        waits = isinstance(reader, Hl7Reader) and reader.has_open_message and self.last_line_wait_ms >= 0
-        self._unfinished = file if waits else None
+
+        is_waiting = isinstance(reader, Hl7Reader) and reader.has_open_message and self.last_line_wait_ms >= 0
+        self._unfinished = file if is_waiting else None
         return records
 
     def _new_reader(self, descriptor: int, format_: Lines) -> Reader | Hl7Reader:

@@ -1,10 +1,12 @@
 """Tracks the read position of each file in a directory, across renames.
 
-A file matches an offset if its first `position` bytes have the offset's checksum. So a renamed file is
-resumed, and a new file with an old name is read from the start. A file's source partition is a random id.
+A file matches an offset if the checksum of its first `position` bytes equals the one in the offset. That way,
+a renamed file is resumed, while a new file with an old name is read from the start. Each file's source
+partition is a random id.
 
-A missing file is remembered for a day, in case it returns. However, once other content has been read under
-its name, the topic no longer ends with that version, so it is forgotten and would be read again.
+A missing file is remembered for a day, in case it comes back. However, once different content has been read
+under its name, the missing version is no longer the latest one in the topic, so it is forgotten, and is read
+again if it returns.
 """
 
 import os
@@ -21,22 +23,23 @@ from ottla.connect.api.records import Position
 _CHUNK_BYTES: Final = 2**20
 _EDGE_BYTES: Final = 4096
 _FULL_CHECK_BYTES_MAX: Final = 4 * 2**20
-"""When a larger file grows, only its edges are compared, so that following a log doesn't reread all of it."""
+"""When a file above this size grows, only its edges are compared, to avoid rereading a whole log each
+time."""
 _FORGET_AFTER_S: Final = 86_400
-"""How long to keep the offset of a missing file. A network mount may appear empty for a while."""
+"""How long to keep a missing file's offset, since a network mount may appear empty for a while."""
 _UPLOAD_S_MAX: Final = 60
-"""How long to wait for a file that may be an unfinished upload of a known file with the same name."""
+"""How long to wait for a file that looks like an unfinished upload of a known file with the same name."""
 
 _Listing = dict[str, os.stat_result]
 
 
 class _Replaced(Exception):
-    """A file was replaced after the directory was listed. The next scan identifies the new file."""
+    """A file was replaced after the directory was listed. The next scan will identify the new file."""
 
 
 @dataclass(slots=True, eq=False)
 class TrackedFile:
-    """A file, and the part of it that was read."""
+    """A file in the directory, and how much of it has been read."""
 
     partition: Position
     name: str
@@ -52,7 +55,7 @@ class TrackedFile:
 
     @property
     def printable_name(self) -> str:
-        """The name without bytes that are not UTF-8."""
+        """The file name, with any bytes that aren't valid UTF-8 replaced."""
         return self.name if self.name.isascii() else os.fsencode(self.name).decode(errors="replace")
 
     @property
@@ -73,7 +76,7 @@ class TrackedFile:
 
 
 class Tracker:
-    """The files of one directory."""
+    """Keeps track of the files in one directory, and works out which have unread data."""
 
     def __init__(self, folder: Path, offsets: Iterable[tuple[Position, Position]]) -> None:
         self._folder = folder
@@ -90,9 +93,9 @@ class Tracker:
             if "checksum" in offset
         ]
         self._changed: set[TrackedFile] = set()
-        """The files that were renamed, disappeared or reappeared since the last call of `take_changes`."""
+        """The files that were renamed, disappeared or reappeared since `take_changes` was last called."""
         self._forgotten: list[TrackedFile] = []
-        """The files whose offsets the next call of `take_changes` deletes."""
+        """The files whose offsets the next `take_changes` call will delete."""
         self._uploading_since_s: dict[str, float] = {}
 
     def scan(self, is_wanted: Callable[[str], bool], now_s: float) -> list[TrackedFile]:
@@ -100,25 +103,30 @@ class Tracker:
         self._forget_replaced()
 
         listed = self._list()
-        found = self._without_backups(self._match(listed), is_wanted)
-        present = set(found.values())
+        files_by_name = self._without_backups(self._match(listed), is_wanted)
+        present = set(files_by_name.values())
         absent = [file for file in self._files if file not in present]
         self._mark_missing(absent, listed, now_s)
-        new = {name: now for name, now in listed.items() if name not in found and is_wanted(name)}
+
+        new = {name: now for name, now in listed.items() if name not in files_by_name and is_wanted(name)}
         for name in new.keys() - self._find_uploads(new, absent, now_s):
-            found[name] = TrackedFile({"file": token_hex(8)}, name)
-            self._files.append(found[name])
-        for name, file in found.items():
+            files_by_name[name] = TrackedFile({"file": token_hex(8)}, name)
+            self._files.append(files_by_name[name])
+
+        for name, file in files_by_name.items():
             if file.missing_since_s is not None or file.name != name:
                 self._changed.add(file)
             file.name = name
             file.seen = listed[name]
             file.missing_since_s = None
-        unread = [name for name, file in found.items() if listed[name].st_size > file.position]
-        return [found[name] for name in sorted(unread, key=lambda name: (listed[name].st_mtime_ns, name))]
+
+        unread = [name for name, file in files_by_name.items() if listed[name].st_size > file.position]
+        return [
+            files_by_name[name] for name in sorted(unread, key=lambda name: (listed[name].st_mtime_ns, name))
+        ]
 
     def take_changes(self, now_s: float) -> list[tuple[Position, Position | None]]:
-        """Return the offsets that changed without a read. None deletes an offset."""
+        """Return the offsets that changed without any data being read. An offset of None means delete it."""
         cutoff_s = now_s - _FORGET_AFTER_S
         self._forget({file for file in self._files if (file.missing_since_s or now_s) < cutoff_s})
         self._files = [file for file in self._files if file.position or file.seen]
@@ -130,27 +138,27 @@ class Tracker:
         return [*deleted, *changed]
 
     def _forget_replaced(self) -> None:
-        """Forget the missing files under whose names other content has been read since."""
+        """Forget each missing file whose name has since been reused for other content that we have read."""
         missing = {file for file in self._files if file.missing_since_s is not None}
         read_names = self._read_names()
         self._forget({file for file in missing if file.name in read_names})
 
     def _without_backups(
-        self, found: dict[str, TrackedFile], is_wanted: Callable[[str], bool]
+        self, matches: dict[str, TrackedFile], is_wanted: Callable[[str], bool]
     ) -> dict[str, TrackedFile]:
-        """Drop the matches in which a backup, such as `a.csv.bak`, takes the place of a file that was read.
+        """Drop any match in which a backup, such as `a.csv.bak`, has replaced a file that we have read.
 
         Rotation only moves files away from the watched names, so this is a new version, not a rename.
         """
         read_names = self._read_names()
         return {
             name: file
-            for name, file in found.items()
+            for name, file in matches.items()
             if is_wanted(file.name) or not (name in read_names and is_wanted(name))
         }
 
     def _read_names(self) -> set[str]:
-        """Return the names of the files that existed at the last scan, and have been read from."""
+        """Return the names of the files that existed at the last scan and have been read from."""
         return {file.name for file in self._files if file.position and file.missing_since_s is None}
 
     def _forget(self, files: set[TrackedFile]) -> None:
@@ -159,11 +167,11 @@ class Tracker:
         self._forgotten += files
 
     def _match(self, listed: _Listing) -> dict[str, TrackedFile]:
-        """Return the known files by their current names.
+        """Match the directory listing to the known files, and return them keyed by their current names.
 
-        Files renamed meanwhile are removed from `listed`.
+        Files that have been renamed since the listing are removed from `listed`.
         """
-        found = dict[str, TrackedFile]()
+        files_by_name = dict[str, TrackedFile]()
         matched = set[TrackedFile]()
 
         def match(name: str, candidates: Iterable[TrackedFile]) -> None:
@@ -175,7 +183,7 @@ class Tracker:
                 del listed[name]
                 return
             if file is not None:
-                found[name] = file
+                files_by_name[name] = file
                 matched.add(file)
 
         names = {_inode(now): name for name, now in listed.items()}
@@ -185,23 +193,26 @@ class Tracker:
             if file.seen is None or (file.name in listed and os.path.samestat(file.seen, listed[file.name])):
                 continue
             if (name := names.pop(_inode(file.seen), None)) is not None:
-                match(name, [file])  # first, because its successor may begin with the same bytes
-        for name in (listed.keys() - found.keys()) & same_name.keys():
+                match(name, [file])  # match it first: its successor may start with the same bytes
+
+        for name in (listed.keys() - files_by_name.keys()) & same_name.keys():
             match(name, same_name[name])
+
         # Only a file that existed at the last scan can have been renamed.
         moved = [file for file in self._files if file not in matched and file.missing_since_s is None]
-        for name in sorted(listed.keys() - found.keys()):
+        for name in sorted(listed.keys() - files_by_name.keys()):
             match(name, moved)
-        return found
+        return files_by_name
 
     def _mark_missing(self, absent: list[TrackedFile], listed: _Listing, now_s: float) -> None:
         """Record when files went missing.
 
-        A second listing finds files that were renamed during the first listing.
+        The directory is listed a second time, to catch files that were renamed during the first listing.
         """
         leaving = [file for file in absent if file.missing_since_s is None]
         if not leaving:
             return
+
         overlooked = set(map(_inode, self._list().values())) - set(map(_inode, listed.values()))
         for file in leaving:
             if not (overlooked if file.seen is None else _inode(file.seen) in overlooked):
@@ -218,6 +229,7 @@ class Tracker:
                 with suppress(_Replaced, PermissionError), self._open(file.name, now) as content:
                     if content.read(len(head)) == head:
                         since_s[file.name] = self._uploading_since_s.get(file.name, now_s) if head else now_s
+
         self._uploading_since_s = since_s
         return {name for name in since_s if new[name].st_size and now_s - since_s[name] < _UPLOAD_S_MAX}
 
@@ -233,7 +245,7 @@ class Tracker:
             yield content
 
     def _list(self) -> dict[str, os.stat_result]:
-        """Return the plain files. Links are left out, because they can lead out of the allowed paths."""
+        """List the regular files. Links are skipped, because they could point outside the allowed paths."""
         listed = {}
         with os.scandir(self._folder) as entries:
             for entry in entries:
@@ -242,25 +254,32 @@ class Tracker:
                         listed[entry.name] = entry.stat(follow_symlinks=False)
         return listed
 
-    def _recognize(self, name: str, now: os.stat_result, candidates: list[TrackedFile]) -> TrackedFile | None:
+    def _recognize(
+        self, name: str, status: os.stat_result, candidates: list[TrackedFile]
+    ) -> TrackedFile | None:
         """Return the matching candidate with the highest read position."""
         for file in candidates:
-            if file.seen is not None and is_unchanged(file.seen, now):
+            if file.seen is not None and is_unchanged(file.seen, status):
                 return file
             # If no bytes were read, only the inode identifies the file. A new file can reuse an inode, so the
             # name must match too.
             is_rotated = not file.position and name != file.name and name.startswith(Path(file.name).stem)
-            if is_rotated and file.seen is not None and os.path.samestat(file.seen, now):
+            if is_rotated and file.seen is not None and os.path.samestat(file.seen, status):
                 return file
-        fitting = [file for file in candidates if 0 < file.position <= now.st_size]
+
+        fitting = [file for file in candidates if 0 < file.position <= status.st_size]
         if not fitting:
             return None
-        with suppress(PermissionError), self._open(name, now) as content:
+
+        with suppress(PermissionError), self._open(name, status) as content:
             for file in fitting:
-                has_grown = file.seen and os.path.samestat(file.seen, now) and file.seen.st_size < now.st_size
+                has_grown = (
+                    file.seen and os.path.samestat(file.seen, status) and file.seen.st_size < status.st_size
+                )
                 is_large = file.position > _FULL_CHECK_BYTES_MAX
                 if has_grown and is_large and file.read_edges(content.fileno()) == file.edges:
                     return file
+
             checksum = 0
             best = None
             for file in sorted(fitting, key=lambda candidate: candidate.position):

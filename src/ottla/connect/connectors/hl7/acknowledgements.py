@@ -1,4 +1,4 @@
-"""Decides which acknowledgements a message gets, and writes and reads them (HL7 2.5.1, section 2.9)."""
+"""Chooses, builds and parses HL7 acknowledgements (HL7 2.5.1, section 2.9)."""
 
 import re
 from typing import Final, Literal, NamedTuple
@@ -11,9 +11,9 @@ from ottla.schemas.hl7.message import Message, Segment
 Mode = Literal["requested", "both", "original"]
 CODES: Final = ("AA", "AE", "AR", "CA", "CE", "CR")
 _CONDITIONS: Final = ("AL", "NE", "ER", "SU")
-_FAULTS_OF_MESSAGE: Final = re.compile(r"10[0-4]|20[0-5]")
-"""The codes of HL7 table 0357 for an invalid message. The other codes are errors of the receiver."""
-_ERRORS_OF_RECEIVER: Final = {"206": "206 (record locked)", "207": "207 (internal error)"}
+_INVALID_MESSAGE_CODES: Final = re.compile(r"10[0-4]|20[0-5]")
+"""The codes in HL7 table 0357 that mean the message is invalid. The others indicate a receiver error."""
+_RECEIVER_ERRORS: Final = {"206": "206 (record locked)", "207": "207 (internal error)"}
 _FIRST_LINE: Final = re.compile(rb"MSH[!-~][^\r\n]*")
 _UNKNOWN: Final = Message([Segment(["MSH", "|", "^~\\&"])], STANDARD)
 
@@ -24,16 +24,17 @@ class Acknowledgement(NamedTuple):
     code: str
     control_id: str
     error_code: str
-    """From the ERR segment. Only a code of HL7 table 0357 is shown, because other text may name a patient."""
+    """The code from the ERR segment. Only codes in HL7 table 0357 are shown, as free text could name a
+    patient."""
     data: bytes
 
     @property
     def fault(self) -> str | None:
-        """The error code, if it means an invalid message."""
-        return self.error_code if _FAULTS_OF_MESSAGE.fullmatch(self.error_code) else None
+        """The error code if it means that the message is invalid, otherwise None."""
+        return self.error_code if _INVALID_MESSAGE_CODES.fullmatch(self.error_code) else None
 
     def refusal(self, detail: str = "", *, attempts: int = 1) -> RejectedByReceiver:
-        error = self.fault or _ERRORS_OF_RECEIVER.get(self.error_code)
+        error = self.fault or _RECEIVER_ERRORS.get(self.error_code)
         reason = f", with the error {error}" if error else ""
         return RejectedByReceiver(
             f"The receiver returned {self.code}{detail}{reason}.",
@@ -48,10 +49,11 @@ class Acknowledgement(NamedTuple):
 
 
 def header_of(data: bytes) -> Message:
-    """Parse as much of MSH as possible from arbitrary bytes. The fields encode back to the same bytes."""
+    """Parse as much of an MSH segment as possible. Its fields encode back to the original bytes."""
     line = _FIRST_LINE.search(data, 0, 4096)
     if line is None:
         return _UNKNOWN
+
     separator = line[0][3:4]
     try:
         return Message.parse(separator.join(line[0].split(separator)[:17]))
@@ -60,12 +62,13 @@ def header_of(data: bytes) -> Message:
 
 
 def codes_for(message: Message, mode: Mode, *, is_accepted: bool) -> list[str]:
-    """Return the codes of the acknowledgements that the sender has asked for in MSH-15 and MSH-16."""
+    """Return the acknowledgement codes that the sender requested in MSH-15 and MSH-16."""
     accept = message.header.field(15)
     application = message.header.field(16)
     commit_code, application_code = ("CA", "AA") if is_accepted else ("CR", "AR")
     if mode == "original" or (accept not in _CONDITIONS and application not in _CONDITIONS):
         return [application_code]
+
     unwanted = ("NE", "ER" if is_accepted else "SU")
     codes = [commit_code] * (accept not in unwanted) + [application_code] * (application not in unwanted)
     return codes if mode == "both" and is_accepted and application in _CONDITIONS else codes[:1]
@@ -76,6 +79,7 @@ def acknowledge(message: Message, code: str, error: Hl7Error | None, *, time: st
     field = message.header.field
     delimiters = message.delimiters
     join = delimiters.component.join
+
     version = field(12) or "2.5.1"
     event = [*field(9).split(delimiters.component), ""][1]
     is_old = version.startswith(("2.1", "2.2", "2.3", "2.4"))
@@ -83,12 +87,14 @@ def acknowledge(message: Message, code: str, error: Hl7Error | None, *, time: st
     header = ["MSH", field(1), field(2), field(5), field(6), field(3), field(4), time, "", type_, control_id]
     header += [field(11) or "P", version, *([""] * 5 + [field(18)] if field(18) else [])]
     segments = [header, ["MSA", code, field(10)]]
+
     if error is not None:
         text = delimiters.escape(str(error)) if delimiters.escape_character else ""
         segments[1].append(text[:80].rpartition(" ")[0] if len(text) > 80 else text)
         condition = join([str(error.code), "", "HL70357"])
-        place = join(["", "", "", str(error.code)])
-        segments.append(["ERR", place] if is_old else ["ERR", "", "", condition, "E", "", "", "", text])
+        location = join(["", "", "", str(error.code)])
+        segments.append(["ERR", location] if is_old else ["ERR", "", "", condition, "E", "", "", "", text])
+
     return Message(list(map(Segment, segments)), delimiters, message.encoding).to_bytes()
 
 
@@ -100,8 +106,10 @@ def read_acknowledgement(data: bytes) -> Acknowledgement | None:
     message = Message.parse(
         b"\r".join([b"MSH" + header.delimiters.characters.encode(header.encoding), *lines])
     )
+
     if (code := message.get("MSA-1").strip()) not in CODES:
         return None
+
     error_code = message.get("ERR-3") or message.get("ERR-1.4")
     control_id = message.get("MSA-2").strip()
     return Acknowledgement(code, control_id, error_code, data)

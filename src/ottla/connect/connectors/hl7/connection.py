@@ -1,4 +1,4 @@
-"""One connection that speaks MLLP."""
+"""A TCP connection that sends and receives MLLP frames."""
 
 import asyncio
 from contextlib import suppress
@@ -11,7 +11,7 @@ _KEEPALIVE_S = 60
 
 
 class Connection:
-    """An MLLP connection. Methods raise OSError."""
+    """An MLLP connection. Its methods raise OSError if the connection fails."""
 
     def __init__(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, decoder: FrameDecoder
@@ -20,10 +20,11 @@ class Connection:
         self._writer = writer
         self._decoder = decoder
         self.peer = str((writer.get_extra_info("peername") or ["an unknown address"])[0])
+
         # Keep-alives stop firewalls from dropping a connection that is idle for hours.
-        if not writer.is_closing() and (own := writer.get_extra_info("socket")):
-            writer.transport.set_write_buffer_limits(1, 0)  # `send` leaves nothing that `close` would drop
-            keep_alive(own, _KEEPALIVE_S)
+        if not writer.is_closing() and (sock := writer.get_extra_info("socket")):
+            writer.transport.set_write_buffer_limits(1, 0)  # so `close` can't drop data after a `send`
+            keep_alive(sock, _KEEPALIVE_S)
 
     @property
     def is_closed(self) -> bool:
@@ -32,7 +33,7 @@ class Connection:
     async def receive(self, pause_s_max: float | None = None) -> Frame | None:
         """Return the next frame, or None if the peer has closed the connection.
 
-        Raises Hl7Error. Raises TimeoutError if the peer pauses for too long within a frame.
+        Raises Hl7Error if the data isn't MLLP, or TimeoutError if the peer stalls in the middle of a frame.
         """
         while (frame := self._decoder.next_frame()) is None:
             async with asyncio.timeout(pause_s_max if self._decoder.is_in_frame else None):
@@ -49,13 +50,13 @@ class Connection:
         await self._writer.drain()
 
     def stop_sending(self) -> None:
-        """Tell the peer that no frame follows. TLS has no way to do so."""
+        """Tell the peer that no more frames will follow. Does nothing over TLS, which can't half-close."""
         if not self._writer.is_closing() and self._writer.can_write_eof():
             with suppress(OSError):
                 self._writer.write_eof()
 
     def close(self) -> None:
-        """Abort the connection. A graceful TLS shutdown would wait for the peer."""
+        """Abort the connection, because a graceful TLS shutdown would wait for the peer."""
         self._writer.transport.abort()
 
     async def _read(self) -> bytes:

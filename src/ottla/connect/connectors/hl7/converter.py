@@ -24,7 +24,7 @@ class Hl7Converter(Converter):
     With `utf-8`, a message that is not valid UTF-8 is read as Latin-1.
     """
     encoding_override: bool = False
-    """Whether `encoding` applies to all HL7 messages, whatever MSH-18 says. MSH-18 is then corrected."""
+    """Whether to use `encoding` for all HL7 messages, regardless of MSH-18. MSH-18 is corrected to match."""
 
     def serialize(self, topic: str, schema: Schema | None, value: Any) -> bytes | None:
         with as_data_error():

@@ -1,4 +1,4 @@
-"""Turns the errors of the HL7 parser into Connect's."""
+"""Translates HL7 parser errors into Connect errors."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager

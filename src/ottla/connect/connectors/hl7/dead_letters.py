@@ -1,12 +1,12 @@
-"""The dead letters that the MLLP connectors always have."""
+"""Dead-letter queue defaults for the MLLP connectors, which can't run without one."""
 
 from ottla.config.config_exception import ConfigException
 
 
 def with_dead_letters(properties: dict[str, str], topic: str, reason: str) -> dict[str, str]:
-    """Return the settings with `topic` as the default for dead letters.
+    """Return the settings with dead letters enabled, using `topic` unless another is configured.
 
-    Raises ConfigException with `reason` if the settings switch dead letters off.
+    Raises ConfigException, citing `reason`, if the settings disable dead letters.
     """
     defaults = {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": topic}
     for key in defaults.keys() & properties.keys():

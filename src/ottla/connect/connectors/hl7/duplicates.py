@@ -11,17 +11,17 @@ _REMEMBERED_MAX: Final = 100_000
 
 
 def digest_of(data: bytes) -> str:
-    """Identify a message by all its bytes, because different messages can share a control id."""
+    """Hash the whole message, because different messages can share a control id."""
     return blake2b(data, digest_size=16).hexdigest()
 
 
 def position_of(digest: str, now_ms: int) -> tuple[Position, Position]:
-    """Return the source partition and offset that store a digest. Up to 256 digests survive a restart."""
+    """Return the source partition and offset used to store a digest. Up to 256 survive a restart."""
     return {"slot": digest[:2]}, {"digest": digest, "time": now_ms}
 
 
 class DuplicateDetector:
-    """The digests of the messages written to Kafka within the deduplication window."""
+    """Remembers the digests of the messages written to Kafka within the deduplication window."""
 
     def __init__(self, window_ms: int, offsets: Iterable[Position]) -> None:
         self._window_ms = window_ms

@@ -17,7 +17,7 @@ from ottla.schemas.hl7.times import parse_dtm
 
 
 def _paths(entries: list[str]) -> dict[str, str]:
-    """Return the path of each name. Raises ValueError."""
+    """Parse `name:path` entries into a dict, raising ValueError if any of them is invalid."""
     paths = {name.strip(): path.strip() for name, _, path in (entry.partition(":") for entry in entries)}
     if not entries or len(paths) < len(entries) or not all([*paths, *paths.values()]):
         raise ValueError("Give each field a name of its own, such as family:PID-5.1,born:PID-7")
@@ -27,17 +27,18 @@ def _paths(entries: list[str]) -> dict[str, str]:
 
 
 class ExtractHl7Fields(Transformation):
-    """Replaces an HL7 v2 message with a struct of some of its values, for example for a table."""
+    """Replaces an HL7 v2 message with a struct of selected values, for example to load into a table."""
 
     class_name = "ottla.connect.ExtractHl7Fields"
     plugin_version = __version__
 
     fields: list[str] = setting(check=_paths, importance="HIGH")
-    """Names with their paths, such as `family:PID-5.1,bed:PV1-3.3`. An empty value and `""` become null."""
+    """The values to extract, as `name:path` pairs such as `family:PID-5.1,bed:PV1-3.3`. Empty values and `""`
+    become null."""
     timestamps: list[str] = setting(default=[])
     """The names in `fields` to convert from HL7 times to timestamps, such as `admitted,discharged`."""
     dates: list[str] = setting(default=[])
-    """The names in `fields` to convert to dates, such as `born`. A time of day and an offset are dropped."""
+    """The names in `fields` to convert to dates, such as `born`. Any time of day or UTC offset is dropped."""
     timezone: str | None = setting(default=None, check=time_zone)
     """The time zone for times without an offset, such as `Europe/Madrid`. Required with `timestamps`."""
 
@@ -68,6 +69,7 @@ class ExtractHl7Fields(Transformation):
     def apply(self, record: Record) -> Record:
         if record.value is None:
             return record
+
         with as_data_error():
             get = as_message(record.value).get
         row = {name: self._convert(name, get(path)) for name, path in self._paths.items()}
@@ -76,6 +78,7 @@ class ExtractHl7Fields(Transformation):
     def _convert(self, name: str, text: str) -> str | date | None:
         if text in ("", '""'):
             return None
+
         try:
             if name in self.timestamps:
                 moment = parse_dtm(text)

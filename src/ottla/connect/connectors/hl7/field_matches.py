@@ -12,15 +12,15 @@ from ottla.schemas.hl7.message import parse_path
 
 
 class Hl7FieldMatches(Predicate):
-    """Matches HL7 v2 messages by one of their values. A null value does not match."""
+    """Matches HL7 v2 messages in which a value fits a pattern. Records with a null value never match."""
 
     class_name = "ottla.connect.Hl7FieldMatches"
     plugin_version = __version__
 
     field: str = setting(check=parse_path, importance="HIGH")
-    """The path of the value, such as `MSH-9.2`. A missing value is empty."""
+    """The path of the value to test, such as `MSH-9.2`. A missing value counts as empty."""
     pattern: str = setting(check=is_regex, importance="HIGH")
-    """A regular expression, in Java's syntax, for the whole value, such as `A01|A03`."""
+    """A Java regular expression that must match the whole value, such as `A01|A03`."""
 
     def __post_init__(self) -> None:
         self._pattern = compile_java(self.pattern)

@@ -1,4 +1,4 @@
-"""The frames of MLLP, the Minimal Lower Layer Protocol: 0x0B, a message, 0x1C and 0x0D."""
+"""Framing for MLLP, the Minimal Lower Layer Protocol: 0x0B, then the message, then 0x1C 0x0D."""
 
 import re
 from typing import Final, NamedTuple
@@ -9,13 +9,13 @@ _START: Final = b"\x0b"
 _MARK: Final = re.compile(b"\x0b(?=MSH)|\x1c[\r\n]")
 """Matches frame boundaries.
 
-A 0x0B without MSH is a word processor's line break. Splitting there would send two rejections for one
-message.
+A 0x0B that isn't followed by MSH is taken to be a word processor's line break. Splitting there would make us
+send two rejections for one message.
 """
 _MARK_WITHOUT_CR: Final = re.compile(b"\x0b(?=MSH)|\x1c")
 _PART_OF_MARK: Final = re.compile(rb"(\x1c|\x0bM?|\x0bMS|)\Z")
 _BETWEEN: Final = re.compile(b"[\r\n \t\0\xef\xbb\xbf]*")
-"""Blanks, and the bytes of a byte order mark."""
+"""Matches the filler allowed between frames: whitespace, NULs and the bytes of a byte order mark."""
 _NO_START: Final = "The bytes are no frame of MLLP, which begins with 0x0B."
 _NO_END: Final = "The frame does not end with 0x1C 0x0D."
 
@@ -26,7 +26,8 @@ class Frame(NamedTuple):
     data: bytes
     error: Hl7Error | None = None
     is_stray: bool = False
-    """Whether the bytes lie between two frames. The sender expects no acknowledgement for them."""
+    """Whether the bytes arrived between two frames, in which case the sender isn't expecting an
+    acknowledgement."""
 
 
 def framed(data: bytes) -> bytes:
@@ -37,10 +38,10 @@ def framed(data: bytes) -> bytes:
 
 
 class FrameDecoder:
-    """Splits the bytes of one connection into frames. Truncates frames larger than `bytes_max`."""
+    """Splits a connection's byte stream into frames, truncating any that exceed `bytes_max`."""
 
     def __init__(self, bytes_max: int, *, needs_cr: bool = True) -> None:
-        """Without `needs_cr`, 0x1C alone ends a frame, as in the acknowledgements of some receivers."""
+        """If `needs_cr` is false, 0x1C alone ends a frame, as some receivers' acknowledgements require."""
         self._bytes_max = bytes_max
         self._mark = _MARK if needs_cr else _MARK_WITHOUT_CR
         self._input = bytearray()
@@ -59,15 +60,17 @@ class FrameDecoder:
     def next_frame(self) -> Frame | None:
         """Return the next frame, or None if it is incomplete. Raises Hl7Error if the data is not MLLP."""
         if self._size is None and not self._start():
-            return self._stray_bytes()
+            return self._take_stray_bytes()
         assert self._size is not None, "a frame has started"
         if not self._size and self._input.startswith(_START):  # ignore a repeated start byte
             self._input = self._input.lstrip(_START)
+
         mark = self._mark.search(self._input)
         rest = mark or _PART_OF_MARK.search(self._input, max(len(self._input) - 3, 0))
         assert rest is not None, "the end always matches"
         end = rest.start()
         is_cut = mark is not None and mark[0] == _START
+
         self._size += end
         self._body += self._input[:end]
         if is_too_long := self._size > self._bytes_max:
@@ -75,6 +78,7 @@ class FrameDecoder:
         del self._input[: mark.end() if mark and not is_cut else end]
         if mark is None:
             return None
+
         data = bytes(self._body)
         self._body = bytearray()
         self._size = None
@@ -92,12 +96,12 @@ class FrameDecoder:
         return Frame(data)
 
     def rest(self) -> Frame | None:
-        """At the end of the connection, return the bytes that are no complete frame."""
+        """Return the leftover bytes that don't form a complete frame, once the connection has closed."""
         data = bytes(self._body + self._input)
         error = Hl7Error(_NO_END if self.is_in_frame else _NO_START, SEGMENT_SEQUENCE_ERROR)
         return Frame(data, error) if data else None
 
-    def _stray_bytes(self) -> Frame | None:
+    def _take_stray_bytes(self) -> Frame | None:
         data = bytes(self._input.partition(_START)[0])
         del self._input[: len(data)]
         return Frame(data, Hl7Error(_NO_START, SEGMENT_SEQUENCE_ERROR), is_stray=True) if data else None
@@ -107,10 +111,12 @@ class FrameDecoder:
         del self._input[: blanks.end() if blanks else 0]
         if not self._input:
             return False
+
         if not self._input.startswith(_START):
             if self._has_started:
                 return False
             raise Hl7Error(_NO_START, SEGMENT_SEQUENCE_ERROR)
+
         del self._input[0]
         self._size = 0
         self._has_started = True

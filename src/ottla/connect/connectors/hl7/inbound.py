@@ -1,7 +1,7 @@
-"""The connection of a sender. It keeps all received bytes, even if the sender resets the connection.
+"""A connection from a sender, which keeps every byte received even if the sender resets it.
 
-A sender that closes its socket without reading the acknowledgements causes such a reset. asyncio then drops
-the unread bytes in its own buffer, and in that of the operating system.
+A reset happens when a sender closes its socket without reading the acknowledgements. Normally, asyncio would
+then drop the unread bytes in both its own buffer and the operating system's.
 """
 
 import asyncio
@@ -31,7 +31,7 @@ def inbound_protocol(
 
 
 class Inbound(Connection):
-    """An accepted connection. It has a copy of the socket, which stays readable after asyncio's is closed."""
+    """An accepted connection. It duplicates the socket, so it can read after asyncio closes the original."""
 
     def __init__(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, decoder: FrameDecoder
@@ -42,10 +42,10 @@ class Inbound(Connection):
         self._has_ended = False
 
     async def next_frame(self, pause_s_max: float) -> Frame | None:
-        """Return the next frame, or None at the end. Unfinished input becomes a last frame with an error."""
+        """Return the next frame, or None at EOF. Incomplete input becomes a final frame with an error."""
         if self._has_ended:
             return None
-        # Stop at another protocol, because a malicious web page could embed a frame in an HTTP request.
+        # Stop as soon as the data isn't MLLP: a malicious web page could embed a frame in an HTTP request.
         with suppress(Hl7Error, TimeoutError):
             if frame := await self.receive(pause_s_max):
                 return frame
@@ -53,7 +53,7 @@ class Inbound(Connection):
         return self._decoder.rest()
 
     def stop_receiving(self) -> None:
-        """Let the connection end after the bytes that have arrived."""
+        """Stop accepting data, so that the connection ends once the bytes already received are read."""
         with suppress(OSError):
             self._socket.shutdown(socket.SHUT_RD)
 

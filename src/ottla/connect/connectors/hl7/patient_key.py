@@ -1,4 +1,4 @@
-"""The key of a message, which keeps the messages of one patient in order."""
+"""Chooses record keys so that each patient's messages stay in order."""
 
 from ottla.config.settings import Configurable, setting
 from ottla.schemas.hl7.message import Message, parse_path
@@ -7,14 +7,15 @@ _NO_VALUE = ("", '""')
 
 
 class PatientKey(Configurable):
-    """The settings of sources that read HL7."""
+    """Record key settings for the sources that read HL7."""
 
     hl7_key_authority: str | None = setting(default=None, importance="HIGH")
-    """The name or universal id of an assigning authority. Its patient id in PID-3 becomes the record key."""
+    """The name or universal id of an assigning authority. The patient id that it assigned, in PID-3, becomes
+    the record key."""
     hl7_key_fallback: list[str] = setting(
         default=["PID-3", "PID-2", "MSH-4", "MSH-3"], check=lambda paths: list(map(parse_path, paths))
     )
-    """Fallback fields for the key, if PID-3 has no id from that authority.
+    """The fields to fall back on for the key if PID-3 has no id from that authority.
 
     The first non-empty field is used.
     """

@@ -1,4 +1,4 @@
-"""Matches the acknowledgements on one connection of a sink with the messages that the sink has sent."""
+"""Matches the acknowledgements on a sink's connection to the messages that were sent on it."""
 
 import asyncio
 import logging
@@ -18,7 +18,7 @@ _log = logging.getLogger("ottla.connect")
 
 
 class Outbound(NamedTuple):
-    """A message for the receiver."""
+    """A message to send to the receiver."""
 
     frame: bytes
     control_id: str
@@ -27,7 +27,7 @@ class Outbound(NamedTuple):
 
 
 class Session:
-    """Reads acknowledgements in the background, because a refusal can follow `CA` at any time."""
+    """Reads acknowledgements in the background, because a rejection can arrive at any time after `CA`."""
 
     def __init__(self, connection: Connection, *, matches_ids: bool) -> None:
         self._connection = connection
@@ -36,10 +36,11 @@ class Session:
         """Hashes of the control ids sent on this connection. Each may still get a second acknowledgement."""
         self._waiting: tuple[Outbound, asyncio.Future[Acknowledgement]] | None = None
         self._undecided: dict[str, Outbound] = {}
-        """The latest messages that have got `CA`, but no application acknowledgement."""
+        """Recent messages that have received `CA` and are still awaiting an application acknowledgement."""
         self._undecided_bytes = 0
         self.problem = ""
-        """Why the last message has no acknowledgement, as the predicate of a sentence about the receiver."""
+        """Why the last message wasn't acknowledged, worded to complete a sentence that starts "The
+        receiver"."""
         self._reading = asyncio.create_task(self._read())
 
     @property
@@ -55,24 +56,32 @@ class Session:
         await self._connection.send(message.frame)
 
     async def exchange(self, message: Outbound) -> Acknowledgement | None:
-        """Send a message. Return its first acknowledgement, or None if the session ends. Raises OSError."""
+        """Send a message and return its first acknowledgement, or None if the session ends first.
+
+        Raises OSError if the message can't be sent.
+        """
         self.problem = f"has not acknowledged the message within ack.timeout.ms. {_ADVICE}"
         ack: asyncio.Future[Acknowledgement] = asyncio.get_running_loop().create_future()
         self._waiting = message, ack
         await self._send(message)
+
         outcomes: list[asyncio.Future[Any]] = [ack, self._reading]
         await asyncio.wait(outcomes, return_when=asyncio.FIRST_COMPLETED)
         return ack.result() if ack.done() else self._reading.result()
 
     async def finish(self) -> None:
-        """Close the connection, after a short wait for the application acknowledgements that may follow."""
+        """Close the connection, after waiting briefly for any outstanding application acknowledgements."""
         if self._undecided:
             self._connection.stop_sending()
             await asyncio.wait([self._reading], timeout=_LAST_RESPONSES_S)
         self.close()
 
     async def hand_over(self, message: Outbound) -> None:
-        """Send a message that needs no acknowledgement. A refusal still rejects it. Raises OSError."""
+        """Send a message without waiting for an acknowledgement.
+
+        If the receiver does send a negative one, the message is still rejected. Raises OSError if the message
+        can't be sent.
+        """
         await self._send(message)
         self._keep(message)
 
@@ -88,12 +97,13 @@ class Session:
                 ack = read_acknowledgement(frame.data)
                 if ack is not None and self._match(ack):
                     continue
+
                 self.problem = f"has responded, but without the message's MSH-10 in MSA-2. {_ADVICE}"
                 if ack is not None and not ack.is_positive:
                     text = "The receiver %s returned %s, and its MSA-2 names no message that is still known."
                     _log.warning(text, self._connection.peer, ack.code)
                     if not ack.control_id:
-                        return  # on a new connection, the refusal can't be for an earlier message
+                        return  # on a new connection, the rejection can't be for an earlier message
             self.problem = "has closed the connection before its acknowledgement"
         except OSError:
             self.problem = "has broken the connection"
@@ -112,6 +122,7 @@ class Session:
                 if ack.code == "CA":
                     self._keep(message)
                 return True
+
         if control_id not in self._undecided:
             return False
         if ack.code != "CA":

@@ -13,7 +13,7 @@ from ottla.schemas.hl7.message import parse_path
 
 
 class SetHl7Field(Transformation):
-    """Sets a field of an HL7 v2 message. The message stays JSON, text or bytes."""
+    """Sets a field in an HL7 v2 message. The message keeps its form, whether JSON, text or bytes."""
 
     class_name = "ottla.connect.SetHl7Field"
     plugin_version = __version__
@@ -26,7 +26,7 @@ class SetHl7Field(Transformation):
     value: str | None = setting(default=None, importance="HIGH")
     """The new text, which may be empty. Delimiters in it are escaped."""
     value_from: str | None = setting(default=None, check=parse_path)
-    """The path of a part to copy with all its components, instead of `value`."""
+    """The path of a part to copy, with all its components. Use this instead of `value`."""
 
     def __post_init__(self) -> None:
         if (self.value is None) == (self.value_from is None):
@@ -35,12 +35,14 @@ class SetHl7Field(Transformation):
     def apply(self, record: Record) -> Record:
         if record.value is None:
             return record
+
         with as_data_error():
             message = as_message(record.value)
             if self.value_from:
                 message = with_copy(message, self.field, self.value_from)
             else:
                 message = with_value(message, self.field, self.value or "")
+
             new_type = type_header(message)
             headers = tuple(new_type if header.key == new_type.key else header for header in record.headers)
             if isinstance(record.value, bytes):

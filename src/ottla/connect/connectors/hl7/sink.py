@@ -1,4 +1,4 @@
-"""The connector `MllpSink`."""
+"""`MllpSink`, a connector that sends HL7 v2 messages to a receiver."""
 
 import asyncio
 import re
@@ -41,8 +41,8 @@ class MessageNotAccepted(RetryAfterRefusal):
 class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
     """Sends HL7 v2 messages over MLLP, one at a time, and waits for each acknowledgement.
 
-    A value is the JSON of a message, its text or its bytes. Null values are left out.
-    A refused message becomes a dead letter, by default in the topic `CONNECTOR.failed`.
+    A record value can be a message in JSON form, as text, or as bytes. Null values are skipped. Rejected
+    messages go to a dead-letter queue, which is the topic `CONNECTOR.failed` by default.
     """
 
     class_name = "ottla.connect.MllpSink"
@@ -53,39 +53,41 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
     ignored_keys = JAVA_TLS_KEYS
 
     host: str = setting(check=not_empty, importance="HIGH")
-    """The host name or address of the receiver."""
+    """The receiver's host name or IP address."""
     port: int = setting(default=2575, at_least=1, at_most=65_535, type="INT", importance="HIGH")
-    """The port of the receiver."""
+    """The receiver's port."""
     ssl_enabled: bool = False
     """Whether to connect with TLS."""
     ack_mode: Literal["matching", "any", "none"] = "matching"
     """Which acknowledgement confirms a message.
 
-    `matching`: one with the message's MSH-10 in MSA-2. `any`: the first one, for a receiver that omits MSA-2.
-    `none`: the receiver never responds. With `any` and `none`, each message has a connection of its own.
+    With `matching`, the acknowledgement must carry the message's MSH-10 in MSA-2. `any` accepts the first
+    acknowledgement, for receivers that omit MSA-2, and `none` is for receivers that never respond. With `any`
+    and `none`, each message is sent on its own connection.
     """
     ack_timeout_ms: int = setting(default=30_000, at_least=1)
     """How long to wait for a connection, and for an acknowledgement."""
     ack_timeout_action: Literal["resend", "reject"] = "resend"
     """What to do if no acknowledgement arrives: `resend` the message, or `reject` it as an invalid record."""
     ack_request: bool = True
-    """Whether MSH-15 becomes `AL` in a message that does not ask for both the positive and the negative
-    acknowledgement.
+    """Whether to set MSH-15 to `AL` in messages that don't request both positive and negative
+    acknowledgements.
 
-    Set `false` only if the receiver acknowledges every message.
+    Only disable this if the receiver acknowledges every message anyway.
     """
     retry_codes: list[str] = setting(default=["AR", "CE"], check=_check_codes)
     """Acknowledgement codes that cause a retry, unless ERR reports an invalid message.
 
-    After any other negative code, the record is invalid.
+    Any other negative code marks the record as invalid.
     """
     retry_attempts: int | None = setting(default=None, at_least=1, type="INT")
-    """How often a message may get one of `retry.codes`, before it becomes a dead letter.
+    """How many times a message may be answered with one of `retry.codes` before it becomes a dead letter.
 
-    Default: the message waits until the receiver takes it, or an operator skips it.
+    By default, the message is retried until the receiver accepts it or an operator skips it.
     """
     segment_end: Literal["cr", "unchanged"] = "cr"
-    """`cr` ends each segment with a carriage return, also if it came with a line feed."""
+    """How to terminate segments. `cr` ends each one with a carriage return, even if it arrived with a line
+    feed."""
 
     @classmethod
     def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
@@ -101,26 +103,30 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
         self._tls = self.tls_context() if self.ssl_enabled else None
         self._session: Session | None = None
         self._attempts = Counter[tuple[str, int, int]]()
-        """How often each waiting message has got one of `retry.codes`, by topic, partition and offset."""
+        """How many times each pending message has drawn one of `retry.codes`, by topic, partition and
+        offset."""
 
     async def write(self, records: Sequence[SinkRecord]) -> None:
         [record] = records
         if record.value is None:
             return
+
         with as_data_error():
             message = self._prepare(as_message(record.value))
             frame = framed(message.to_bytes())
         control_id = message.get("MSH-10").strip() if self.ack_mode == "matching" else ""
+
         ack = await self._deliver(Outbound(frame, control_id, self.task.late_rejection(record)))
         if ack is None:
-            await self._disconnect()  # the receiver reads the message before its offset is committed
+            await self._disconnect()  # let the receiver read the message before we commit its offset
             return
-        place = record.original_topic, record.original_partition, record.offset
-        attempts = self._attempts.pop(place, 0) + 1
+
+        record_id = record.original_topic, record.original_partition, record.offset
+        attempts = self._attempts.pop(record_id, 0) + 1
         if ack.code in self.retry_codes and ack.fault is None:
             if self.retry_attempts is not None and attempts >= self.retry_attempts:
                 raise ack.refusal(f" in all of retry.attempts={self.retry_attempts}", attempts=attempts)
-            self._attempts[place] = attempts
+            self._attempts[record_id] = attempts
             refusal = ack.refusal()
             raise MessageNotAccepted(f"{refusal} {_TO_SEE_RESPONSE}", refusal)
         if not ack.is_positive:
@@ -140,6 +146,7 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
             message = replace(
                 message, segments=[Segment(segment.fields) for segment in message.segments], start=""
             )
+
         if (
             self.ack_request
             and self.ack_mode != "none"
@@ -170,6 +177,7 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
                 raise Retry(f"{self.host}:{self.port} {problem}.") from None
             except OSError as error:
                 problem = f"has broken the connection: {_reason(error)}"
+
             await self._disconnect()
             if not session.is_reused:  # many receivers close the connection after each message
                 raise Retry(f"{self.host}:{self.port} {problem}.")

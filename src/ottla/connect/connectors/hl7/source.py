@@ -1,4 +1,4 @@
-"""The connector `MllpSource`."""
+"""`MllpSource`, a connector that receives HL7 v2 messages from senders."""
 
 import asyncio
 import logging
@@ -36,7 +36,7 @@ from ottla.web.listeners import BACKLOG, Listener, bind
 
 _ACCEPT_RETRY_S: Final = 1
 _LARGE_BYTES: Final = 2**14
-"""Larger messages are parsed in a thread, so that they do not block other senders."""
+"""Messages of this size or larger are parsed in a thread, so that they don't block other senders."""
 _LOG_INTERVAL_MS: Final = 10_000
 _NOT_STORED: Final = (
     "%s has stopped before Kafka had all messages from %s. If this sender does not repeat unacknowledged "
@@ -46,10 +46,10 @@ _log = logging.getLogger("ottla.connect")
 
 
 class MllpSource(Source, PatientKey, TlsServerConfig):
-    """Receives HL7 v2 messages over MLLP, and acknowledges each when Kafka has it.
+    """Receives HL7 v2 messages over MLLP, and acknowledges each one once it is stored in Kafka.
 
-    The value is the JSON of the message. The header `hl7.type` has a string such as `ADT^A01`.
-    A refused message becomes a dead letter, by default in the topic `TOPIC.failed`.
+    The record value is the message in JSON form, and the `hl7.type` header holds its type, such as `ADT^A01`.
+    Rejected messages go to a dead-letter queue, which is the topic `TOPIC.failed` by default.
     """
 
     class_name = "ottla.connect.MllpSource"
@@ -58,28 +58,29 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     refused_keys = refused("To limit the senders, use ssl.client.auth or a firewall.", *ACCESS_KEYS)
 
     topic: str = setting(check=not_empty, importance="HIGH")
-    """The topic that gets the messages."""
+    """The topic to write the messages to."""
     host: str = setting(default="localhost", importance="HIGH")
-    """The address to listen at. With `0.0.0.0`, other machines can connect."""
+    """The address to listen on. Use `0.0.0.0` to accept connections from other machines."""
     port: int = setting(default=2575, at_least=1, at_most=65_535, type="INT", importance="HIGH")
-    """The port to listen at."""
+    """The port to listen on."""
     encoding: str = setting(default="utf-8", check=check_encoding)
     """The encoding of messages whose MSH-18 is empty or `ASCII`.
 
     With `utf-8`, a message that is not valid UTF-8 is read as Latin-1.
     """
     encoding_override: bool = False
-    """Whether `encoding` applies to all HL7 messages, whatever MSH-18 says. MSH-18 is then corrected."""
+    """Whether to use `encoding` for all HL7 messages, regardless of MSH-18. MSH-18 is corrected to match."""
     ack_mode: Mode = "requested"
-    """Which acknowledgements are sent.
+    """Which acknowledgements to send.
 
-    `requested`: only the first acknowledgement that MSH-15 and MSH-16 ask for. `both`: every acknowledgement
-    that they ask for. `original`: always exactly one, as if these fields were empty.
+    `requested` sends only the first acknowledgement that MSH-15 and MSH-16 ask for, and `both` sends all that
+    they ask for. `original` always sends exactly one, as if those fields were empty.
     """
     duplicates_window_ms: int = setting(default=3_600_000, at_least=0)
-    """A message that equals one stored within this time is acknowledged and counted, but not written.
+    """How long to remember stored messages. An identical message that arrives within this time is
+    acknowledged and counted, but not written again.
 
-    0 disables deduplication.
+    Set it to 0 to disable deduplication.
     """
     message_max_bytes: int = setting(default=1_048_576, at_least=1024, at_most=2**28)
     """The maximum size of a message. A message is also rejected if its record is too large for Kafka."""
@@ -91,12 +92,12 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
     max_connections: int = setting(default=100, at_least=1, type="INT")
     """The maximum number of open connections.
 
-    Idle connections form two groups: those that have delivered a message, and those that have not. At the
-    limit, a new connection evicts the longest-idle connection of the larger group. While messages wait for
-    Kafka, the new connection waits instead.
+    Idle connections fall into two groups, depending on whether they have ever delivered a message. At the
+    limit, a new connection evicts the longest-idle member of the larger group. If any messages are still
+    waiting for Kafka, the new connection waits instead.
     """
     receive_timeout_ms: int = setting(default=60_000, at_least=1)
-    """How long a sender may pause within a message. Between messages it may pause without limit."""
+    """How long a sender may pause in the middle of a message. Pauses between messages are unlimited."""
 
     @classmethod
     def with_defaults(cls, properties: dict[str, str]) -> dict[str, str]:
@@ -106,7 +107,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
 
     @property
     def only_topic(self) -> str:
-        """The task refuses to replay dead letters to any other topic, unless it has transformations."""
+        """The only topic that dead letters may be replayed to, unless the task has transformations."""
         return self.topic
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
@@ -120,19 +121,22 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         self._writing: dict[str, asyncio.Event] = {}
         self._reading_large = asyncio.Lock()
         self._handlers: dict[asyncio.Task[None], Inbound] = {}
+
         self._storing: set[Inbound] = set()
-        """Connections with a frame that Kafka does not have yet."""
+        """Connections with a frame that hasn't been stored in Kafka yet."""
         self._feeds: dict[Inbound, None] = {}
         """Idle connections that have delivered an accepted message, oldest first."""
         self._unproven: dict[Inbound, None] = {}
         """Idle connections that have not delivered an accepted message.
 
-        By evicting `_feeds`, they can take at most half of `max.connections`.
+        They can evict connections in `_feeds` only until they hold half of `max.connections`.
         """
+
         self._failure: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._accepting = Background(self._fail)
         self._may_have_room = asyncio.Event()
         self._logged_ms = self._refused_count = 0
+
         async with AsyncExitStack() as stack:
             await self._listen(stack)
             self._listening = stack.pop_all()
@@ -162,21 +166,23 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         listener = Listener("mllp", self.host, self.port)
         self._handshakes = Handshakes(partial(inbound_protocol, self._accept), tls, HandshakeLog(self._name))
         stack.push_async_callback(self._handshakes.aclose)
+
         for bound_socket in await bind(listener, stack.enter_context(ExitStack())):
             bound_socket.setblocking(False)
             bound_socket.listen(BACKLOG)
             self._accepting.start(self._accept_all(bound_socket, has_tls=tls is not None))
         stack.push_async_callback(self._accepting.stop)
+
         if not listener.is_local and self.ssl_client_auth != "required":
-            lacks = "client certificates" if tls else "TLS and client certificates"
-            _log.warning("%s at %s is open to other machines without %s.", self._name, listener.url, lacks)
+            missing = "client certificates" if tls else "TLS and client certificates"
+            _log.warning("%s at %s is open to other machines without %s.", self._name, listener.url, missing)
 
     @property
     def _name(self) -> str:
         return f"The connector {self.task.connector}"
 
     async def _accept_all(self, listening: socket.socket, *, has_tls: bool) -> None:
-        """Accept connections. While there is no room, the operating system queues them with their bytes."""
+        """Accept connections forever. At the limit, the operating system queues new ones and their data."""
         while True:
             try:
                 accepted, peer = await asyncio.get_running_loop().sock_accept(listening)
@@ -185,6 +191,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                 await asyncio.sleep(_ACCEPT_RETRY_S)
                 continue
             self.task.warn(None)
+
             with accepted:
                 while (
                     self.has_backlog and len(self._handlers) + len(self._handshakes) >= self.max_connections
@@ -193,7 +200,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                     await self._may_have_room.wait()
                 connecting = self._handshakes.start(socket.socket(fileno=accepted.detach()), address=peer[0])
             connecting.add_done_callback(lambda _: self._may_have_room.set())
-            # A slow TLS handshake must not block others.
+            # Don't let a slow TLS handshake block other connections.
             await (asyncio.sleep(0) if has_tls else asyncio.wait([connecting]))
 
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -203,6 +210,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             _log.warning("%s can't accept a connection: %s", self._name, error.strerror)
             writer.transport.abort()
             return
+
         if len(self._handlers) >= self.max_connections:
             group = self._feeds if len(self._feeds) > len(self._unproven) else self._unproven
             oldest = next(iter(group), connection)
@@ -210,16 +218,17 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             oldest.close()
             if oldest is connection:
                 return
+
         self._unproven[connection] = None
         handler = asyncio.create_task(self._serve(connection))
         self._handlers[handler] = connection
-        handler.add_done_callback(lambda _: self._end(handler, connection))
+        handler.add_done_callback(lambda _: self._on_handler_done(handler, connection))
 
     def _forget(self, connection: Inbound) -> None:
         self._feeds.pop(connection, None)
         self._unproven.pop(connection, None)
 
-    def _end(self, handler: "asyncio.Task[None]", connection: Inbound) -> None:
+    def _on_handler_done(self, handler: "asyncio.Task[None]", connection: Inbound) -> None:
         del self._handlers[handler]
         self._forget(connection)
         connection.close()
@@ -237,6 +246,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             while frame := await connection.next_frame(self.receive_timeout_ms / 1000):
                 self._forget(connection)
                 self._storing.add(connection)
+
                 messages = [frame.data] if frame.error else split_messages(frame.data)
                 acks: list[bytes] = []
                 group = self._unproven
@@ -250,33 +260,40 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                     if error is None:
                         group = self._feeds
                     else:
-                        self._log_refusal(connection, error, wall_ms())
+                        self._log_rejection(connection, error, wall_ms())
+
                 group[connection] = None
                 self._storing.remove(connection)
                 self._may_have_room.set()
-                with suppress(OSError):  # the sender has left, but more of its frames may have arrived
+                with suppress(OSError):  # the sender is gone, but its later frames may still be buffered
                     await connection.send(_response(frame, acks, len(messages)))
 
     async def _store(self, data: bytes, error: Hl7Error | None) -> tuple[Message, Hl7Error | None]:
-        """Write a message or its dead letter. Return the message or its header, and why it is refused."""
+        """Write a message to Kafka, or to the dead-letter queue if it is invalid.
+
+        Returns the message (just its header if it can't be parsed), and the reason if it was rejected.
+        """
         await asyncio.sleep(0)  # a flood of duplicates must not starve other senders
         if error is not None:
-            with suppress(DataError):  # it confirms the dead letter
+            with suppress(DataError):  # raised once the dead letter is stored
                 await self.task.offer(
                     SourceRecord(topic=self.topic, value=data, original=data, rejection=str(error))
                 )
             return header_of(data), error
+
         try:
             if len(data) < _LARGE_BYTES:
                 message, record = self._read(data)
             else:
-                async with self._reading_large:  # one at a time, because its JSON can be 100 times as large
+                async with self._reading_large:  # one at a time: the JSON can be 100 times larger
                     message, record = await asyncio.to_thread(self._read, data)
             await self._write_once(record, digest_of(data))
-        except Hl7Error as unparsed:
-            return await self._store(data, unparsed.with_traceback(None))  # a cycle would keep `data`
-        except DataError as refused:
-            return message, Hl7Error(str(refused))
+        except Hl7Error as parse_error:
+            return await self._store(
+                data, parse_error.with_traceback(None)
+            )  # avoid a cycle that retains `data`
+        except DataError as rejection:
+            return message, Hl7Error(str(rejection))
         return message, None
 
     def _read(self, data: bytes) -> tuple[Message, SourceRecord]:
@@ -292,14 +309,16 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         )
 
     async def _write_once(self, record: SourceRecord, digest: str) -> None:
-        while digest in self._writing:  # the sender has timed out, and has connected again
+        while digest in self._writing:  # the sender timed out, reconnected and resent the message
             await self._writing[digest].wait()
         if self._duplicates.is_duplicate(digest, now_ms := wall_ms()):
             self.task.count_duplicate()
             return
+
         if self.duplicates_window_ms:
             partition, offset = position_of(digest, now_ms)
             record = record.replace(source_partition=partition, source_offset=offset)
+
         self._writing[digest] = asyncio.Event()
         try:
             if await self.task.offer(record):
@@ -314,7 +333,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
             for code in codes_for(message, self.ack_mode, is_accepted=error is None)
         ]
 
-    def _log_refusal(self, connection: Inbound, error: Hl7Error, now_ms: int) -> None:
+    def _log_rejection(self, connection: Inbound, error: Hl7Error, now_ms: int) -> None:
         self._refused_count += 1
         if abs(now_ms - self._logged_ms) >= _LOG_INTERVAL_MS:
             self._logged_ms = now_ms
@@ -323,9 +342,10 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
 
 
 def _response(frame: Frame, acks: list[bytes], message_count: int) -> bytes:
-    """Return the frames that answer a frame. The acknowledgements of several messages share one frame."""
+    """Build the response to a frame. If it held several messages, their acknowledgements share one frame."""
     if frame.is_stray or (message_count and not acks):
         return b""
+
     if is_batch(frame.data):
         acks = [b"BHS|^~\\&\r%bBTS|%d\r" % (b"".join(acks), len(acks))]
     elif message_count > 1:

@@ -1,4 +1,4 @@
-"""The record header `hl7.type`."""
+"""The `hl7.type` record header."""
 
 from typing import Final
 
@@ -10,5 +10,5 @@ _STRING: Final = Schema(Type.STRING)
 
 
 def type_header(message: Message) -> Header:
-    """Return the header with the type of a message, such as `ADT^A01`."""
+    """Return the record header that holds a message's type, such as `ADT^A01`."""
     return Header("hl7.type", f"{message.get('MSH-9.1')}^{message.get('MSH-9.2')}".removesuffix("^"), _STRING)

@@ -1,4 +1,4 @@
-"""The signed JWTs with which a client asks for a token (RFC 7523, section 2.2; SMART Backend Services)."""
+"""Signed JWTs that a client presents to obtain a token (RFC 7523, section 2.2; SMART Backend Services)."""
 
 from secrets import token_hex
 from typing import Final
@@ -12,7 +12,7 @@ from ottla.client.runtime.ports import wall_ms
 
 ASSERTION_TYPE: Final = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
 _LIFETIME_S: Final = 240
-"""SMART allows five minutes by the server's clock, which may be behind."""
+"""SMART allows at most five minutes. We leave a margin, because the server's clock may be behind ours."""
 _BY_CURVE: Final = {"secp256r1": "ES256", "secp384r1": "ES384", "secp521r1": "ES512"}
 
 
@@ -20,11 +20,12 @@ class Signer:
     """Signs assertions with one key."""
 
     def __init__(self, pem: str, rsa_algorithm: str) -> None:
-        """Raises ValueError."""
+        """Load the private key, raising ValueError if it can't be used for signing."""
         try:
             key = load_pem_private_key(pem.encode(), password=None)
         except (ValueError, TypeError, UnsupportedAlgorithm):
             key = None
+
         if isinstance(key, rsa.RSAPrivateKey):
             self._algorithm = rsa_algorithm
         elif isinstance(key, ec.EllipticCurvePrivateKey) and key.curve.name in _BY_CURVE:
@@ -34,7 +35,7 @@ class Signer:
         self._key: rsa.RSAPrivateKey | ec.EllipticCurvePrivateKey = key
 
     def assertion(self, client_id: str, audience: str, key_id: str | None) -> str:
-        """Return a new assertion. A server accepts each one only once."""
+        """Sign a new assertion. Servers accept each assertion only once."""
         now_s = wall_ms() // 1000
         times = {"iat": now_s, "exp": now_s + _LIFETIME_S}
         claims = {"iss": client_id, "sub": client_id, "aud": audience, "jti": token_hex(), **times}

@@ -1,4 +1,4 @@
-"""The bodies of requests and responses."""
+"""Encoding and decoding of HTTP request and response bodies."""
 
 import json
 from decimal import Decimal
@@ -14,7 +14,10 @@ _decode: Final = msgspec.json.Decoder(float_hook=Decimal).decode
 
 
 def parse_json(data: bytes) -> Any:
-    """Parse JSON and preserve decimal digits, because 1.50 mg is not 1.5 mg. Raises DataError."""
+    """Parse JSON, raising DataError if it is invalid.
+
+    Decimals keep their exact digits, because 1.50 mg doesn't mean the same as 1.5 mg.
+    """
     try:
         return _decode(data.removeprefix(b"\xef\xbb\xbf"))
     except (ValueError, ArithmeticError, RecursionError, msgspec.DecodeError):
@@ -22,7 +25,7 @@ def parse_json(data: bytes) -> Any:
 
 
 def as_json(value: object) -> bytes:
-    """Serialize a value as JSON. Raises DataError."""
+    """Serialize a value as JSON, raising DataError if that isn't possible."""
     try:
         return write_json(write_schemaless(value))
     except RecursionError:
@@ -30,7 +33,7 @@ def as_json(value: object) -> bytes:
 
 
 def as_bytes(value: object) -> bytes:
-    """Return bytes and strings unchanged, and other values as JSON. Raises DataError."""
+    """Encode a value: bytes as they are, strings as UTF-8, and anything else as JSON. May raise DataError."""
     try:
         return (
             value

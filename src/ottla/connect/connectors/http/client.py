@@ -1,4 +1,4 @@
-"""The HTTP client of a task, with authentication, rate limiting and back-off."""
+"""A task's HTTP client, with authentication, rate limiting and back-off."""
 
 import asyncio
 from collections.abc import Container, Mapping
@@ -21,19 +21,26 @@ from ottla.web.users import Credentials
 _RESPONSE_BYTES_MAX: Final = 2**26
 _RETRY_AFTER_S_MAX: Final = 3_600
 _SLEEP_S_MAX: Final = 10
-"""The task waits for longer back-offs itself, so that they do not make a call overdue."""
+"""The longest that the client sleeps. Longer back-offs are left to the task, so that a call doesn't look
+overdue."""
 _RENEWAL_SHARE: Final = 0.8
 """The fraction of a token's lifetime after which it is renewed."""
 _NO_ACCESS: Final = (401, 403, 407)
 
 
 class Client:
-    """Sends one request at a time. Follows no redirects, so that credentials reach no other server."""
+    """Sends one request at a time.
+
+    It never follows redirects, so credentials can't leak to another server.
+    """
 
     def __init__(
         self, config: ClientConfig, origin: str, task_count: int, *, needs_bodies: bool = True
     ) -> None:
-        """Create a client. Without `needs_bodies`, malformed response bodies are ignored. Raises TlsError."""
+        """Create a client, raising TlsError if its TLS settings can't be used.
+
+        If `needs_bodies` is false, malformed response bodies are ignored.
+        """
         self._needs_bodies = needs_bodies
         self._config = config
         self.origin = origin
@@ -49,6 +56,7 @@ class Client:
             kept_headers=("Date", "Retry-After"),
             proxy=config.proxy(),
         )
+
         self._retried = status_codes(config.retry_on_status_codes)
         self._interval_s = (
             task_count / config.max_requests_per_second if config.max_requests_per_second else 0
@@ -57,6 +65,7 @@ class Client:
         self._retry_s = 0.0
         self._retry_reason = ""
         self._failures = 0
+
         self._signer = config.signer()
         self._token = ""
         self._renewal_s = 0.0
@@ -73,17 +82,19 @@ class Client:
         """Send a request.
 
         Raises Retry or ConnectError for connection failures, redirects, denied access and the statuses in
-        `retry.on.status.codes`. Any other response is returned, even an error such as 400. So is a
-        response with a status in `expected`.
+        `retry.on.status.codes`, unless the status is in `expected`. Any other response is returned, even an
+        error such as 400.
         """
         response = await self._attempt(method, target, headers, body)
-        # The server may have revoked the token.
+
+        # The server may have revoked the token, so try once more with a new one.
         if response.status == HTTPStatus.UNAUTHORIZED and self._token:
             self._token = ""
             response = await self._attempt(method, target, headers, body)
         if response.status in expected:
             self._failures = 0
             return response
+
         summary = f"{self.origin} returned {response.status}."
         if response.status in self._retried:
             self._fail(summary, response)
@@ -91,6 +102,7 @@ class Client:
             raise WriteRefused(f"{summary} Check auth.type, the credentials and their permissions.")
         if HTTPStatus.MULTIPLE_CHOICES <= response.status < HTTPStatus.BAD_REQUEST:
             raise WriteRefused(f"{summary} Redirects are not followed, so configure the final address.")
+
         self._failures = 0
         return response
 
@@ -102,6 +114,7 @@ class Client:
             raise Retry(self._retry_reason)
         if (pause_s := max(self._next_s, self._retry_s) - _now_s()) > 0:
             await asyncio.sleep(pause_s)
+
         all_headers = {**headers, **self._headers}
         if authorization := (await self._credentials()).authorization:
             all_headers["Authorization"] = authorization
@@ -128,6 +141,7 @@ class Client:
             raise ConnectError(
                 f"{text} The request was repeated max.retries={self._config.max_retries} times."
             )
+
         pause_s = max(self._config.retry_backoff_ms / 1000, _retry_after_s(response) if response else 0)
         self._retry_s = _now_s() + pause_s
         self._retry_reason = f"{text} Requests pause for {pause_s:.0f} s." if pause_s > _SLEEP_S_MAX else text
@@ -150,6 +164,7 @@ class Client:
         url = parse_url("oauth2.token.url", self._config.oauth2_token_url or "")
         name = config.oauth2_client_id or ""
         secret = config.oauth2_client_secret.value if config.oauth2_client_secret else ""
+
         form = {"grant_type": "client_credentials"}
         headers = {"Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"}
         if config.oauth2_client_scope:
@@ -164,6 +179,7 @@ class Client:
             form |= {"client_id": name, "client_secret": secret}
         else:
             headers["Authorization"] = Credentials(quote_plus(name), quote_plus(secret)).authorization or ""
+
         response = await self._request("POST", url, headers, urlencode(form).encode())
         summary = f"{url.origin} returned {response.status} without a token."
         granted = None
@@ -175,6 +191,7 @@ class Client:
         lifetime_s = field_of(granted, "expires_in") or ""
         if response.status != HTTPStatus.OK or not token:
             raise ConnectError(f"{summary} Check the settings oauth2.*.")
+
         self._token = token
         self._renewal_s = _now_s() + (
             float(lifetime_s) * _RENEWAL_SHARE if lifetime_s.isdecimal() else float("inf")
@@ -182,7 +199,7 @@ class Client:
 
 
 def server_time_s(response: Response) -> float:
-    """Return the time of the server's clock, or that of this machine if the response has no `Date`."""
+    """Return the time on the server's clock, or on ours if the response lacks a `Date` header."""
     return _http_date_s(response.headers.get("Date", "")) or wall_ms() / 1000
 
 

@@ -1,4 +1,4 @@
-"""The settings of connectors that call a server. Their names are those of Confluent's HTTP sink."""
+"""Settings for connectors that call an HTTP server. The names match Confluent's HTTP sink."""
 
 import re
 from typing import Final, Literal
@@ -19,7 +19,7 @@ _LOGIN_KEYS: Final = {
 
 
 def status_codes(ranges: list[str]) -> set[int]:
-    """Expand ranges such as `429`, `502-504` and `500-` to HTTP status codes. Raises ValueError."""
+    """Expand ranges such as `429`, `502-504` and `500-` into status codes. May raise ValueError."""
     codes: set[int] = set()
     for text in ranges:
         if (found := re.fullmatch(r"([45]\d\d)(-([45]\d\d)?)?", text)) is None:
@@ -29,7 +29,7 @@ def status_codes(ranges: list[str]) -> set[int]:
 
 
 def check_token(token: Secret) -> None:
-    """Raise ValueError unless a header can hold the token."""
+    """Raise ValueError if the token can't be sent in an HTTP header."""
     if not re.fullmatch("[!-~]([ -~]*[!-~])?", token.value):
         raise ValueError("Give a token in ASCII, without line breaks and without spaces around it")
 
@@ -57,45 +57,48 @@ class ClientConfig(TlsClientConfig):
     oauth2_client_secret: Secret | None = None
     """The client secret for `OAUTH2`."""
     oauth2_client_key: Secret | None = None
-    """Instead of the secret: the private key that signs assertions (RFC 7523), as PEM."""
+    """The private key for signing assertions (RFC 7523), in PEM format. Use this instead of the client
+    secret."""
     oauth2_client_key_id: str | None = None
-    """The `kid` under which the server knows the public key."""
+    """The key id (`kid`) under which the public key is registered with the server."""
     oauth2_assertion_algorithm: Literal["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"] = "RS384"
-    """The signature with an RSA key. With an EC key, the curve decides."""
+    """The signing algorithm to use with an RSA key. For an EC key, the curve determines the algorithm."""
     oauth2_assertion_audience: str | None = None
-    """The claim `aud` of an assertion. Default: `oauth2.token.url`."""
+    """The assertion's `aud` claim. Defaults to `oauth2.token.url`."""
     oauth2_audience: str | None = None
-    """The parameter `audience` of the request for a token, which some servers need."""
+    """The `audience` parameter to send in token requests, which some servers require."""
     oauth2_client_scope: str | None = None
     """The scopes to ask for, separated by spaces."""
     oauth2_client_auth_mode: Literal["header", "url"] = "header"
     """Whether the client id and secret go in the `Authorization` header or in the URL-encoded body."""
     oauth2_token_property: str = "access_token"  # noqa: S105
-    """The field of the response that has the token."""
+    """The field in the token response that contains the token."""
     headers: Secret | None = setting(default=None, syntax="HEADERS")
-    """Further headers, each as `Name:value`. They are hidden, because any of them can be a credential."""
+    """Extra headers to send, each as `Name:value`. They are treated as secret, because any of them could be a
+    credential."""
     sensitive_headers: Secret | None = setting(default=None, syntax="HEADERS")
-    """More headers, as in Confluent's connector."""
+    """More headers, in the same form as `headers`. This setting exists for compatibility with Confluent's
+    connector."""
     header_separator: str = setting(default="|", check=not_empty)
-    """The text between two headers."""
+    """The string that separates one header from the next."""
     http_proxy_host: str | None = setting(default=None, syntax="URL")
-    """The host of an HTTP proxy for all requests, also those for tokens."""
+    """The host of an HTTP proxy to use for all requests, including token requests."""
     http_proxy_port: int = setting(default=0, type="INT", at_least=0, at_most=65_535)
-    """The port of the proxy. Default: that of its scheme."""
+    """The proxy's port. Defaults to the standard port for its scheme."""
     http_proxy_user: str | None = None
     """The user name for the proxy."""
     http_proxy_password: Secret | None = None
     """The password for the proxy."""
     http_request_timeout_ms: int = setting(default=30_000, at_least=1)
-    """The timeout of a request, including the time to connect and to read the response."""
+    """The request timeout, including the time to connect and to read the response."""
     retry_on_status_codes: list[str] = setting(default=["408", "425", "429", "500-"], check=status_codes)
     """The status codes that cause a retry."""
     retry_backoff_ms: int = setting(default=3_000, at_least=0)
     """The minimum back-off before a retry. A longer `Retry-After` from the server takes precedence."""
     max_retries: int | None = setting(default=None, at_least=0, type="INT")
-    """The task fails after this many retries of a request. Default: unlimited."""
+    """How many times to retry a request before the task fails. Unlimited by default."""
     max_requests_per_second: float | None = setting(default=None, at_least=0.001)
-    """The maximum request rate of all tasks together."""
+    """The maximum request rate, across all tasks."""
 
     def __post_init__(self) -> None:
         for kind, names in _LOGIN_KEYS.items():
@@ -107,6 +110,7 @@ class ClientConfig(TlsClientConfig):
                     raise ConfigException(
                         f"{key} needs auth.type={kind}." if is_set else f"auth.type={kind} needs {key}."
                     )
+
         proofs = [
             proof for proof in (self.oauth2_client_secret, self.oauth2_client_key) if proof and proof.value
         ]
@@ -114,6 +118,8 @@ class ClientConfig(TlsClientConfig):
             raise ConfigException(
                 "auth.type=OAUTH2 needs either oauth2.client.secret or oauth2.client.key, and they need it."
             )
+
+        # Parse the remaining settings now, so that mistakes are reported during validation.
         self.signer()
         self.proxy()
         if self.oauth2_token_url:
@@ -121,13 +127,13 @@ class ClientConfig(TlsClientConfig):
         self.extra_headers()
 
     def proxy(self) -> str | None:
-        """Return the URL of the proxy, with its credentials. Raises ConfigException."""
+        """Return the proxy's URL with its credentials, raising ConfigException if it is invalid."""
         port = f":{self.http_proxy_port}" if self.http_proxy_port else ""
         address = self.http_proxy_host and f"{self.http_proxy_host}{port}"
         return proxy_url("http.proxy", address, self.http_proxy_user, self.http_proxy_password)
 
     def signer(self) -> Signer | None:
-        """Parse `oauth2.client.key`. Raises ConfigException."""
+        """Return a signer for `oauth2.client.key` if it is set, raising ConfigException if it is invalid."""
         if not (self.oauth2_client_key and self.oauth2_client_key.value):
             return None
         try:
@@ -136,12 +142,12 @@ class ClientConfig(TlsClientConfig):
             raise invalid("oauth2.client.key", HIDDEN, str(error)) from None
 
     def extra_headers(self) -> dict[str, str]:
-        """Parse `headers` and `sensitive.headers`. Raises ConfigException."""
+        """Parse `headers` and `sensitive.headers`, raising ConfigException if they are invalid."""
         texts = [headers.value for headers in (self.headers, self.sensitive_headers) if headers]
         headers = {}
         for text in filter(str.strip, self.header_separator.join(texts).split(self.header_separator)):
-            found = _HEADER.fullmatch(text)
-            if found is None or found[1].lower() in (
+            match = _HEADER.fullmatch(text)
+            if match is None or match[1].lower() in (
                 "content-length",
                 "content-encoding",
                 "transfer-encoding",
@@ -150,5 +156,5 @@ class ClientConfig(TlsClientConfig):
                     "headers and sensitive.headers have the form Name:value|Name:value, in ASCII, without "
                     "Content-Length, Content-Encoding and Transfer-Encoding."
                 )
-            headers[found[1].title()] = found[2]
+            headers[match[1].title()] = match[2]
         return headers

@@ -15,7 +15,7 @@ _STRING: Final = Schema(Type.STRING)
 
 
 class ForwardedRequest(NamedTuple):
-    """A request without its body, which is the value of the record."""
+    """An HTTP request apart from its body, which travels as the record value."""
 
     method: str
     path: str
@@ -30,7 +30,10 @@ class ForwardedRequest(NamedTuple):
 
     @classmethod
     def of(cls, record: SinkRecord) -> Self:
-        """Read the headers of a record. Its path can't leave the base URL. Raises DataError."""
+        """Rebuild the request from a record's headers.
+
+        Raises DataError if the headers are invalid, or if the path would escape the base URL.
+        """
         texts = {
             name: value.decode(errors="replace") if isinstance(value, bytes) else str(value)
             for name, value, *_ in record.headers
@@ -38,6 +41,7 @@ class ForwardedRequest(NamedTuple):
         }
         conditions = {name: texts[key] for name in CONDITIONS if (key := f"http.header.{name}") in texts}
         request = cls(texts.get("http.method", ""), texts.get("http.path", ""), conditions)
+
         if request.method not in _METHODS:
             raise DataError(f"The record needs the header http.method, with one of {', '.join(_METHODS)}.")
         if ".." in re.split(r"[/\\;]", unquote(request.path.partition("?")[0])):

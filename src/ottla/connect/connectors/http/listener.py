@@ -1,4 +1,4 @@
-"""The base of sources that receive HTTP requests, and respond once the records are durable."""
+"""The base class for sources that receive HTTP requests and respond once the records are durable."""
 
 import asyncio
 import logging
@@ -30,7 +30,7 @@ from ottla.web.users import Credentials
 
 _WAITING_BYTES_MAX: Final = 2**25
 _RECORD_BYTES: Final = 4096
-"""The estimated memory overhead of a pending record, besides its share of the body."""
+"""The estimated memory overhead of a pending record, on top of its share of the request body."""
 _SECRET_LENGTH_MIN: Final = 16
 _BODY_S: Final = 60
 _LOG_INTERVAL_MS: Final = 10_000
@@ -54,7 +54,7 @@ def _check_secret(secret: Secret) -> None:
 def _check_unguessable(secret: Secret) -> None:
     """Require a long secret, because failed authentications are not rate-limited.
 
-    With a limit, any client behind the same proxy could lock the sender out.
+    A rate limit would let any client behind the same proxy lock the real sender out.
     """
     if len(secret.value) < _SECRET_LENGTH_MIN:
         raise ValueError(f"Choose a random string of at least {_SECRET_LENGTH_MIN} characters")
@@ -76,27 +76,29 @@ class ListeningSource(Source, TlsServerConfig):
     )
 
     host: str = setting(default="localhost", importance="HIGH")
-    """The address to listen at. With `0.0.0.0`, other machines can connect."""
+    """The address to listen on. Use `0.0.0.0` to accept connections from other machines."""
     port: int = setting(at_least=1, at_most=65_535, type="INT", importance="HIGH")
-    """The port to listen at."""
+    """The port to listen on."""
     path: str = setting(default="/", check=_check_path)
-    """The path that takes POST and PUT."""
+    """The URL path that accepts POST and PUT requests."""
     behind_proxy: bool = False
-    """Whether a listener on localhost accepts requests for other host names. A reverse proxy needs this."""
+    """Whether a listener on localhost accepts requests for other host names. Enable this behind a reverse
+    proxy."""
     connection_user: str | None = setting(default=None, check=not_empty)
-    """The user name for Basic authentication of senders."""
+    """The user name that senders must provide for Basic authentication."""
     connection_password: Secret | None = setting(default=None, check=_check_unguessable)
-    """The password for Basic authentication, with at least 16 characters."""
+    """The password for Basic authentication. It must be at least 16 characters long."""
     bearer_token: Secret | None = setting(default=None, check=_check_bearer_token)
-    """The token for Bearer authentication of senders, with at least 16 characters."""
+    """The token that senders must provide for Bearer authentication. It must be at least 16 characters
+    long."""
     hmac_secret: Secret | None = setting(default=None, check=_check_secret)
-    """The secret with which senders must sign each body (HMAC-SHA256)."""
+    """The secret that senders must use to sign each request body (HMAC-SHA256)."""
     hmac_header: str = "X-Hub-Signature-256"
-    """The header that has the signature."""
+    """The header that carries the signature."""
     body_max_bytes: int = setting(default=2**20, at_least=1, at_most=2**28)
-    """The maximum size of a request body. A larger body is refused."""
+    """The maximum size of a request body. Larger requests are rejected."""
     response_timeout_ms: int = setting(default=20_000, at_least=1)
-    """The sender gets 503 if Kafka does not have the records after this time."""
+    """How long to wait for Kafka to store the records before responding with 503."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -107,7 +109,10 @@ class ListeningSource(Source, TlsServerConfig):
 
     @abstractmethod
     def receive(self, request: Request) -> tuple[list[SourceRecord], Response]:
-        """Return the records of a request, and the response for when they are durable. Raises DataError."""
+        """Convert a request into records, and the response to send once they are durable.
+
+        Raises DataError if the request is invalid.
+        """
 
     def routes(self) -> list[Route]:
         return [
@@ -116,7 +121,7 @@ class ListeningSource(Source, TlsServerConfig):
         ]
 
     def authenticates_senders(self) -> bool:
-        """Return whether a sender needs a password, a token or a certificate."""
+        """Return whether senders must present a password, a token or a certificate."""
         return bool(self.connection_password or self.bearer_token or self.ssl_client_auth == "required")
 
     async def open(self) -> None:
@@ -158,32 +163,35 @@ class ListeningSource(Source, TlsServerConfig):
     async def handle(self, request: Request) -> Response:
         if self.hmac_secret is not None:
             check_signature(self.hmac_secret.value, request.body, request.headers.get(self.hmac_header, ""))
+
         for name, plain in (("Content-Encoding", "identity"), ("Transfer-Encoding", "chunked")):
             if request.headers.get(name, plain).lower() != plain:
                 raise HttpError(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, f"{name} can only be {plain}.")
         if self._waiting_bytes >= _WAITING_BYTES_MAX:
             raise unavailable("Too many records wait for Kafka.")
+
         try:
             records, response = self.receive(request)
         except DataError as error:
-            raise self._refusal(HTTPStatus.BAD_REQUEST, str(error)) from None
+            raise self._rejection_error(HTTPStatus.BAD_REQUEST, str(error)) from None
         self._check_outcomes(await self._write(records, len(request.body)))
         return response
 
     def _check_outcomes(self, outcomes: list[BaseException | bool]) -> None:
-        """Raise HttpError unless all records of a request are stored."""
+        """Raise HttpError unless all of a request's records were stored."""
         errors = [outcome for outcome in outcomes if isinstance(outcome, BaseException)]
         for failure in errors:
             if isinstance(failure, TaskStopped | asyncio.CancelledError):
                 raise unavailable("The connector is stopping.")
             if not isinstance(failure, DataError):
                 raise failure
+
         if errors:
             share = f"{len(errors)} of {len(outcomes)} records are refused, and the others are stored. "
             text = f"{share * (len(outcomes) > 1)}{errors[0]}"
             if isinstance(errors[0].__cause__, RecordTooLarge):
-                raise self._refusal(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"{text} {_SIZE_ADVICE}")
-            raise self._refusal(HTTPStatus.UNPROCESSABLE_ENTITY, text)
+                raise self._rejection_error(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"{text} {_SIZE_ADVICE}")
+            raise self._rejection_error(HTTPStatus.UNPROCESSABLE_ENTITY, text)
 
     async def _write(self, records: list[SourceRecord], body_bytes: int) -> list[BaseException | bool]:
         """Write records, and return the result or the error of each `offer`.
@@ -200,12 +208,13 @@ class ListeningSource(Source, TlsServerConfig):
         self._writes.add(write)
         self._waiting_bytes += size
         write.add_done_callback(release)
+
         await asyncio.wait([write], timeout=self.response_timeout_ms / 1000)
         if not write.done():
             raise unavailable("Kafka has not acknowledged the records yet. They may still be stored.")
         return write.result()
 
-    def _refusal(self, status: int, text: str) -> HttpError:
+    def _rejection_error(self, status: int, text: str) -> HttpError:
         self._refused_count += 1
         if abs(wall_ms() - self._logged_ms) >= _LOG_INTERVAL_MS:
             self._logged_ms = wall_ms()

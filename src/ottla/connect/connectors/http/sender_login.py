@@ -9,7 +9,7 @@ from ottla.web.users import ANYONE, Credentials, User, unauthenticated
 
 
 class SenderLogin:
-    """Accepts one user and password, or one token.
+    """Checks senders against a single user name and password, or a single token.
 
     If neither is configured, senders authenticate with a signature or a client certificate.
     """
@@ -26,8 +26,8 @@ class SenderLogin:
 def check_signature(secret: str, body: bytes, signature: str) -> None:
     """Raise HttpError unless `signature` is the HMAC-SHA256 of the body, in hexadecimal or in Base64."""
     digest = hmac.digest(secret.encode(), body, "sha256")
-    given = signature.strip().removeprefix("sha256=")
-    if not (_is_equal(given.lower(), digest.hex()) or _is_equal(given, b64encode(digest).decode())):
+    received = signature.strip().removeprefix("sha256=")
+    if not (_is_equal(received.lower(), digest.hex()) or _is_equal(received, b64encode(digest).decode())):
         raise HttpError(HTTPStatus.UNAUTHORIZED, "The signature of the body is missing or invalid.")
 
 

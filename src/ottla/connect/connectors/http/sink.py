@@ -1,4 +1,4 @@
-"""The connector `HttpSinkConnector`."""
+"""An HTTP sink that is compatible with Confluent's `HttpSinkConnector`."""
 
 import logging
 from collections.abc import Sequence
@@ -28,7 +28,7 @@ from ottla.connect.connectors.http.forwarding import ForwardedRequest
 from ottla.connect.connectors.http.urls import fill, parse_url
 
 _GONE: Final = (404, 410)
-_OF_SETTINGS: Final = (405, 406, 415)
+_MISCONFIGURED_STATUSES: Final = (405, 406, 415)
 _log = logging.getLogger("ottla.connect")
 
 
@@ -37,7 +37,7 @@ class RefusedForNow(RejectedByReceiver, RetriableDataError):
 
 
 class HttpSink(ReportingSink, ClientConfig):
-    """Sends the values of records to an HTTP server, one request after the other."""
+    """Sends record values to an HTTP server, one request at a time."""
 
     class_name = "io.confluent.connect.http.HttpSinkConnector"
     plugin_version = __version__
@@ -46,38 +46,44 @@ class HttpSink(ReportingSink, ClientConfig):
     refused_keys = foreign_settings.REFUSED
 
     http_api_url: str = setting(syntax="URL", importance="HIGH")
-    """The address. Its path and query can have `${topic}`, `${key}`, and fields such as `${patient.id}`."""
+    """The URL to send records to. Its path and query can include `${topic}`, `${key}` and fields such as
+    `${patient.id}`."""
     ssl_enabled: bool = setting(default=False, importance="LOW")
-    """With `true`, `http.api.url` must begin with `https://`. That URL alone turns TLS on."""
+    """Whether to require that `http.api.url` starts with `https://`. Such a URL enables TLS even without this
+    setting."""
     request_method: Literal["POST", "PUT", "PATCH"] = "POST"
-    """The method of the requests."""
+    """The HTTP method to use."""
     request_from_headers: bool = False
-    """Whether the headers of each record give the method, the rest of the address, and the conditions.
+    """Whether to take the HTTP method, the rest of the URL and any conditions from each record's headers.
 
-    They are `http.method`, `http.path` and, for example, `http.header.If-Match`. The FHIR sources write them.
+    The headers are `http.method`, `http.path` and conditions such as `http.header.If-Match`. The FHIR sources
+    write these headers.
     """
     record_invalid_status_codes: list[str] = setting(default=[], check=status_codes)
-    """The status codes that always mean an invalid record, even if `retry.on.status.codes` has them."""
+    """The status codes that always mark a record as invalid, even if they are also in
+    `retry.on.status.codes`."""
     record_retry_status_codes: list[str] = setting(default=[], check=status_codes)
-    """The status codes that mean that this record may work later. Records with other keys go on.
+    """The status codes that mean a record may succeed later. Records with other keys aren't blocked in the
+    meantime.
 
-    The record is tried again for `errors.retry.timeout`, whose default is then -1, which means no limit.
+    The record is retried for up to `errors.retry.timeout`, which then defaults to -1 (no limit).
     """
     request_body_format: Literal["string", "json"] = "string"
-    """`string`: strings and bytes are sent unchanged, and other values as JSON.
+    """How to encode record values.
 
-    `json`: all values are JSON.
+    With `string`, strings and bytes are sent unchanged, and other values as JSON. With `json`, all values are
+    sent as JSON.
     """
     batch_max_size: int = setting(default=1, at_least=1, type="INT")
     """The maximum number of records per request. Only consecutive records with the same URL are batched."""
     batch_json_as_array: bool = True
-    """With `json`: whether a batch of only one record is also sent as an array."""
+    """In the `json` format, whether to wrap a batch in an array even if it holds only one record."""
     batch_prefix: str = ""
-    """With `string`: the text before the values."""
+    """In the `string` format, the text to put before the values."""
     batch_separator: str = ","
-    """With `string`: the text between the values. `\\n` stands for a line break."""
+    r"""In the `string` format, the text to put between the values. `\n` stands for a line break."""
     batch_suffix: str = ""
-    """With `string`: the text after the values."""
+    """In the `string` format, the text to put after the values."""
     behavior_on_null_values: Literal["ignore", "log", "delete", "fail"] = "ignore"
     """How to handle a null value.
 
@@ -104,11 +110,12 @@ class HttpSink(ReportingSink, ClientConfig):
     def __post_init__(self) -> None:
         super().__post_init__()
         self._invalid = status_codes(self.record_invalid_status_codes)
-        self._later = status_codes(self.record_retry_status_codes)
-        if both := self._invalid & self._later:
+        self._retry_later = status_codes(self.record_retry_status_codes)
+        if both := self._invalid & self._retry_later:
             raise ConfigException(
                 f"Remove {min(both)} from record.invalid.status.codes or record.retry.status.codes."
             )
+
         self._url = parse_url("http.api.url", self.http_api_url)
         if self.ssl_enabled and not self._url.origin.startswith("https:"):
             raise ConfigException("ssl.enabled=true needs https:// in http.api.url.")
@@ -130,7 +137,7 @@ class HttpSink(ReportingSink, ClientConfig):
 
     async def batches(self, records: Sequence[SinkRecord]) -> Sequence[Sequence[SinkRecord]]:
         size = self.batch_max_size
-        sent = [record for record in records if not self._skips(record)]
+        sent = [record for record in records if not self._should_skip(record)]
         runs = [list(run) for _, run in groupby(sent, self._batch_key)]
         return [run[start : start + size] for run in runs for start in range(0, len(run), size)]
 
@@ -143,6 +150,7 @@ class HttpSink(ReportingSink, ClientConfig):
             values = [encode(record.value) for record in records]
             body = values[0] if self.request_from_headers else self._body(values)
             headers["Content-Type"] = self._content_type(first.value)
+
         if self.request_from_headers:
             await self._forward(first, headers, body)
         elif first.value is not None or self.behavior_on_null_values == "delete":
@@ -158,16 +166,16 @@ class HttpSink(ReportingSink, ClientConfig):
         """Return a value that is equal for records that can share a request."""
         try:
             return object() if record.value is None else fill(self._url.target, record)
-        except DataError:  # `write` raises it again
+        except DataError:  # `write` will raise it again
             return object()
 
-    def _skips(self, record: SinkRecord) -> bool:
+    def _should_skip(self, record: SinkRecord) -> bool:
         is_wanted = self.request_from_headers or self.behavior_on_null_values in ("delete", "fail")
         if record.value is not None or is_wanted:
             return False
         if self.behavior_on_null_values == "log":
-            place = record.offset, record.original_topic, record.original_partition
-            _log.info("The null value at offset %d of topic %s, partition %d, is not sent.", *place)
+            position = record.offset, record.original_topic, record.original_partition
+            _log.info("The null value at offset %d of topic %s, partition %d, is not sent.", *position)
         return True
 
     async def _forward(self, record: SinkRecord, headers: dict[str, str], body: bytes) -> None:
@@ -181,17 +189,20 @@ class HttpSink(ReportingSink, ClientConfig):
             raise RetryInOrder(str(error)) from None
 
     async def _send(self, method: str, target: str, headers: dict[str, str], body: bytes) -> None:
-        expected = self._invalid | self._later
+        expected = self._invalid | self._retry_later
         response = await self._client.call(method, target, headers, body, expected=expected)
         status = response.status
         if status < HTTPStatus.MULTIPLE_CHOICES or (method == "DELETE" and status in _GONE):
             self.last_response = response.body
             return
+
         summary = f"{self._url.origin} returned {status}."
         has_fixed_url = not self._url.has_variables and not self.request_from_headers
-        if status not in expected and (status in _OF_SETTINGS or (status in _GONE and has_fixed_url)):
+        if status not in expected and (
+            status in _MISCONFIGURED_STATUSES or (status in _GONE and has_fixed_url)
+        ):
             raise WriteRefused(f"{summary} Check http.api.url, request.method and headers.")
-        refusal = RefusedForNow if status in self._later else RejectedByReceiver
+        refusal = RefusedForNow if status in self._retry_later else RejectedByReceiver
         raise refusal(summary, code=str(status), response=response.body)
 
     def _body(self, values: list[bytes]) -> bytes:

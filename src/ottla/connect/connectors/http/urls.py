@@ -1,4 +1,4 @@
-"""The URLs that connectors call. Only their origins appear in errors, because a path can be secret."""
+"""URL parsing and templating. Errors only ever show a URL's origin, because its path may be secret."""
 
 import re
 from typing import Final, NamedTuple
@@ -27,35 +27,38 @@ class Url(NamedTuple):
 
 
 def parse_url(key: str, text: str) -> Url:
-    """Parse the URL in a setting. Raises ConfigException."""
+    """Parse a URL setting, raising ConfigException if it is invalid."""
     try:
         url = urlsplit(text)
-        is_right = url.scheme in ("http", "https") and url.hostname and url.port != 0
+        is_valid = url.scheme in ("http", "https") and url.hostname and url.port != 0
     except ValueError:
-        is_right = False
-    if not is_right or "$" in url.netloc:
+        is_valid = False
+
+    if not is_valid or "$" in url.netloc:
         raise ConfigException(f"{key} must be an address such as https://lab.example/api.")
     if "@" in url.netloc:
         raise ConfigException(
             f"{key} must not contain credentials. Use connection.user and connection.password."
         )
+
     return Url(f"{url.scheme}://{url.netloc}", f"{url.path or '/'}{'?' * bool(url.query)}{url.query}")
 
 
 def escaped(target: str) -> str:
-    """Escape the characters that a request line can't have. Existing escapes stay."""
+    """Escape characters that aren't allowed in a request line, leaving existing escapes alone."""
     return quote(target, safe="%/?&=:@!$'()*+,;", errors="replace")
 
 
 def fill(target: str, record: SinkRecord) -> str:
-    """Replace `${topic}`, `${key}` and `${FIELD}`.
+    """Substitute a record's values for `${topic}`, `${key}` and `${FIELD}` in a URL.
 
-    An inserted value can't redirect the request to another path. Raises DataError.
+    Values are escaped, so they can't redirect the request to another path. Raises DataError if a value is
+    unusable or the URL gets too long.
     """
 
     def replace(found: re.Match[str]) -> str:
-        own = {"topic": record.topic, "key": record.key}
-        value = own[found[1]] if found[1] in own else field_of(record.value, found[1])
+        builtin_values = {"topic": record.topic, "key": record.key}
+        value = builtin_values[found[1]] if found[1] in builtin_values else field_of(record.value, found[1])
         data = b"" if value is None else as_bytes(value)
         if data in (b"", b".", b".."):
             raise DataError(f"The record has no usable value for {found[0]} in the address.")

@@ -1,4 +1,4 @@
-"""The connector `WebhookSource`."""
+"""`WebhookSource`, a connector that receives records over HTTP."""
 
 import codecs
 import re
@@ -21,20 +21,20 @@ _CHARSETS: Final = re.compile(r"utf-(8|16|32).*|ascii|iso8859-\d+|cp125\d")
 
 
 class WebhookSource(ListeningSource):
-    """Converts each HTTP request to a record, and responds 200 once the record is durable."""
+    """Converts each HTTP request into a record, and responds with 200 once the record is durable."""
 
     class_name = "ottla.connect.WebhookSource"
 
     topic: str = setting(check=not_empty, importance="HIGH")
-    """The topic that gets the records."""
+    """The topic to write the records to."""
     format: Literal["json", "text", "bytes"] = "json"
-    """The format of the body. `text` is in the `charset` of the request, or in UTF-8."""
+    """The format of the request body. `text` is decoded with the request's `charset`, or else as UTF-8."""
     key_field: str | None = None
-    """The field of the JSON that becomes the key, such as `patient.id`."""
+    """The JSON field to use as the record key, such as `patient.id`."""
     key_header: str | None = None
-    """The header that becomes the key if `key.field` is absent. If both are absent, the key is null."""
+    """The request header to use as the key if `key.field` is absent. If both are absent, the key is null."""
     copy_headers: list[str] = setting(default=[])
-    """The headers of the request that become headers of the record."""
+    """The request headers to copy into the record's headers."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -59,6 +59,7 @@ class WebhookSource(ListeningSource):
     def _value(self, request: Request) -> Any:
         if self.format != "text":
             return parse_json(request.body) if self.format == "json" else request.body
+
         declared = _CHARSET.search(request.headers.get("Content-Type", ""))
         try:
             if _CHARSETS.fullmatch(encoding := codecs.lookup(declared[1] if declared else "utf-8").name):

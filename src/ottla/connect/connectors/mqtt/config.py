@@ -1,4 +1,4 @@
-"""The settings that the source and the sink share. Their names are those of Confluent's connectors."""
+"""Settings shared by the MQTT source and sink. The names match Confluent's connectors."""
 
 from pathlib import Path
 from typing import Final, Literal, NamedTuple
@@ -30,7 +30,7 @@ class Server(NamedTuple):
 
 
 def parse_server(uri: str) -> Server:
-    """Parse a server URI. Raises ConfigException without quoting the URI, which may contain a password."""
+    """Parse a server URI. A ConfigException never quotes the URI, since it may contain a password."""
     try:
         parts = urlsplit(uri)
         uses_tls = _USES_TLS[parts.scheme]
@@ -52,26 +52,27 @@ def _check_user(name: str) -> None:
 
 
 class MqttConfig(TlsClientConfig):
-    """How a connector reaches its server."""
+    """The settings for connecting to an MQTT server."""
 
     mqtt_server_uri: list[str] = setting(syntax="URL", importance="HIGH")
-    """`tcp://HOST:PORT`, or `ssl://HOST:PORT` for TLS. Several servers of one cluster are tried in turn."""
+    """The server, as `tcp://HOST:PORT`, or `ssl://HOST:PORT` for TLS. If you list several servers from one
+    cluster, they are tried in turn."""
     mqtt_username: str = setting(default="", check=_check_user)
     """The user name for authentication."""
     mqtt_password: Secret | None = None
     """The password for authentication."""
     mqtt_version: Literal["3.1.1", "5"] = "3.1.1"
-    """The version of the protocol. Choose 5 if your server has it."""
+    """The MQTT protocol version. Choose 5 if your server supports it."""
     mqtt_client_id: str | None = setting(default=None, check=check_text)
     """The client id of the first task.
 
-    The other tasks append `-1`, `-2` and so on. No other client of the server may use the same id. Default:
-    `ottla-NAME`, `ottla1-NAME` and so on, with the name of the connector.
+    The other tasks append `-1`, `-2` and so on. These ids must not be used by any other client of the server.
+    The defaults are `ottla-NAME`, `ottla1-NAME` and so on, where NAME is the connector's name.
     """
     mqtt_connect_timeout_seconds: int = setting(default=30, type="INT", at_least=1)
     """How long the server may take to accept a connection."""
     mqtt_keepalive_interval_seconds: int = setting(default=60, type="INT", at_least=1, at_most=65_535)
-    """A connection counts as lost if the server does not respond for this time."""
+    """How long the server may stay silent before the connection is considered lost."""
     ssl_truststore_location: Path | None = setting(default=None, key="mqtt.ssl.trust.store.path")
     ssl_truststore_password: Secret | None = setting(default=None, key="mqtt.ssl.trust.store.password")
     ssl_keystore_location: Path | None = setting(default=None, key="mqtt.ssl.key.store.path")
@@ -83,6 +84,7 @@ class MqttConfig(TlsClientConfig):
         has_stores = self.ssl_truststore_location or self.ssl_keystore_location
         if has_stores and not all(server.uses_tls for server in self.servers):
             raise ConfigException(f"The settings mqtt.ssl.* need ssl:// in {_URI_KEY}.", key=_URI_KEY)
+
         password = self.mqtt_password.value if self.mqtt_password else ""
         if len(password.encode()) > TEXT_BYTES_MAX:
             raise ConfigException(

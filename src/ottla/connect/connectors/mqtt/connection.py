@@ -1,4 +1,4 @@
-"""One connection to an MQTT server: a `paho-mqtt` client that runs on the event loop of the task."""
+"""A connection to an MQTT server, using a `paho-mqtt` client that runs on the task's event loop."""
 
 import asyncio
 import logging
@@ -36,11 +36,11 @@ _ADVICE_BY_REFUSAL: Final = {
 
 
 class Closed(Retry):
-    """The server has closed the connection without a reason, or because a packet was too large."""
+    """The server closed the connection, either without a reason or because a packet was too large."""
 
 
 class TooLarge(Closed):
-    """The server has said that a packet was too large."""
+    """The server reported that a packet was too large."""
 
 
 class _Client(Client):
@@ -49,15 +49,18 @@ class _Client(Client):
     def ping(self) -> None:
         """Send a keep-alive.
 
-        Paho's `loop_misc` is not used: it would close the connection while reading is paused.
+        We avoid Paho's `loop_misc`, because it would close the connection while reading is paused.
         """
         self._send_pingreq()
 
     def _handle_publish(self) -> MQTTErrorCode:
-        """Handle PUBLISH. The server would keep repeating a message that the library refuses."""
+        """Handle PUBLISH, dropping any properties that Paho can't parse.
+
+        Otherwise Paho would reject the message, and the server would resend it forever.
+        """
         try:
             return super()._handle_publish()
-        except Exception:  # the class depends on the property, and on the library's version
+        except Exception:  # the exception type varies with the property and the Paho version
             if self.protocol != MQTTv5:
                 raise
             self._remove_unreadable_properties()
@@ -77,11 +80,11 @@ class _Client(Client):
         self._logged_properties |= names
 
     def _handle_pubrec(self) -> MQTTErrorCode:
-        """Handle PUBREC, whose error codes the library treats as success."""
+        """Handle PUBREC ourselves if it carries an error code, which Paho would treat as success."""
         return self._handle_refusal() if self._is_refusal() else super()._handle_pubrec()
 
     def _handle_pubackcomp(self, cmd: Literal["PUBACK", "PUBCOMP"]) -> MQTTErrorCode:
-        """Handle PUBACK and PUBCOMP. The library can't parse Mosquitto's rejection of a large message."""
+        """Handle PUBACK and PUBCOMP, including Mosquitto's "too large" error, which Paho can't parse."""
         is_refusal = cmd == "PUBACK" and self._is_refusal()
         return self._handle_refusal() if is_refusal else super()._handle_pubackcomp(cmd)
 
@@ -98,7 +101,7 @@ class _Client(Client):
 
 
 class _TlsSocket(ssl.SSLSocket):
-    """Closes itself after a failed handshake, which the library does not do."""
+    """A TLS socket that closes itself after a failed handshake, because Paho would leave it open."""
 
     def do_handshake(self, block: bool = False) -> None:
         try:
@@ -128,10 +131,11 @@ class Connection:
             manual_ack=True,
         )
         self.has_session: bool | None = None
-        """Whether the server has continued an earlier session. None until it accepts the connection."""
+        """Whether the server resumed an earlier session. None until it has accepted the connection."""
         self.limits: Properties | None = None
         """The limits that an MQTT 5 server has announced."""
         self.error: ConnectError | None = None
+
         self._changed = asyncio.Event()
         self._socket: Any = None
         self._is_reading = self._is_writing = False
@@ -139,7 +143,7 @@ class Connection:
         self._ping_timer: asyncio.TimerHandle | None = None
 
     async def open(self, server: Server) -> None:
-        """Connect and log in. Raises Retry or ConnectError."""
+        """Connect and authenticate, raising Retry or ConnectError on failure."""
         self.name = f"The MQTT server {server}"
         try:
             async with asyncio.timeout(self._config.mqtt_connect_timeout_seconds):
@@ -155,7 +159,7 @@ class Connection:
             raise Retry(f"{self.name} can't be reached: {error.strerror or 'it does not respond'}") from None
 
     async def until(self, condition: Callable[[], object]) -> None:
-        """Wait until a callback has made a condition true."""
+        """Wait until `condition` is true, checking it again after each `notify`."""
         while self.error is None:
             if condition():
                 return
@@ -164,7 +168,7 @@ class Connection:
         raise self.error
 
     def notify(self) -> None:
-        """Called by each callback that may change a condition of `until`."""
+        """Wake up `until`. Every callback that could affect a waiter's condition must call this."""
         self._event_count += 1
         self._changed.set()
 
@@ -173,9 +177,10 @@ class Connection:
         self.notify()
 
     def set_reading(self, is_reading: bool) -> None:
-        """Pause or resume reading. Keep-alives are sent in both states."""
+        """Pause or resume reading. Keep-alives are still sent while reading is paused."""
         if self._socket is None or is_reading == self._is_reading:
             return
+
         self._is_reading = is_reading
         if is_reading:
             self._loop.add_reader(self._socket, self._read)
@@ -184,7 +189,7 @@ class Connection:
             self._loop.remove_reader(self._socket)
 
     def close(self) -> None:
-        """Send the last acknowledgements, and disconnect. The server keeps a persistent session."""
+        """Send any remaining acknowledgements and disconnect. A persistent session stays on the server."""
         self.fail(Retry("The connection to the MQTT server is closed."))
         if self._socket is not None:
             self.client.disconnect()
@@ -198,6 +203,7 @@ class Connection:
         client = self.client
         client.connect_timeout = config.mqtt_connect_timeout_seconds
         client.max_inflight_messages = 0  # the publisher has its own limit
+
         if server.uses_tls:
             context = config.tls_context()
             context.sslsocket_class = _TlsSocket
@@ -206,6 +212,7 @@ class Connection:
             client.username_pw_set(
                 config.mqtt_username, config.mqtt_password.value if config.mqtt_password else None
             )
+
         options: dict[str, Any] = {}
         if self.is_version_5:
             properties = Properties(PacketTypes.CONNECT)  # type: ignore[no-untyped-call]
@@ -219,11 +226,13 @@ class Connection:
         self._socket = client.socket()
         if self._socket is None:
             raise Retry(f"{self.name} has closed the connection.")
+
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         client.on_connect = self._on_connect
         client.on_disconnect = self._on_disconnect
         client.on_socket_close = lambda *_: self._detach()
         client.on_socket_register_write = self._on_output
+
         self.set_reading(True)
         self._write()
 
@@ -244,9 +253,10 @@ class Connection:
             event_count = self._event_count
             try:
                 self.client.loop_read()
-            except Exception as error:  # noqa: BLE001  # the library raises many kinds for a broken packet
+            except Exception as error:  # noqa: BLE001  # Paho raises many types for a malformed packet
                 self.fail(Retry(f"{self.name} has sent something that is not MQTT: {explain(error)}"))
                 self.set_reading(False)
+
             has_more = isinstance(self._socket, ssl.SSLSocket) and self._socket.pending()
             if event_count == self._event_count and not has_more:
                 return
@@ -263,13 +273,14 @@ class Connection:
                 self._loop.add_writer(self._socket, self._write)
             else:
                 self._loop.remove_writer(self._socket)
-        elif self._is_writing:  # a keep-alive waits behind a large message, which the server is reading
+        elif self._is_writing:  # our ping is queued behind a large message that the server is reading
             self._unanswered_pings = 0
 
     def _keep_alive(self, interval_s: float) -> None:
         if self._unanswered_pings >= 2:
             self.fail(Retry(f"{self.name} does not respond to keep-alives."))
             return
+
         self._unanswered_pings += self._is_reading
         self.client.ping()
         self._ping_timer = self._loop.call_later(interval_s, self._keep_alive, interval_s)
@@ -282,6 +293,7 @@ class Connection:
             advice = _ADVICE_BY_REFUSAL.get(reason.value)
             self.fail(ConnectError(f"{text} {advice}") if advice else Retry(text))
             return
+
         self.has_session = flags.session_present
         self.limits = limits
         interval_s = (
@@ -299,6 +311,7 @@ class Connection:
             cause = "Check whether it expects TLS, or a certificate of the client."
         else:
             cause = "If this repeats, see its log: another client may have the same mqtt.client.id."
+
         kind: type[Retry] = Closed
         if flags.is_disconnect_packet_from_server:
             kind = TooLarge if reason.value == PACKET_TOO_LARGE else Retry
@@ -308,10 +321,15 @@ class Connection:
 async def connect(
     config: MqttConfig, client_id: str, *, is_clean: bool, prepare: Callable[[Connection], object]
 ) -> Connection:
-    """Return a connection to the first server that responds. Raises Retry or ConnectError.
+    """Try each configured server in turn, and return the first connection that succeeds.
 
     Args:
-        prepare: Sets the callbacks. A server sends the messages of a session at once.
+        prepare: Installs the callbacks before connecting. This can't wait until afterwards, because the
+            server starts sending a resumed session's messages immediately.
+
+    Raises:
+        Retry: If no server is available.
+        ConnectError: If retrying wouldn't help, for example because the credentials are wrong.
     """
     for server in config.servers:
         connection = Connection(config, client_id, is_clean=is_clean)

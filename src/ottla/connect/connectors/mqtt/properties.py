@@ -1,6 +1,6 @@
-"""Removes the properties of a PUBLISH packet that `paho-mqtt` can't parse (MQTT 5, section 3.3.2.3).
+"""Removes the PUBLISH properties that `paho-mqtt` can't parse (MQTT 5, section 3.3.2.3).
 
-Servers forward some values that the library refuses, such as a string with U+FEFF.
+Servers forward some values that Paho rejects, such as a string that contains U+FEFF.
 """
 
 from collections.abc import Callable, Iterator
@@ -32,14 +32,15 @@ _PROPERTIES: Final[dict[int, tuple[str, Callable[[bytes], int]]]] = {
     0x23: ("Topic Alias", lambda _: 2),
     0x26: ("User Property", _pair_size),
 }
-"""The name of each property, and a function that returns the size of its value, by identifier."""
+"""Maps each property identifier to the property's name and a function that measures its value."""
 
 
 def without_unreadable_properties(packet: bytes, *, has_packet_id: bool) -> tuple[bytes, set[str]]:
-    """Return the packet, which starts at its topic, and the names of the removed properties."""
+    """Return the cleaned packet and the removed properties' names. `packet` starts at the topic."""
     length_position = _string_size(packet) + (2 if has_packet_id else 0)
     length, length_size = _decode_varint(packet[length_position:])
     start = length_position + length_size
+
     kept = bytearray()
     removed = set()
     for name, encoded in _split(packet[start : start + length]):
@@ -47,6 +48,7 @@ def without_unreadable_properties(packet: bytes, *, has_packet_id: bool) -> tupl
             kept += encoded
         else:
             removed.add(name)
+
     return packet[:length_position] + _encode_varint(len(kept)) + kept + packet[start + length :], removed
 
 

@@ -14,26 +14,27 @@ from ottla.connect.connectors.mqtt.connection import PACKET_TOO_LARGE, Closed, C
 
 _IN_FLIGHT_MAX: Final = 500
 _IN_FLIGHT_MAX_QOS_2: Final = 20
-"""Mosquitto's default limit of in-flight messages. With MQTT 3.1.1, a server can't announce its limit."""
+"""Mosquitto's default in-flight limit. We assume it because an MQTT 3.1.1 server can't announce its own."""
 _PACKET_BYTES_MAX: Final = 268_435_455
 _HEADER_BYTES: Final = 10
 _FILTER_BYTES_MAX: Final = 65_000
-_BYTES_OF_EVERY_SERVER: Final = 256
+_ALWAYS_ACCEPTED_BYTES: Final = 256
 _PAUSES_S: Final = (0.1, 0.3, 0)
 """The back-off after each attempt to publish a message that may be too large."""
 _NOT_AUTHORIZED: Final = 0x87
-_OF_ONE_MESSAGE: Final = (0x90, 0x99, PACKET_TOO_LARGE)
-"""Reason codes that concern one message: invalid topic name, invalid payload format, too large."""
+_PER_MESSAGE_REASONS: Final = (0x90, 0x99, PACKET_TOO_LARGE)
+"""Reason codes that affect only a single message: invalid topic name, invalid payload format, and too
+large."""
 
 
 class Publisher:
     """Publishes messages in a clean session.
 
-    A persistent session is not needed, because messages can be resent from Kafka. Also, the packet ids of an
-    old session could make new messages look like duplicates.
+    A persistent session isn't needed, because messages can be resent from Kafka. It would even be harmful,
+    since packet ids from an old session could make new messages look like duplicates.
 
-    Some servers react to an oversized message only by closing the connection. To identify that message, the
-    publisher sends a message alone if it is the largest so far on its connection.
+    Some servers respond to an oversized message by simply closing the connection. To tell which message was
+    responsible, the publisher sends a message on its own whenever it is the largest so far on the connection.
     """
 
     def __init__(
@@ -43,16 +44,20 @@ class Publisher:
         self._client_id = client_id
         self._qos = qos
         self._retains = retains
-        self._of_one_message = (*_OF_ONE_MESSAGE, _NOT_AUTHORIZED) if has_topic_per_key else _OF_ONE_MESSAGE
+        self._per_message_reasons = (
+            (*_PER_MESSAGE_REASONS, _NOT_AUTHORIZED) if has_topic_per_key else _PER_MESSAGE_REASONS
+        )
         self._refused: dict[int, str] = {}
         self._is_prepared = False
 
     async def connect(self) -> None:
-        """Connect unless there is a healthy connection. Raises Retry or ConnectError."""
+        """Connect, unless the current connection is still healthy. May raise Retry or ConnectError."""
         if self._is_prepared and self.connection.error is None:
             return
+
         self.close()
         await connect(self._config, self._client_id, is_clean=True, prepare=self._prepare)
+
         limits = self.connection.limits
         name = self.connection.name
         qos_max = getattr(limits, "MaximumQoS", 2)
@@ -62,50 +67,59 @@ class Publisher:
             self.connection.fail(
                 ConnectError(f"{name} retains no messages. Set mqtt.retained.enabled=false.")
             )
+
         own_limit = _IN_FLIGHT_MAX_QOS_2 if self._qos == 2 else _IN_FLIGHT_MAX
         self._in_flight_max = min(getattr(limits, "ReceiveMaximum", own_limit), _IN_FLIGHT_MAX)
         self._packet_bytes_max = getattr(limits, "MaximumPacketSize", _PACKET_BYTES_MAX)
         self._qos_alone = self._qos or min(1, qos_max)
-        self._carried_bytes = _BYTES_OF_EVERY_SERVER
+        self._largest_accepted_bytes = _ALWAYS_ACCEPTED_BYTES
 
     def close(self) -> None:
         if self._is_prepared:
             self.connection.close()
 
     async def publish(self, messages: Sequence[tuple[str, bytes]]) -> dict[int, str]:
-        """Publish messages, and return the rejection reasons by index. Raises Retry or ConnectError."""
+        """Publish messages, and return the reason for each rejected one, keyed by its index.
+
+        Raises Retry or ConnectError if the connection fails.
+        """
         await self.connect()
         self._refused = {}
+
         for index, (topic, payload) in enumerate(messages):
             size = _HEADER_BYTES + len(topic.encode()) + len(payload)
             if size > self._packet_bytes_max:
                 self._refused[index] = f"The MQTT server takes at most {self._packet_bytes_max} bytes."
-            elif size > self._carried_bytes:
+            elif size > self._largest_accepted_bytes:
                 await self._publish_alone(index, topic, payload, size)
             else:
                 if len(self._in_flight) >= self._in_flight_max or self.connection.error:
                     await self.connection.until(lambda: len(self._in_flight) < self._in_flight_max)
                 self._send(index, topic, payload, self._qos)
-        await self._settle()
+
+        await self._wait_for_acks()
         return self._refused
 
     async def _publish_alone(self, index: int, topic: str, payload: bytes, size: int) -> None:
-        """Publish one message alone. Reject it if the server keeps disconnecting because of its size."""
-        await self._settle()
+        """Publish a message on its own, and reject it if its size keeps making the server disconnect."""
+        await self._wait_for_acks()
         for pause_s in _PAUSES_S:
             self._send(index, topic, payload, self._qos_alone)
             try:
-                await self._settle()
+                await self._wait_for_acks()
             except Closed as error:
                 is_too_large = isinstance(error, TooLarge) or index in self._refused
                 await asyncio.sleep(pause_s)
                 await self.connect()
             else:
                 if index not in self._refused:
-                    self._carried_bytes = size
+                    self._largest_accepted_bytes = size
                 return
+
         text = f"{self.connection.name} closes the connection each time it gets a message of {size} bytes."
-        if not is_too_large and (not await self._takes_packet(1) or await self._takes_packet(size)):
+        if not is_too_large and (
+            not await self._accepts_packet_size(1) or await self._accepts_packet_size(size)
+        ):
             raise Retry(
                 f"{text} Check its log, the permissions of the user, mqtt.qos and mqtt.retained.enabled. "
                 "If it limits payloads, set mqtt.payload.max.bytes."
@@ -113,8 +127,8 @@ class Publisher:
         self._refused[index] = f"{text} That is above its limit."
         await self.connect()
 
-    async def _takes_packet(self, size: int) -> bool:
-        """Return whether the server accepts a packet of this size. Probes with a harmless UNSUBSCRIBE."""
+    async def _accepts_packet_size(self, size: int) -> bool:
+        """Test whether the server accepts a packet of this size, by sending a harmless UNSUBSCRIBE."""
         responses: list[object] = []
 
         def on_unsubscribe(*response: object) -> None:
@@ -122,7 +136,7 @@ class Publisher:
             self.connection.notify()
 
         self.connection.client.on_unsubscribe = on_unsubscribe
-        lengths = (min(left, _FILTER_BYTES_MAX) for left in range(size, 0, -_FILTER_BYTES_MAX))
+        lengths = (min(remaining, _FILTER_BYTES_MAX) for remaining in range(size, 0, -_FILTER_BYTES_MAX))
         self.connection.client.unsubscribe(["x" * length for length in lengths])
         with suppress(Closed):
             await self.connection.until(lambda: responses)
@@ -131,7 +145,7 @@ class Publisher:
     def _send(self, index: int, topic: str, payload: bytes, qos: int) -> None:
         self._in_flight[self.connection.client.publish(topic, payload, qos, self._retains).mid] = index
 
-    async def _settle(self) -> None:
+    async def _wait_for_acks(self) -> None:
         await self.connection.until(lambda: not self._in_flight)
 
     def _prepare(self, connection: Connection) -> None:
@@ -148,8 +162,9 @@ class Publisher:
         self.connection.notify()
         if not reason.is_failure:
             return
+
         text = f"{self.connection.name} refuses a message: {reason}."
-        if reason.value in self._of_one_message:
+        if reason.value in self._per_message_reasons:
             self._refused[index] = text
         elif reason.value == _NOT_AUTHORIZED:
             self.connection.fail(ConnectError(f"{text} Check the permissions of the user."))

@@ -1,4 +1,4 @@
-"""The connector `MqttSinkConnector`."""
+"""An MQTT sink that is compatible with Confluent's `MqttSinkConnector`."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -37,18 +37,19 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
     refused_keys = REFUSED_KEYS
 
     mqtt_topic: str = setting(default="{topic}", check=_check_topic, importance="HIGH")
-    """The MQTT topic.
+    """The MQTT topic to publish to.
 
-    `{topic}` and `{key}` stand for the record's topic and key, as in `ward/{key}/alarm`.
+    `{topic}` and `{key}` are replaced by the record's topic and key, as in `ward/{key}/alarm`.
     """
     mqtt_qos: int = setting(default=1, type="INT", at_least=0, at_most=2)
-    """The MQTT quality of service. With 0, the server acknowledges nothing, and messages can be lost."""
+    """The MQTT quality of service. With 0, the server doesn't acknowledge messages, so they can be lost."""
     mqtt_retained_enabled: bool = True
     """Whether the server keeps the last message of each topic for new subscribers."""
     mqtt_payload_max_bytes: int = setting(default=268_000_000, type="INT", at_least=0)
     """The maximum payload size.
 
-    A record with a larger value is invalid. Set it if your server has a limit and `mqtt.version` is 3.1.1.
+    Records with larger values are treated as invalid. Set this if your server has a size limit and
+    `mqtt.version` is 3.1.1.
     """
     mqtt_clean_session_enabled: bool = setting(default=True, check=_check_clean, importance="LOW")
     """Whether the sink uses a clean session. Only `true` is supported."""
@@ -74,23 +75,24 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
                 valid.append(record)
             except DataError as error:
                 self.task.reject(record, str(error))
+
         for index, reason in (await self._publisher.publish(messages)).items():
             self.task.reject(valid[index], reason)
 
     async def close(self) -> None:
         self._publisher.close()
 
-    def _name(self, record: SinkRecord, known: dict[tuple[str, str], str]) -> str:
-        """Return the MQTT topic of a record. `known` caches it by topic and key."""
+    def _name(self, record: SinkRecord, cache: dict[tuple[str, str], str]) -> str:
+        """Return the MQTT topic for a record, using `cache` to remember it by Kafka topic and key."""
         key = _key_text(record.key) if "key" in self._template.names else ""
-        name = known.get((record.topic, key))
+        name = cache.get((record.topic, key))
         if name is None:
             name = self._template.fill({"topic": record.topic, "key": key})
             try:
                 check_name(name)
             except ValueError as error:
                 raise DataError(f"The MQTT topic of the record is invalid. {error}.") from None
-            known[record.topic, key] = name
+            cache[record.topic, key] = name
         return name
 
     def _payload(self, value: Any) -> bytes:
@@ -101,6 +103,7 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
                 payload = value.encode() if isinstance(value, str) else write_json(write_schemaless(value))
         except (TypeError, ValueError, RecursionError):
             raise DataError("The value can't be written as text or JSON.") from None
+
         if len(payload) > self.mqtt_payload_max_bytes:
             raise DataError(f"The value is larger than mqtt.payload.max.bytes={self.mqtt_payload_max_bytes}.")
         return payload
@@ -108,7 +111,7 @@ class MqttSinkConnector(MqttConfig, Sink, SelfReconnecting):
 
 def _key_text(key: object) -> str:
     if isinstance(key, bytes):
-        return key.decode(errors="surrogateescape")  # `check_name` refuses surrogates
+        return key.decode(errors="surrogateescape")  # `check_name` rejects surrogates
     if isinstance(key, str | int):
         return str(key)
     raise DataError("mqtt.topic contains {key}, so the key must be a string or an integer.")

@@ -1,4 +1,4 @@
-"""The connector `MqttSourceConnector`."""
+"""An MQTT source that is compatible with Confluent's `MqttSourceConnector`."""
 
 import json
 import logging
@@ -23,10 +23,11 @@ _TEXT: Final = Schema(Type.STRING)
 _BYTES: Final = Schema(Type.BYTES)
 _SCHEMAS: Final = {"bytes": _BYTES, "text": _TEXT, "json": None}
 _OWN_HEADERS: Final = frozenset({"mqtt.topic", "mqtt.qos", "mqtt.retained", "mqtt.duplicate"})
-"""Headers that a device must not set. With its own `mqtt.topic`, it could impersonate another device."""
+"""Headers that a device isn't allowed to set. A forged `mqtt.topic` would let it impersonate another
+device."""
 _CACHED_TOPICS_MAX: Final = 1_024
 _QUIET_S: Final = 2.0
-"""A session without subscriptions counts as empty if the server sends nothing for this time."""
+"""A session without subscriptions is considered drained once the server has been silent for this long."""
 
 
 def _check_filters(filters: list[str]) -> None:
@@ -51,7 +52,7 @@ def _check_qos(qos: int) -> None:
 
 
 class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
-    """Subscribes to [MQTT](../connectors/mqtt.md) topics, and acknowledges each message when Kafka has it."""
+    """Subscribes to [MQTT](../connectors/mqtt.md) topics, acknowledging messages once they are in Kafka."""
 
     class_name = "io.confluent.connect.mqtt.MqttSourceConnector"
     plugin_version = __version__
@@ -61,25 +62,26 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
     mqtt_topics: list[str] = setting(check=_check_filters, importance="HIGH")
     """The filters to subscribe to, such as `ward/+/pulse`.
 
-    They must not overlap. All tasks share the filters of the form `$share/GROUP/FILTER`, and the first task
-    subscribes to all other filters.
+    The filters must not overlap. Filters of the form `$share/GROUP/FILTER` are shared by all tasks, and the
+    first task subscribes to the rest.
     """
     kafka_topic: str = setting(default="mqtt", check=check_kafka_topic, importance="HIGH")
-    """The topic of the messages that match no route. Their key is their MQTT topic."""
+    """The Kafka topic for messages that don't match any route. They are keyed by their MQTT topic."""
     mqtt_routes: list[str] = setting(default=[], check=lambda texts: [Route(route) for route in texts])
     """Rules of the form `PATTERN -> TOPIC:KEY`, such as `ward/{bed}/{sign} -> vitals.{sign}:{bed}`.
 
     The first rule that matches applies.
     """
     mqtt_payload_format: Literal["bytes", "text", "json"] = "bytes"
-    """The type as which transformations and the converter receive the payload.
+    """How to decode the payload before it is passed to transformations and the converter.
 
-    `bytes` needs `ByteArrayConverter`.
+    The `bytes` format requires `ByteArrayConverter`.
     """
     mqtt_qos: int = setting(default=1, type="INT", at_least=0, at_most=2, check=_check_qos)
     """The MQTT quality of service: 1 for at-least-once delivery, or 0 for at-most-once delivery."""
     mqtt_clean_session_enabled: bool = False
-    """With `true`, the server drops all messages while the task is not connected."""
+    """Whether to use a clean session, in which case the server drops all messages while the task is
+    disconnected."""
 
     def split(self, tasks_max: int) -> Sequence[Mapping[str, str]]:
         return [{}] * (tasks_max if any(map(is_shared, self.mqtt_topics)) else 1)
@@ -97,8 +99,9 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
         subscriber = await self._subscribe(self.client_id(self.task.connector, self.task.id), filters)
         if self.task.id == 0:
             await self._drain_former_sessions()
+
         while True:
-            await self._pass_on(subscriber, await subscriber.take())
+            await self._enqueue_all(subscriber, await subscriber.take())
 
     async def close(self) -> None:
         """Close the connections.
@@ -114,12 +117,13 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
     async def _subscribe(self, client_id: str, filters: list[str]) -> Subscriber:
         """Connect, subscribe, and remove obsolete subscriptions.
 
-        MQTT can't list subscriptions, so the session's source offset stores them.
+        MQTT has no way to list a session's subscriptions, so we keep them in its source offset.
         """
         subscriber = Subscriber()
         is_clean = self.mqtt_clean_session_enabled
         await subscriber.open(self, client_id, is_clean=is_clean)
         self._subscribers.append(subscriber)
+
         stored = self.task.offset({"client.id": client_id})
         if stored and not is_clean and not subscriber.connection.has_session:
             _log.warning(
@@ -127,6 +131,7 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
                 subscriber.connection.name,
                 client_id,
             )
+
         earlier = set(json.loads(stored["filters"]) if stored else ())
         subscriber.subscribe(filters, self.mqtt_qos, obsolete=earlier - set(filters))
         await self.task.advance(
@@ -144,11 +149,11 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
             if "client.id" in partition and partition["client.id"] not in current:
                 subscriber = await self._subscribe(partition["client.id"], [])
                 while messages := await subscriber.take_rest(_QUIET_S):
-                    await self._pass_on(subscriber, messages)
+                    await self._enqueue_all(subscriber, messages)
                 subscriber.connection.close()
                 await self.task.advance(partition, None)
 
-    async def _pass_on(self, subscriber: Subscriber, messages: list[MQTTMessage]) -> None:
+    async def _enqueue_all(self, subscriber: Subscriber, messages: list[MQTTMessage]) -> None:
         enqueue = self.task.enqueue
         for message in messages:
             await enqueue(self._record(message), partial(subscriber.acknowledge, message.mid, message.qos))
@@ -161,6 +166,7 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
                 Header(f"user.{name}" if name in _OWN_HEADERS else name, text, _TEXT)
                 for name, text in getattr(properties, "UserProperty", ())
             )
+
         schema = _SCHEMAS[self.mqtt_payload_format]
         rejection = None
         try:
@@ -169,6 +175,7 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
             value = bytes(message.payload)
             schema = _BYTES
             rejection = f"The payload does not have the format {self.mqtt_payload_format}, in UTF-8."
+
         return SourceRecord(
             topic=topic,
             key=key,
@@ -186,7 +193,7 @@ class MqttSourceConnector(MqttConfig, Source, SelfReconnecting):
         return payload.decode() if self.mqtt_payload_format == "text" else payload
 
     def _target(self, name: str) -> tuple[str, str, bool, Header]:
-        """Return the Kafka topic, the key, whether the device has chosen that topic, and the header."""
+        """Return the Kafka topic, the key, whether the device chose the topic, and the origin header."""
         origin = Header("mqtt.topic", name, _TEXT)
         for route in self._routes:
             if target := route.apply(name):

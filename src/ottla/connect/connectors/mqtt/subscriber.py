@@ -15,23 +15,23 @@ from ottla.connect.connectors.mqtt.connection import Connection, connect
 
 _INBOX_BYTES_MAX: Final = 4 * 1024 * 1024
 _MESSAGE_BYTES: Final = 1_024
-"""The estimated memory overhead of a message, besides its payload."""
+"""The estimated memory overhead of a message, on top of its payload."""
 
 
 class Subscriber:
-    """Receives the messages of a session. Pauses reading while its inbox is full (backpressure)."""
+    """Receives a session's messages into an inbox, and applies backpressure by pausing while it is full."""
 
     def __init__(self) -> None:
         self._inbox: list[MQTTMessage] = []
         self._inbox_bytes = self._unacknowledged_count = 0
         self._requests: dict[int | None, tuple[str, int]] = {}
-        """The filter and the QoS of each subscription that the server has not confirmed, by packet id."""
+        """The filter and QoS of each subscription that the server hasn't confirmed yet, by packet id."""
 
     async def open(self, config: MqttConfig, client_id: str, *, is_clean: bool) -> None:
         self.connection = await connect(config, client_id, is_clean=is_clean, prepare=self._prepare)
 
     def subscribe(self, filters: Sequence[str], qos: int, *, obsolete: Collection[str]) -> None:
-        """Change the subscriptions. It does not wait: the response may be behind a backlog of messages."""
+        """Change the subscriptions without waiting, as the response may be stuck behind a message backlog."""
         client = self.connection.client
         for topic_filter in filters:
             if self.connection.is_version_5:
@@ -40,17 +40,20 @@ class Subscriber:
             else:
                 _, packet_id = client.subscribe(topic_filter, qos)
             self._requests[packet_id] = topic_filter, qos
-        # Unsubscribe last. Otherwise messages that match an old and a new filter could be lost.
+
+        # Unsubscribe last, or we could lose messages that match both an old filter and a new one.
         for topic_filter in obsolete:
             client.unsubscribe(topic_filter)
 
     async def take(self) -> list[MQTTMessage]:
-        """Wait for messages.
+        """Wait for messages to arrive, and return all of them.
 
-        After a failure, return the buffered messages, then raise Retry or ConnectError.
+        If the connection has failed, buffered messages are returned first, and the next call raises Retry or
+        ConnectError.
         """
         if not self._inbox:
             await self.connection.until(lambda: self._inbox)
+
         messages = self._inbox
         self._inbox = []
         self._inbox_bytes = 0
@@ -58,7 +61,7 @@ class Subscriber:
         return messages
 
     async def take_rest(self, quiet_s: float) -> list[MQTTMessage]:
-        """Like `take`, but return no messages if all are acknowledged and none has come for `quiet_s`."""
+        """Like `take`, but return an empty list after `quiet_s` of silence with everything acknowledged."""
         while True:
             was_settled = not self._unacknowledged_count
             with suppress(TimeoutError):

@@ -1,4 +1,4 @@
-"""MQTT's topic names and filters, and the routes that map names to Kafka's topics and keys."""
+"""MQTT topic names and filters, and the routes that map them to Kafka topics and keys."""
 
 import re
 from collections.abc import Collection, Mapping
@@ -9,7 +9,7 @@ _NAME: Final = re.compile(r"\{(\w+)\}")
 _SHARED: Final = re.compile(r"\$share/[^/+#]+/(.+)", re.DOTALL)
 _NONCHARACTERS: Final = "".join(chr(plane << 16 | low) for plane in range(17) for low in (0xFFFE, 0xFFFF))
 _FORBIDDEN: Final = re.compile(f"[\0-\x1f\x7f-\x9f\ud800-\udfff\ufdd0-\ufdef{_NONCHARACTERS}]")
-"""Servers may close the connection because of these characters (MQTT 5, section 1.5.4)."""
+"""Characters that may cause a server to close the connection (MQTT 5, section 1.5.4)."""
 _NOT_FOR_KAFKA: Final = re.compile(r"[^a-zA-Z0-9._-]")
 _KAFKA_TOPIC: Final = re.compile(r"(?!\.\.?$)[a-zA-Z0-9._-]{1,249}")
 TEXT_BYTES_MAX: Final = 65_535
@@ -18,7 +18,7 @@ _LEVELS_MAX: Final = 200
 
 
 def check_text(text: str) -> None:
-    """Raise ValueError unless MQTT can carry a string. The error does not quote it."""
+    """Raise ValueError if MQTT can't carry a string. The error message never quotes the string."""
     if _FORBIDDEN.search(text):
         raise ValueError("It must not contain control characters")
     if not 0 < len(text.encode()) <= TEXT_BYTES_MAX or text.count("/") >= _LEVELS_MAX:
@@ -37,6 +37,7 @@ def check_filter(text: str) -> None:
     check_text(text)
     if is_shared(text) and not _SHARED.fullmatch(text):
         raise ValueError("A shared subscription has the form $share/GROUP/FILTER")
+
     *levels, last = text.split("/")
     if "#" in levels or any(len(level) > 1 and {"+", "#"} & set(level) for level in (*levels, last)):
         raise ValueError("+ and # must be whole levels, and # must be the last one")
@@ -54,6 +55,7 @@ def overlap(first: str, second: str) -> bool:
     ]
     if filters[0].startswith("$") != filters[1].startswith("$"):  # wildcards do not match a leading $
         return False
+
     for levels in zip_longest(*(topic_filter.split("/") for topic_filter in filters)):
         if "#" in levels:
             return True
@@ -86,19 +88,21 @@ class Template:
 
 
 class Route:
-    """A rule such as `ward/{bed}/{sign} -> vitals.{sign}:{bed}`. Raises ValueError if it is malformed."""
+    """A routing rule such as `ward/{bed}/{sign} -> vitals.{sign}:{bed}`. Raises ValueError if malformed."""
 
     def __init__(self, text: str) -> None:
         pattern, arrow, target = (part.strip() for part in text.rpartition("->"))
         if not arrow:
             raise ValueError("A route has the form PATTERN -> TOPIC, or PATTERN -> TOPIC:KEY")
+
         check_filter(_NAME.sub("+", pattern))
         if is_shared(pattern):
             raise ValueError("A pattern matches the topics of messages. Leave out $share/GROUP/")
         self._names = _NAME.findall(pattern)
         if len(set(self._names)) < len(self._names):
             raise ValueError("The levels of a pattern must have different names")
-        self._pattern = re.compile(_expression(pattern), re.DOTALL)
+        self._pattern = re.compile(_to_regex(pattern), re.DOTALL)
+
         topic, colon, key = (part.strip() for part in target.partition(":"))
         self._topic = Template(topic, self._names)
         self._key = Template(key, self._names) if colon else None
@@ -107,22 +111,23 @@ class Route:
 
     def apply(self, name: str) -> tuple[str, str] | None:
         """Return the Kafka topic and the key for an MQTT topic, or None if the pattern does not match."""
-        found = self._pattern.fullmatch(name)
-        if found is None:
+        match = self._pattern.fullmatch(name)
+        if match is None:
             return None
-        levels = dict(zip(self._names, found.groups(), strict=True))
-        # Kafka refuses to create the topic a.b if a_b exists. So a dot in a name that a device chooses could
+
+        levels = dict(zip(self._names, match.groups(), strict=True))
+        # Kafka won't create the topic a.b if a_b already exists, so a dot in a name chosen by a device could
         # make the task wait forever.
         without_dots = {placeholder: level.replace(".", "_") for placeholder, level in levels.items()}
         topic = _NOT_FOR_KAFKA.sub("_", self._topic.fill(without_dots))
         return topic, name if self._key is None else self._key.fill(levels)
 
 
-def _expression(pattern: str) -> str:
+def _to_regex(pattern: str) -> str:
     if pattern == "#":
         return ".*"
     if pattern.endswith("/#"):  # `a/#` also matches the parent level `a`
-        return _expression(pattern[:-2]) + "(?:/.*)?"
+        return _to_regex(pattern[:-2]) + "(?:/.*)?"
     return "/".join(
         "([^/]*)" if _NAME.fullmatch(level) else "[^/]*" if level == "+" else re.escape(level)
         for level in pattern.split("/")

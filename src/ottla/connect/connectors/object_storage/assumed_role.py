@@ -1,4 +1,4 @@
-"""Temporary credentials of an IAM role, from the action `AssumeRole` of AWS STS."""
+"""Temporary credentials for an IAM role, obtained with the AWS STS `AssumeRole` action."""
 
 import asyncio
 import re
@@ -23,7 +23,7 @@ from ottla.web.http_client import HttpClient, PeerUnreachable
 from ottla.web.messages import Response
 
 _RENEWAL_MARGIN: Final = timedelta(minutes=10)
-"""More than the 5 minutes before the expiry at which `obstore` asks for new credentials."""
+"""This must exceed 5 minutes, which is how long before expiry `obstore` asks for new credentials."""
 _TIMEOUT_S: Final = 30
 _RESPONSE_BYTES_MAX: Final = 2**16
 _ELEMENTS: Final = {
@@ -40,12 +40,12 @@ class AssumedRole:
     endpoint: str
     region: str
     parameters: Mapping[str, str]
-    """The parameters of the action, such as `RoleArn`."""
+    """The `AssumeRole` parameters, such as `RoleArn`."""
     key: tuple[str, str] | None
-    """The id and the secret of the caller's access key. None stands for the credentials of the worker."""
+    """The caller's access key id and secret, or None to use the worker's own credentials."""
     proxy: str | None
     authorities: bytes | None
-    """PEM certificates to trust, besides those of the system."""
+    """PEM certificates to trust in addition to the system's."""
     _credentials: dict[str, Any] = field(default_factory=dict)
     _renewing: asyncio.Lock = field(default_factory=asyncio.Lock)
 
@@ -53,11 +53,11 @@ class AssumedRole:
         return self._credentials
 
     async def renew(self) -> None:
-        """Get new credentials if the current ones expire soon. Raises Retry or ConnectError."""
+        """Fetch new credentials if the current ones are about to expire. May raise Retry or ConnectError."""
         async with self._renewing:
             now = datetime.fromtimestamp(wall_ms() / 1000, UTC)
             if self._credentials.get("expires_at", now) - now < _RENEWAL_MARGIN:
-                self._credentials = _credentials_in(await self._ask())
+                self._credentials = _parse_credentials(await self._ask())
 
     async def _ask(self) -> Response:
         body = urlencode({"Action": "AssumeRole", "Version": "2011-06-15", **self.parameters}).encode()
@@ -72,14 +72,15 @@ class AssumedRole:
             raise Retry(f"The role can't be assumed now. {error}") from None
 
     def _signed_headers(self, body: bytes) -> dict[str, str]:
-        """Sign a request. This blocks while `botocore` fetches the credentials of the machine."""
+        """Sign a request. This may block while `botocore` fetches the machine's credentials."""
         try:
             caller = Credentials(*self.key) if self.key else Session().get_credentials()
             frozen = caller and caller.get_frozen_credentials()
         except (BotoCoreError, ClientError) as error:
             raise Retry(f"The credentials of the worker are unavailable: {type(error).__name__}.") from None
-        if not frozen:  # the metadata service of the machine may be unavailable
+        if not frozen:  # the instance metadata service may be down
             raise Retry("The worker has no credentials with which to assume the role. Set aws.access.key.id.")
+
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
         request = AWSRequest("POST", f"{self.endpoint.rstrip('/')}/", headers, body)
         SigV4Auth(frozen, "sts", self.region).add_auth(request)
@@ -92,13 +93,14 @@ class AssumedRole:
         return context
 
 
-def _credentials_in(response: Response) -> dict[str, Any]:
-    """Return the credentials in a response of STS. Raises Retry or ConnectError."""
+def _parse_credentials(response: Response) -> dict[str, Any]:
+    """Extract the credentials from an STS response, raising Retry or ConnectError if there are none."""
     texts = dict(re.findall(r"<(\w+)>\s*([^<>\s]+)\s*</\1>", response.body.decode(errors="replace")))
     cause = texts.get("Code", f"status {response.status}")[:64]
     is_busy = response.status == HTTPStatus.TOO_MANY_REQUESTS or cause == "Throttling"
     if is_busy or response.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         raise Retry(f"The role can't be assumed now: {cause}.")
+
     try:
         expiry = datetime.fromisoformat(texts["Expiration"]).astimezone(UTC)
         return {name: texts[element] for name, element in _ELEMENTS.items()} | {"expires_at": expiry}

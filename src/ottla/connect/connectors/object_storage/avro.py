@@ -1,4 +1,4 @@
-"""Avro's object container files, with the same schemas as `AvroConverter`."""
+"""Writes Avro object container files, using the same schemas as `AvroConverter`."""
 
 import bz2
 import zlib
@@ -28,7 +28,11 @@ _CODECS: Final[dict[str, Callable[[bytes], bytes]]] = {
 
 
 class Avro:
-    """A row is the text of a schema, and an encoded value. fastavro's file writer can't take such values."""
+    """The Avro file format. Each row is a pair of the schema text and an encoded value.
+
+    We write the container ourselves, because fastavro's file writer can't take values that are already
+    encoded.
+    """
 
     extension = ".avro"
 
@@ -52,11 +56,13 @@ class Avro:
         schema, _ = parts[0][0]
         values = [value for part in parts for _, value in part]
         marker = blake2b(b"".join(values), digest_size=16).digest()  # no value can contain its own hash
+
         output = BytesIO()
         output.write(b"Obj\x01")
         metadata = {"avro.schema": schema, "avro.codec": self._codec}
         schemaless_writer(output, {"type": "map", "values": "string"}, metadata)
         output.write(marker)
+
         for start in range(0, len(values), _BLOCK_ROWS):
             block = values[start : start + _BLOCK_ROWS]
             schemaless_writer(output, "long", len(block))

@@ -1,12 +1,12 @@
-"""Publishes the objects of one partition exactly once, also after a crash and beside a former owner.
+"""Publishes a partition's objects exactly once, even after a crash or while an old owner still runs.
 
-The folder of a partition has numbered commits. A writer takes these steps:
+Each partition has a folder of numbered commits. A writer takes these steps:
 
-1. It checks that the final paths are free, and uploads its objects into that folder, which readers skip.
-2. It creates the next commit, with the next offset and the final paths. Only one writer can create it.
-3. It copies the objects to their final paths, and deletes all but the commit.
+1. It checks that the final paths are free, and uploads its objects to that folder, which readers ignore.
+2. It creates the next commit, which records the next offset and the final paths. Only one writer can succeed.
+3. It copies the objects to their final paths, and deletes everything in the folder except the commit.
 
-A new owner repeats step 3 of the last commit, and creates an empty commit, which fences the former owner.
+A new owner repeats step 3 for the last commit, and then creates an empty commit to fence the previous owner.
 """
 
 import asyncio
@@ -41,18 +41,18 @@ class Commit(msgspec.Struct, frozen=True):
     """The offset of the next record. None before the first record."""
     paths: list[str]
     lost_end: int = 0
-    """Objects below this offset may have records that a restore of the cluster has lost."""
+    """Objects below this offset may contain records that were lost when the cluster was restored."""
 
 
 class CommitLog:
-    """The commits of one partition. After Retry, each method can be called again."""
+    """One partition's commit log. Any method that raises Retry can safely be called again."""
 
     def __init__(self, store: Store, folder: str) -> None:
         self._store = store
         self.folder = folder
         self.lost_end = 0
         self._number = 0
-        """The number of the last commit that is published."""
+        """The number of the last published commit."""
         self._prepared: Commit | None = None
 
     async def take_over(self) -> StoredOffset | None:
@@ -65,6 +65,7 @@ class CommitLog:
             await self._publish(self._number, last, names)
             offset = last.next_offset
             self.lost_end = last.lost_end
+
         await self.prepare({}, offset)
         try:
             await self.complete()
@@ -73,9 +74,12 @@ class CommitLog:
         return offset
 
     async def replace_offset(self, replace: Callable[[StoredOffset], StoredOffset | None]) -> None:
-        """Commit the result of `replace`. If that is None, the owner stays. Raises Fenced and Retry."""
+        """Commit the offset that `replace` returns, or leave the current owner in place if it returns None.
+
+        May raise Fenced or Retry.
+        """
         for _ in range(_REPLACE_RETRIES):
-            with suppress(Fenced, Retry):  # a task that refuses the offset takes over at each restart
+            with suppress(Fenced, Retry):  # a task that rejects the offset takes over again on every restart
                 return await self._replace_offset(replace)
         return await self._replace_offset(replace)
 
@@ -90,7 +94,7 @@ class CommitLog:
             await self.complete()
 
     async def prepare(self, objects: Mapping[str, bytes], offset: StoredOffset | None) -> None:
-        """Stage objects, given by final path (step 1). `complete` must succeed before the next call."""
+        """Stage objects, keyed by final path (step 1). `complete` must succeed before the next call."""
         await finish_all(self._check_is_free(path) for path in objects)
         commit = Commit(f"{current_ports().entropy.below(2**128):032x}", offset, list(objects), self.lost_end)
         staged = zip(_staged_names(self._number + 1, commit), objects.values(), strict=True)
@@ -98,24 +102,34 @@ class CommitLog:
         self._prepared = commit
 
     async def complete(self) -> None:
-        """Commit and publish the prepared objects, if there are any (steps 2 and 3). Raises Fenced."""
+        """Commit and publish any prepared objects (steps 2 and 3).
+
+        Raises Fenced if another task took over.
+        """
         if (commit := self._prepared) is None:
             return
+
         number = self._number + 1
-        own = _commit_name(number)
-        is_created = await self._store.create(self._path(own), msgspec.json.encode(commit))
+        commit_name = _commit_name(number)
+        is_created = await self._store.create(self._path(commit_name), msgspec.json.encode(commit))
         names = await self._store.names(self.folder)
-        # Creation alone proves nothing: an old commit with this number may have been deleted.
+        # Creating the commit isn't proof of ownership: an old one with this number may have been deleted.
         if not is_created or _last_number(names) != number:
             raise Fenced(self.folder)
+
         await self._publish(number, commit, names)
-        if obsolete := [self._path(name) for name in names if name != own and name < f"{number + 1:020}"]:
+        if obsolete := [
+            self._path(name) for name in names if name != commit_name and name < f"{number + 1:020}"
+        ]:
             await self._store.delete(obsolete)
         self._number = number
         self._prepared = None
 
     async def _check_is_free(self, path: str) -> None:
-        """Raise ConnectError if the object exists. After the commit, a refusal would skip its records."""
+        """Raise ConnectError if an object already exists at `path`.
+
+        We must check before committing, because failing afterwards would skip the object's records.
+        """
         if not await self._store.exists(path):
             return
         if _last_number(await self._store.names(self.folder)) != self._number:
@@ -130,6 +144,7 @@ class CommitLog:
         content = await self._store.get(path)
         if content is None:
             raise Retry(f"Another task still writes to {self.folder}.")
+
         try:
             commit = msgspec.json.decode(content, type=Commit)
         except msgspec.DecodeError:
@@ -139,7 +154,7 @@ class CommitLog:
     async def _publish(self, number: int, commit: Commit, names: list[str]) -> None:
         """Copy the staged objects to their final paths.
 
-        An object that is no longer staged was already copied.
+        If an object is no longer staged, it has already been copied.
         """
         present = set(names)
         await finish_all(

@@ -1,4 +1,4 @@
-"""The settings of the sink. Their names are those of Confluent's S3 sink."""
+"""Settings for the object storage sink. The names match Confluent's S3 sink."""
 
 import re
 from collections.abc import Mapping
@@ -76,42 +76,44 @@ def _is_endpoint(url: str) -> bool:
 
 
 class StorageConfig(Configurable):
-    """The location, format and rotation of objects."""
+    """Settings for where objects are stored, which format they use, and when they are rotated."""
 
     s3_bucket_name: str | None = setting(default=None, check=_check_name, importance="HIGH")
-    """The bucket. It must exist."""
+    """The bucket to write to. It must already exist."""
     store_folder: Path | None = setting(default=None, importance="HIGH")
-    """A directory to use instead of a bucket. All workers must see the same files in it."""
+    """A directory to write to instead of a bucket. All workers must see the same files in it."""
     s3_region: str = setting(default="us-west-2", check=_check_name)
-    """The region of the bucket."""
+    """The bucket's region."""
     store_url: str | None = setting(default=None, syntax="URL")
     """The URL of an S3-compatible server, such as `https://minio.example.org:9000`."""
     aws_access_key_id: str = ""
-    """The id of the access key.
+    """The AWS access key id.
 
-    By default, credentials come from the worker's `AWS_*` environment variables, or from the role of its
-    machine or container.
+    By default, credentials come from the worker's `AWS_*` environment variables, or from the IAM role
+    attached to its machine or container.
     """
     aws_secret_access_key: Secret | None = None
-    """The secret of the access key."""
+    """The AWS secret access key."""
     s3_credentials_provider_class: str = setting(default="", check=_check_provider, importance="LOW")
-    """Java's class for the default credentials or for an assumed role. The other settings decide alone."""
+    """The Java class that provides the default credentials or assumes a role. It is only validated: the other
+    settings determine which credentials are used."""
     aws_sts_role_arn: str = setting(default="", other_key="s3.credentials.provider.sts.role.arn")
-    """An IAM role to assume with these credentials. It needs the extra `ottla[aws]`."""
+    """An IAM role to assume, using these credentials. Requires the `ottla[aws]` extra."""
     aws_sts_role_external_id: Secret | None = setting(
         default=None, other_key="s3.credentials.provider.sts.role.external.id"
     )
-    """The external id that the trust policy of the role demands."""
+    """The external id that the role's trust policy requires."""
     aws_sts_role_session_name: str = setting(
         default="ottla", other_key="s3.credentials.provider.sts.role.session.name"
     )
-    """The name of the session in AWS's logs."""
+    """The session name that appears in AWS's logs."""
     aws_sts_role_session_duration: int = setting(default=3_600, type="INT", at_least=900, at_most=43_200)
-    """The lifetime of the role's credentials in seconds. The sink renews them in time."""
+    """The lifetime of the role's credentials, in seconds. The sink renews them before they expire."""
     aws_sts_config_endpoint: str | None = setting(default=None, syntax="URL")
-    """The URL of STS. For MinIO it is `store.url`. Default: that of AWS in `s3.region`."""
+    """The STS endpoint. For MinIO, use the same value as `store.url`. Defaults to AWS's endpoint in
+    `s3.region`."""
     ssl_truststore_location: Path | None = None
-    """A PEM file with certificates to trust, besides those of the system."""
+    """A PEM file with certificates to trust in addition to the system's."""
     s3_proxy_url: str | None = setting(default=None, syntax="URL")
     """The address of an HTTP proxy, such as `http://proxy.example.org:3128`."""
     s3_proxy_user: str | None = None
@@ -119,60 +121,63 @@ class StorageConfig(Configurable):
     s3_proxy_password: Secret | None = None
     """The password for the proxy."""
     s3_ssea_name: Literal["", "AES256", "aws:kms"] = ""
-    """The server-side encryption of objects. Default: that of the bucket."""
+    """The server-side encryption to request for objects. Defaults to the bucket's own setting."""
     s3_sse_kms_key_id: str = ""
-    """The key for `aws:kms`. Default: the key that AWS manages."""
+    """The KMS key to use with `aws:kms`. Defaults to the AWS-managed key."""
     s3_part_size: int = setting(default=26_214_400, type="INT", at_least=5_242_880, importance="LOW")
     """The part size for multipart uploads. Objects above this size are uploaded in parts."""
     storage_class: Literal["io.confluent.connect.s3.storage.S3Storage"] = setting(
         default="io.confluent.connect.s3.storage.S3Storage", importance="LOW"
     )
-    """Only this value is supported."""
+    """The storage backend. Only the default is supported."""
     topics_dir: str = setting(default="topics", check=_check_root)
-    """The folder that has a folder for each topic."""
+    """The top-level folder, under which each topic gets its own folder."""
     format_class: FormatClass = setting(
         default="io.confluent.connect.s3.format.json.JsonFormat", importance="HIGH"
     )
-    """The format of values: JSON lines, Parquet, Avro, or unchanged bytes."""
+    """The file format for record values: JSON lines, Parquet, Avro or raw bytes."""
     store_kafka_keys: bool = False
-    """Whether each object has a companion `.keys` with the keys of its records."""
+    """Whether to write the record keys to a companion `.keys` object alongside each object."""
     keys_format_class: FormatClass = _AVRO
-    """The format of keys."""
+    """The file format for record keys."""
     store_kafka_headers: bool = False
-    """Whether each object has a companion `.headers` with the headers of its records."""
+    """Whether to write the record headers to a companion `.headers` object alongside each object."""
     headers_format_class: FormatClass = _AVRO
-    """The format of headers."""
+    """The file format for record headers."""
     json_decimal_format: Literal["BASE64", "NUMERIC"] = "BASE64"
-    """How JSON lines have a Decimal with a schema: its unscaled bytes in Base64, or a number."""
+    """How to write a Decimal that has a schema in JSON lines: as its unscaled bytes in Base64, or as a
+    number."""
     format_bytearray_extension: str = setting(default=".bin", check=_check_extension, importance="LOW")
-    """The extension of objects with `ByteArrayFormat`."""
+    """The file extension for objects written with `ByteArrayFormat`."""
     format_bytearray_separator: str = setting(default="\\n", importance="LOW")
-    """The text after each value with `ByteArrayFormat`. `\\n` stands for a line break."""
+    r"""The text that `ByteArrayFormat` writes after each value. `\n` stands for a line break."""
     avro_codec: Literal["null", "deflate", "snappy", "bzip2"] = "null"
-    """The compression of Avro."""
+    """The compression codec for Avro."""
     s3_compression_type: Literal["none", "gzip"] = "none"
-    """The compression of JSON lines and of bytes."""
+    """The compression to apply to JSON lines and raw bytes."""
     parquet_codec: Literal["none", "snappy", "gzip", "brotli", "lz4", "zstd"] = "snappy"
-    """The compression of Parquet."""
+    """The compression codec for Parquet."""
     schema_compatibility: Literal["NONE", "BACKWARD", "FORWARD", "FULL"] = setting(
         default="NONE", importance="LOW"
     )
-    """It has no effect: each record keeps its schema, and a Parquet or Avro object has only one schema."""
+    """This setting has no effect. Each record keeps its own schema, and a Parquet or Avro object only ever
+    holds one schema."""
     behavior_on_null_values: Literal["fail", "ignore", "write"] = "fail"
-    """Whether a record with a null value (a tombstone) is invalid, is left out, or has its key written."""
+    """What to do with a tombstone (a record with a null value): treat it as invalid, skip it, or write its
+    key."""
     tombstone_encoded_partition: str = setting(default="tombstone", check=check_path, importance="LOW")
-    """The folder below the topic for the keys and headers of tombstones."""
+    """The folder, within each topic's folder, that holds the keys and headers of tombstones."""
     flush_size: int = setting(default=100_000, type="INT", at_least=1, importance="HIGH")
-    """The open objects of a partition are rotated when they hold this many records in total."""
+    """A partition's open objects are rotated once they hold this many records in total."""
     rotate_interval_ms: int = setting(default=-1, at_least=-1)
     """Open objects are rotated when a record is this much newer than their first record.
 
-    -1 disables this rotation.
+    Set it to -1 to disable this kind of rotation.
     """
     rotate_schedule_interval_ms: int = setting(default=-1, at_least=-1)
-    """How often all objects are rotated, even if no record arrives.
+    """How often to rotate all objects, even if no new records arrive.
 
-    With -1, the sink uses `rotate.interval.ms`. If that is -1 too, the sink uses the worker's
+    If this is -1, the sink uses `rotate.interval.ms`, and if that is also -1, the worker's
     `offset.flush.interval.ms`.
     """
     partitioner_class: Literal[
@@ -184,22 +189,25 @@ class StorageConfig(Configurable):
     ] = "io.confluent.connect.storage.partitioner.DefaultPartitioner"
     """Whether a topic's objects are grouped into folders by Kafka partition, by time period, or by fields."""
     partition_field_name: list[str] = setting(default=[])
-    """For `FieldPartitioner`: the fields of the value, which give folders such as `ward=A/bed=7`."""
+    """The value fields that `FieldPartitioner` uses to build folder names such as `ward=A/bed=7`."""
     path_format: str | None = setting(default=None, check=check_pattern)
-    """For `TimeBasedPartitioner`: the folder of a period, such as `'year'=YYYY/'month'=MM/'day'=dd`."""
+    """The pattern that `TimeBasedPartitioner` uses to name each period's folder, such as
+    `'year'=YYYY/'month'=MM/'day'=dd`."""
     partition_duration_ms: int | None = setting(default=None, at_least=1)
-    """For `TimeBasedPartitioner`: the length of a period."""
+    """The length of each period for `TimeBasedPartitioner`."""
     timezone: str = setting(default="UTC", check=time_zone)
-    """The time zone of the periods."""
+    """The time zone in which periods are calculated."""
     timestamp_extractor: Literal["Wallclock", "Record", "RecordField"] = "Wallclock"
-    """The time of a record: when the task gets it, its timestamp in Kafka, or a field of its value."""
+    """Where a record's time comes from: the clock when the task receives it, its Kafka timestamp, or a field
+    in its value."""
     timestamp_field: str = "timestamp"
-    """For `RecordField`: a field such as `visit.start`, with a logical type, milliseconds or ISO 8601."""
+    """The field that `RecordField` reads, such as `visit.start`. It can hold a logical date or timestamp,
+    epoch milliseconds or an ISO 8601 string."""
 
     @classmethod
     def from_properties(cls, properties: Mapping[str, str]) -> Self:
         config = super().from_properties(properties)
-        # Parsing trims a string, but a separator is often white space.
+        # Read the separator directly, because parsing trims strings and a separator is often whitespace.
         config.format_bytearray_separator = properties.get("format.bytearray.separator", "\n")
         return config
 
@@ -212,6 +220,7 @@ class StorageConfig(Configurable):
         }
         self._formats = {part: name.rpartition(".")[2] for part, name in classes.items() if name}
         self._proxy = proxy_url("s3.proxy", self.s3_proxy_url, self.s3_proxy_user, self.s3_proxy_password)
+
         is_time_based = self._partitioner == "TimeBasedPartitioner"
         secret = self.aws_secret_access_key.value if self.aws_secret_access_key else ""
         refusals = {
@@ -280,7 +289,7 @@ class StorageConfig(Configurable):
         return [View(part, self._new_format(name)) for part, name in self._formats.items()]
 
     def _new_format(self, name: str) -> Format:
-        """Create a format. Parquet and Avro are imported only here, because they need package extras."""
+        """Create a format. Parquet and Avro are imported lazily, because they need optional dependencies."""
         is_compressed = self.s3_compression_type == "gzip"
         if name == "ParquetFormat":
             from ottla.connect.connectors.object_storage.parquet import Parquet
@@ -307,9 +316,11 @@ class StorageConfig(Configurable):
         if self.store_folder is not None:
             self.store_folder.mkdir(DATA_DIRECTORY_MODE, parents=True, exist_ok=True)
             return Store(LocalStore(self.store_folder), self.s3_part_size)
+
         add_this_machine_to_no_proxy()
         config: Any = {"region": self.s3_region}
         client: Any = {"timeout": _REQUEST_TIMEOUT}
+
         if self.s3_ssea_name:
             config["server_side_encryption"] = self.s3_ssea_name
         if self.s3_sse_kms_key_id:
@@ -323,13 +334,15 @@ class StorageConfig(Configurable):
             client["root_certificate"] = self.ssl_truststore_location.read_bytes()
             if b"BEGIN CERTIFICATE" not in client["root_certificate"]:
                 raise ConnectError("ssl.truststore.location must be a PEM file with certificates.")
+
         secret = self.aws_secret_access_key
         key = (self.aws_access_key_id, secret.value) if self.aws_access_key_id and secret else None
         role = self._new_role(key, client.get("root_certificate")) if self.aws_sts_role_arn else None
         if key and not role:
             config["access_key_id"], config["secret_access_key"] = key
-        # Leave retries to the task, so that its status shows an outage, and a rebalance need not wait for
-        # them.
+
+        # Leave retries to the task, so that an outage shows up in its status and a rebalance doesn't have to
+        # wait for them.
         bucket = S3Store(
             self.s3_bucket_name,
             config=config,

@@ -1,4 +1,4 @@
-"""The folder of a record with `FieldPartitioner`."""
+"""Chooses a record's folder for `FieldPartitioner`."""
 
 import re
 from collections.abc import Sequence
@@ -12,7 +12,10 @@ _UNSAFE: Final = re.compile(r"[^\w.=+:@, -]")
 
 
 def field_folder(value: object, names: Sequence[str]) -> str:
-    """Return a path such as `ward=A/bed=7`. Unsafe characters are escaped as in Hive. Raises DataError."""
+    """Return a path such as `ward=A/bed=7`, with unsafe characters escaped the way Hive does it.
+
+    Raises DataError if a field is missing, has the wrong type, or is too long.
+    """
     folders = []
     for name in names:
         if not isinstance(value, dict) or name not in value or not isinstance(value[name], str | int | None):

@@ -1,4 +1,4 @@
-"""The interface of object formats, and the formats that need no library."""
+"""The interface for file formats, and the formats that don't need a third-party library."""
 
 import gzip
 from collections.abc import Hashable, Sequence
@@ -15,25 +15,25 @@ _GZIP_LEVEL: Final = 6
 
 
 class Format(Protocol):
-    """An object format. Validates records on arrival, so that an invalid record can't fail an upload."""
+    """A file format. It validates records as they arrive, so that an invalid one can't fail an upload."""
 
     extension: str
 
     def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
-        """Convert values to rows, and return the rows with their layout.
+        """Convert values to rows, and return their layout together with the rows.
 
-        Only rows with the same layout can share an object. Raises DataError.
+        Only rows with the same layout can share an object. Raises DataError if a value is invalid.
         """
 
     def content(self, parts: Sequence[Any]) -> bytes:
-        """Return the content of one object.
+        """Serialize rows into the content of one object.
 
-        `parts` are slices of results of `rows`, all with the same layout.
+        Each of `parts` is a slice of the rows that `rows` returned, and all have the same layout.
         """
 
 
 class ByteLines:
-    """Each value is written unchanged, and a separator follows it."""
+    """Writes each value unchanged, followed by a separator."""
 
     def __init__(self, extension: str, separator: bytes, *, is_compressed: bool) -> None:
         self.extension = f"{extension}.gz" if is_compressed else extension
@@ -52,7 +52,7 @@ class ByteLines:
 
 
 class JsonLines(ByteLines):
-    """Each value is a line, as `JsonConverter` writes it without a schema."""
+    """Writes each value on its own line, as `JsonConverter` would without a schema."""
 
     def __init__(
         self, *, is_compressed: bool, decimal_format: Literal["BASE64", "NUMERIC"] = "BASE64"
@@ -64,6 +64,6 @@ class JsonLines(ByteLines):
 
     def rows(self, schema: Schema | None, values: Sequence[Any]) -> tuple[Hashable, Sequence[Any]]:
         if schema is None and are_trees(values):
-            with suppress(ValueError):  # the converter knows what to do with such a value
+            with suppress(ValueError):  # fall back to the converter, which can handle such values
                 return None, write_json_lines(values)
         return None, [self._converter.serialize("", schema, value) for value in values]

@@ -30,7 +30,7 @@ _PLAIN: Final = {
     Type.BYTES: pa.binary(),
 }
 _FREE_SCALE: Final = 20
-"""The scale for decimals whose schema has none. PostgreSQL gives 1/3 as many digits."""
+"""The scale to use for decimals whose schema doesn't specify one. It matches PostgreSQL's result for 1/3."""
 _LAST_PLACE: Final = Decimal(1).scaleb(-_FREE_SCALE)
 _ROUNDING: Final = Context(prec=_DIGITS_MAX, rounding=ROUND_HALF_UP)
 _INFINITE: Final = {"infinity": 2**63 - 1, "-infinity": -(2**63) + 1}
@@ -51,7 +51,7 @@ _ERRORS: Final = (pa.ArrowException, OSError, ValueError, TypeError, OverflowErr
 
 
 class Parquet:
-    """Each value is a struct, whose fields are the columns. Rows are held in an Arrow array."""
+    """The Parquet format. Each value must be a struct, whose fields become the columns of an Arrow array."""
 
     def __init__(self, codec: str) -> None:
         self._codec = codec
@@ -78,8 +78,8 @@ class Parquet:
 
     def _layout(self, schema: Schema) -> tuple[str, Any, Convert | None]:
         struct = _arrow_type(schema)
-        # Some Arrow types can't be written to Parquet (a negative scale), and some can't be read back (deep
-        # nesting).
+        # Try a round trip, because some Arrow types can't be written to Parquet (a negative scale) and others
+        # can't be read back (deep nesting).
         parquet.read_schema(pa.BufferReader(self.content([pa.array([], struct)])))
         return str(struct), struct, _converter(schema)
 
@@ -92,12 +92,14 @@ def _arrow_type(schema: Schema | None) -> Any:
             raise DataError(
                 f"Parquet has no type for the empty struct in the field {name}. Drop it with ReplaceField."
             )
+
     if schema.name == DECIMAL_NAME:
         parameters = schema.parameters or {}
         digits = int(parameters.get("connect.decimal.precision", _DIGITS_MAX))
         return (pa.decimal128 if digits <= _DIGITS_MAX else pa.decimal256)(digits, int(parameters["scale"]))
     if (arrow_type := _LOGICAL.get(_logical_name(schema))) is not None:
         return arrow_type
+
     match schema.type:
         case Type.STRUCT:
             return pa.struct([(name, _arrow_type(field)) for name, field in schema.fields.items()])
@@ -109,22 +111,24 @@ def _arrow_type(schema: Schema | None) -> Any:
 
 
 def _logical_name(schema: Schema) -> str:
-    """Return the logical type. The big decimals of Avro and Protobuf stay strings, which keep each digit."""
+    """Return the logical type. Avro and Protobuf big decimals stay as strings, to keep every digit."""
     logical = logical_type(schema)
     return "string" if logical == "decimal" and schema.type is Type.STRING else logical
 
 
 def _converter(schema: Schema | None) -> Convert | None:
-    """Return the function that decodes the values that Arrow can't take, or None if a schema has none."""
+    """Return a function that converts the values Arrow can't accept, or None if the schema needs none."""
     if schema is None:
         return None
     if (logical := _logical_name(schema)) == "zoned":
         return _instant
     if logical == "decimal":
         return _decimal
+
     if schema.type is Type.STRUCT:
         fields = {name: convert for name, field in schema.fields.items() if (convert := _converter(field))}
         return partial(_struct, fields) if fields else None
+
     if (inner := _converter(schema.value_schema)) is None:
         return None
     if schema.type is Type.MAP:
@@ -137,13 +141,13 @@ def _struct(fields: dict[str, Convert], value: Any) -> Any:
 
 
 def _instant(value: Any) -> Any:
-    """Convert ISO 8601 to microseconds since 1970, also for years before 1 and after 9999."""
+    """Convert ISO 8601 to microseconds since 1970, even for years before 1 or after 9999."""
     if not isinstance(value, str):
         return value
     if value in _INFINITE:
         return _INFINITE[value]
 
-    # Python only has the years 1 to 9999, so parse the same day in another cycle of the calendar.
+    # Python only supports the years 1 to 9999, so parse the same day in another cycle of the calendar.
     cycles = 0
     if year := _YEAR.match(value):
         cycles, years = divmod(int(year[0]) - _EPOCH.year, 400)
@@ -152,7 +156,7 @@ def _instant(value: Any) -> Any:
 
 
 def _decimal(value: Any) -> Any:
-    """Round a decimal without a fixed scale, as PostgreSQL does in a cast to `numeric(38, 20)`."""
+    """Round a decimal that has no fixed scale, as PostgreSQL does when casting to `numeric(38, 20)`."""
     number = decoders("decimal")[dict](value) if isinstance(value, dict) else value
     try:
         return None if number is None else _ROUNDING.quantize(number, _LAST_PLACE)

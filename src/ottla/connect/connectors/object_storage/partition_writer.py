@@ -1,4 +1,4 @@
-"""Collects the rows of one partition, and divides them into objects."""
+"""Buffers one partition's rows, and groups them into objects."""
 
 import asyncio
 from collections.abc import Hashable, Mapping, Sequence
@@ -15,7 +15,7 @@ _CLUSTER_TAG_LENGTH: Final = 8
 
 
 class Run(Struct, frozen=True):
-    """One or more consecutive records that have the same folder and layout, and are not uploaded yet."""
+    """One or more consecutive records that share a folder and layout, and haven't been uploaded yet."""
 
     folder: str
     layout: Hashable
@@ -29,14 +29,14 @@ class Run(Struct, frozen=True):
 
 
 class Limits(NamedTuple):
-    """The limits at which the open objects of a partition are rotated."""
+    """The limits at which a partition's open objects are rotated."""
 
     size: int
     span_ms: int | None
 
 
 class PartitionWriter:
-    """Buffers and uploads one partition. `name` is the prefix of its object names, such as `pulse+0`."""
+    """Buffers and uploads one partition's records. `name` prefixes the object names, as in `pulse+0`."""
 
     def __init__(self, name: str, log: CommitLog, limits: Limits, cluster_id: str) -> None:
         self._cluster_id = cluster_id
@@ -49,7 +49,7 @@ class PartitionWriter:
         self._open: list[Run] = []
         self._open_count = 0
         self.is_due = False
-        """Whether a batch is complete, or an upload is unfinished."""
+        """Whether `upload` needs to run, because a batch is complete or an earlier upload didn't finish."""
 
     async def take_over(self) -> StoredOffset | None:
         stored = await self._log.take_over()
@@ -57,13 +57,14 @@ class PartitionWriter:
         return stored
 
     def add(self, run: Run) -> None:
-        """Buffer a run of records. Raises ConnectError if the offsets have gone back."""
+        """Buffer a run of records, raising ConnectError if the offsets have gone backwards."""
         if self._next_offset is not None and run.offsets[0] < self._next_offset:
             raise ConnectError(
                 f"The offsets of {self._name} have gone back from {self._next_offset} to {run.offsets[0]}, "
                 "so new objects would replace old ones. If the topic is new, choose another topics.dir."
             )
         self._next_offset = run.offsets[-1] + 1
+
         start = 0
         while start < len(run.offsets):
             end = self._end_of_batch(run, start)
@@ -75,10 +76,11 @@ class PartitionWriter:
             start = end
 
     async def upload(self, *, is_flush: bool) -> None:
-        """Publish the complete batches, or all records. After Retry, call it again."""
+        """Publish the complete batches, or everything if `is_flush`. Call it again if it raises Retry."""
         await self._log.complete()
         if is_flush and self._open:
             self._end_batch()
+
         if self._complete:
             objects = await asyncio.to_thread(self._objects)
             end = self._complete[-1][-1].offsets[-1] + 1
@@ -88,9 +90,9 @@ class PartitionWriter:
         self.is_due = False
 
     def objects_of(self, runs: Sequence[Run], suffix: str = "") -> dict[str, bytes]:
-        """Return the content by path for runs with the same folder and layout: one object for each view."""
+        """Build one object per view, keyed by path, from runs that share a folder and layout."""
         first = runs[0]
-        if first.offsets[0] < self._log.lost_end:  # an object of the lost cluster may have the plain name
+        if first.offsets[0] < self._log.lost_end:  # the plain name may have been used before the restore
             suffix = f"+{self._cluster_id[-_CLUSTER_TAG_LENGTH:]}{suffix}"
         stem = f"{first.folder}/{self._name}+{first.offsets[0]:010}{suffix}"
         return {
@@ -99,7 +101,7 @@ class PartitionWriter:
         }
 
     def _end_of_batch(self, run: Run, start: int) -> int:
-        """Return the index of the first record from `start` on that does not fit into the open batch."""
+        """Return the index of the first record at or after `start` that doesn't fit in the open batch."""
         size, span_ms = self._limits
         end = min(len(run.offsets), start + size - self._open_count)
         if span_ms is None:

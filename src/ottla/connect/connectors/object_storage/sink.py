@@ -1,4 +1,4 @@
-"""The connector `S3SinkConnector`."""
+"""An object storage sink that is compatible with Confluent's `S3SinkConnector`."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -27,13 +27,14 @@ from ottla.connect.connectors.object_storage.time_folders import NAME_LENGTH_MAX
 from ottla.connect.connectors.typed_fields.type_header import type_of_field
 
 _COMMITS: Final = "_commits+"
-"""The folder of the commit logs.
+"""The folder that holds the commit logs.
 
-No topic can have this name, and query engines skip folders that begin with an underscore.
+It can't clash with a topic name, and query engines skip folders that start with an underscore.
 """
 _TOPIC: Final = re.compile(r"(?!\.\.?$)[A-Za-z0-9._-]{1,249}")
 _TOPIC_IN_NAME_MAX: Final = 200
-"""The maximum length of the topic in an object name. Leaves room for the partition, offset and extension."""
+"""The maximum length of the topic within an object name, leaving room for the partition, offset and
+extension."""
 
 
 class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
@@ -73,7 +74,7 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
         writers = {partition: self._new_writer(partition) for partition in partitions}
         stored = await finish_all(writer.take_over() for writer in writers.values())
         self._writers.update(writers.items())
-        return {partition: found for partition, found in zip(writers, stored, strict=True) if found}
+        return {partition: offset for partition, offset in zip(writers, stored, strict=True) if offset}
 
     async def confirm_offsets(self, confirmation: Confirmation) -> None:
         self.open()
@@ -96,11 +97,13 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
                             "replaced. Move that object, or choose another topics.dir."
                         )
             return
+
         await self._upload_due()
         # Convert all records first, so that a DataError leaves nothing buffered.
         for partition, run in list(self._runs(records)):
             self._writers[partition].add(run)
-        with suppress(Retry):  # the records are buffered, and the next `write` or `flush` tries again
+
+        with suppress(Retry):  # the records are buffered, so the next `write` or `flush` will retry
             await self._upload_due()
 
     async def flush(self) -> None:
@@ -124,11 +127,14 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
         return PartitionWriter(name, log, Limits(self.flush_size, span_ms), self.task.cluster_id)
 
     def _runs(self, records: Sequence[SinkRecord]) -> Iterator[tuple[tuple[str, int], Run]]:
-        """Convert records to runs of rows, each with its partition. Raises DataError."""
+        """Convert records to runs of rows, and yield each with its partition. May raise DataError."""
         present = [record for record in records if record.value is not None]
         if len(present) < len(records) and self.behavior_on_null_values == "fail":
             raise DataError("The value is null. Set behavior.on.null.values to ignore or to write.")
-        for _, group in groupby(records if self.behavior_on_null_values == "write" else present, self._kind):
+
+        for _, group in groupby(
+            records if self.behavior_on_null_values == "write" else present, self._conversion_key
+        ):
             alike = list(group)
             first = alike[0]
             views = [view for view in self._views if first.value is not None or view.part != "value"]
@@ -140,6 +146,7 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
                 times_ms=self._times_ms(alike),
                 rows=dict(zip(views, rows, strict=True)),
             )
+
             start = 0
             for name, members in groupby(self._folders(alike, whole.times_ms)):
                 end = start + len(list(members))
@@ -147,7 +154,7 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
                 yield (first.original_topic, first.original_partition), run
                 start = end
 
-    def _kind(self, record: SinkRecord) -> tuple[object, ...]:
+    def _conversion_key(self, record: SinkRecord) -> tuple[object, ...]:
         """Return a value that is equal for records that can be converted together."""
         key_schema = record.key_schema if self.store_kafka_keys else None
         origin = record.original_topic, record.original_partition
@@ -156,18 +163,20 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
     def _times_ms(self, records: Sequence[SinkRecord]) -> list[int]:
         if self.timestamp_extractor == "RecordField":
             if records[0].value is None:
-                return [0] * len(records)  # a tombstone has no time, and causes no rotation
+                return [0] * len(records)  # a tombstone has no time and never triggers rotation
             field = self.timestamp_field
             return [time_in_field(record.value, field, type_of_field(record, field)) for record in records]
+
         if self.timestamp_extractor == "Wallclock":
             return [wall_ms()] * len(records)
+
         times_ms = [record.timestamp_ms for record in records if record.timestamp_ms is not None]
         if len(times_ms) < len(records):
             raise DataError("The record has no timestamp.")
         return times_ms
 
     def _folders(self, records: Sequence[SinkRecord], times_ms: Sequence[int]) -> list[str]:
-        """Return the folder below the topic for each of some records of the same kind."""
+        """Return each record's folder within its topic's folder. The records must be of the same kind."""
         if records[0].value is None:
             return [self.tombstone_encoded_partition] * len(records)
         if self._partitioner == "FieldPartitioner":
@@ -179,7 +188,7 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
 
 
 def _shortened(name: str, length_max: int) -> str:
-    """Shorten a name that is too long. A hash replaces its end, so that the name stays unique."""
+    """Shorten a name that is too long, replacing its end with a hash so that it stays unique."""
     if len(name) <= length_max:
         return name
     end = f"-{sha256(name.encode()).hexdigest()[:16]}"

@@ -43,7 +43,7 @@ class Store:
             await self._sync(path)
 
     async def create(self, path: str, content: bytes) -> bool:
-        """Write an object unless it exists. Return whether it now has this content."""
+        """Write an object unless it already exists, and return whether it now has this content."""
         async with self._request("write"):
             await self._make_top_folder(path)
             with suppress(AlreadyExistsError):
@@ -74,16 +74,16 @@ class Store:
     async def names(self, folder: str) -> list[str]:
         """Return the names of the objects in a folder, in ascending order."""
         async with self._request("list"):
-            found = await self._store.list(folder).collect_async()
-        return sorted(entry["path"].rpartition("/")[2] for entry in found)
+            entries = await self._store.list(folder).collect_async()
+        return sorted(entry["path"].rpartition("/")[2] for entry in entries)
 
     async def delete(self, paths: Sequence[str]) -> None:
         async with self._request("delete"):
-            with suppress(FileNotFoundError):  # another task has begun, and deletes the rest
+            with suppress(FileNotFoundError):  # another task has taken over and will delete the rest
                 await self._store.delete_async(paths)
 
     async def _make_top_folder(self, path: str) -> None:
-        """Create the first folder of a path, because the library would leave it open to other accounts."""
+        """Create a path's top-level folder, because `obstore` would leave it accessible to other users."""
         top, slash, _ = path.partition("/")
         if self._folder is not None and slash:
             await asyncio.to_thread((self._folder / top).mkdir, DATA_DIRECTORY_MODE, exist_ok=True)
@@ -104,7 +104,7 @@ class Store:
 
 
 def _sync(folder: Path, path: Path) -> None:
-    """Fsync a file and its parent directories, which the library does not do."""
+    """Fsync a file and its parent directories, since `obstore` doesn't."""
     for relative_path in (path, *path.parents):
         descriptor = os.open(folder / relative_path, os.O_RDONLY)
         try:

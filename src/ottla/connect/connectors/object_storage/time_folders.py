@@ -1,4 +1,4 @@
-"""The time of a record, and the folder for that time."""
+"""Extracts a record's time, and maps it to a folder."""
 
 import re
 from datetime import UTC, date, datetime, timedelta, tzinfo
@@ -30,13 +30,14 @@ def check_path(path: str) -> None:
 def format_time(pattern: str, time: datetime) -> str:
     """Format a time with a Joda-Time pattern such as `'year'=YYYY/MM`.
 
-    Only numeric fields are supported. Raises ValueError.
+    Only numeric fields are supported, and anything else raises ValueError.
     """
 
     def replace(token: re.Match[str]) -> str:
         text = token[0]
         quoted = token[1]
         letter = token[2]
+
         if letter is None:
             return text if quoted is None else quoted
         if letter not in _UNITS or text.startswith("MMM"):
@@ -60,7 +61,7 @@ class TimeFolders:
         self._name = lru_cache(_CACHED_FOLDERS_MAX)(lambda ms: format_time(pattern, _EPOCH + ms * _MS))
 
     def folder(self, time_ms: int) -> str:
-        """Return the folder for a timestamp. Raises DataError."""
+        """Return the folder for a timestamp, raising DataError if it is out of range."""
         try:
             if offset := datetime.fromtimestamp(time_ms // 1000, self._zone).utcoffset():
                 time_ms += offset // _MS
@@ -70,7 +71,10 @@ class TimeFolders:
 
 
 def time_in_field(value: Any, field: str, logical_type: str = "") -> int:
-    """Return the time in a field such as `visit.start`. A time without a zone is in UTC. Raises DataError."""
+    """Return the time in a field such as `visit.start`, in milliseconds since 1970.
+
+    A time without a zone is taken to be UTC. Raises DataError if the field doesn't hold a time.
+    """
     try:
         for name in field.split("."):
             value = value[name]

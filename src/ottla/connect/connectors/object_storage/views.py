@@ -1,4 +1,4 @@
-"""The parts of records that get objects of their own: values, keys and headers."""
+"""Views of a record's value, key and headers, each of which is written to its own objects."""
 
 from collections.abc import Hashable, Sequence
 from typing import Any, Final, Literal
@@ -16,18 +16,18 @@ _HEADERS: Final = Schema(Type.ARRAY, value_schema=_HEADER)
 
 
 class View:
-    """One part of the records in one format. Row n belongs to the same record in the objects of all views."""
+    """One part of each record, in one format. Row n refers to the same record in every view's objects."""
 
     def __init__(self, part: Part, format_: Format) -> None:
         self.part = part
         self.format = format_
         self.extension = _INFIXES[part] + format_.extension
         self._is_column = part != "value" and format_.extension.endswith(".parquet")
-        """Whether the part is the only field of a struct, because Parquet has no other rows."""
+        """Whether to wrap the part in a single-field struct, because Parquet rows must be structs."""
         self._structs = SchemaCache(lambda schema: Schema(Type.STRUCT, fields={part: schema}))
 
     def rows(self, records: Sequence[SinkRecord]) -> tuple[Hashable, Sequence[Any]]:
-        """Return the layout and the rows of records that have the same schemas. Raises DataError."""
+        """Return the layout and rows for records that share the same schemas. May raise DataError."""
         schema, values = self._select(records)
         if self._is_column and schema is not None:
             return self.format.rows(self._structs.get(schema), [{self.part: value} for value in values])

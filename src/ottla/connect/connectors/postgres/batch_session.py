@@ -1,4 +1,4 @@
-"""A connection for the queries that a batch of changes needs. A streaming connection can't run queries."""
+"""A separate connection for queries about a batch of changes, which a streaming connection can't run."""
 
 from ottla.connect.connectors.postgres.config import CaptureConfig
 from ottla.connect.connectors.postgres.session import Session

@@ -1,4 +1,4 @@
-"""Describes tables with the help of PostgreSQL's catalog."""
+"""Builds table descriptions from PostgreSQL's system catalog."""
 
 import logging
 from typing import Final
@@ -19,7 +19,7 @@ _COLUMNS: Final = """
     FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
     WHERE attrelid = %s AND attnum > 0
 """
-"""Given the oid of the table, `pg_get_expr` would wait for its lock."""
+"""`pg_get_expr` is passed 0, because with the table's oid it would wait for a lock on the table."""
 _KEY: Final = """
     SELECT attname FROM pg_index, unnest(indkey) WITH ORDINALITY AS k (number, place), pg_attribute
     WHERE indrelid = %s AND CASE WHEN %s THEN indisreplident ELSE indisprimary END
@@ -36,7 +36,7 @@ _FIRST_USER_OID: Final = 16_384
 
 
 class Catalog:
-    """Describes tables.
+    """Looks up the columns, types and keys of captured tables.
 
     Columns and types come from the Relation message, because the catalog may be newer than the change.
     """
@@ -48,59 +48,71 @@ class Catalog:
         self._reported: set[str] = set()
 
     async def table(self, session: Session, relation: Relation, known: Inventory) -> Table:
-        today = {name: rest for name, *rest in await session.query(_COLUMNS, relation.oid)}
+        current_columns = {name: rest for name, *rest in await session.query(_COLUMNS, relation.oid)}
         if state := known.get(relation.oid):
-            # A registry refuses a field that becomes required, because earlier records lack its value.
+            # A schema registry won't let a field become required, because earlier records lack a value for
+            # it.
             required = {column.name for column in state.columns.values() if column.is_required}
-            today = {name: rest for name, rest in today.items() if name in required}
+            current_columns = {name: rest for name, rest in current_columns.items() if name in required}
+
         columns = [
             Column(
                 column.name,
                 await self._type(session, column.type_oid, column.modifier),
-                *today.get(column.name, ()),
+                *current_columns.get(column.name, ()),
             )
             for column in relation.columns
         ]
+
         name = f"{relation.schema}.{relation.name}"
         config = self._config
         identity = await self._identity(session, relation)
         key = identity
         if patterns := config.key_patterns(name):
-            found = (
-                at
+            key_indexes = (
+                index
                 for pattern in patterns
-                for at, column in enumerate(columns)
+                for index, column in enumerate(columns)
                 if matches([pattern], column.name)
             )
-            key = list(dict.fromkeys(found))
+            key = list(dict.fromkeys(key_indexes))
+
         rows = await session.query(_PARENTS, relation.oid)
         parents = (rows and rows[0][0]) or former_parents(
             relation.oid, (column.name for column in columns), known, is_dropped=not rows
         )
         names = [[f"{table}.{column.name}" for table in (name, *parents)] for column in columns]
-        wanted = [at for at in range(len(columns)) if config.captures_column(*names[at])]
+        wanted = [index for index in range(len(columns)) if config.captures_column(*names[index])]
         used = {*wanted, *key}
-        if len({config.field_name(columns[at].name) for at in used}) < len(used):
+        if len({config.field_name(columns[index].name) for index in used}) < len(used):
             raise ConnectError(
                 f"Two columns of {name} get the same field name. Exclude one, or do not adjust field names."
             )
+
         return Table(
             relation,
             prefix=config.topic_prefix,
             fields=[
-                field for at in wanted if (field := self._field(names[at], at, columns[at], is_key=False))
+                field
+                for index in wanted
+                if (field := self._field(names[index], index, columns[index], is_key=False))
             ],
-            key=[field for at in key if (field := self._field(names[at], at, columns[at], is_key=True))],
+            key=[
+                field
+                for index in key
+                if (field := self._field(names[index], index, columns[index], is_key=True))
+            ],
             identity=identity,
             placeholder=config.unavailable_value_placeholder,
         )
 
-    def _field(self, names: list[str], at: int, column: Column, *, is_key: bool) -> EventField | None:
+    def _field(self, names: list[str], index: int, column: Column, *, is_key: bool) -> EventField | None:
         if (codec := self._codecs.of(column.type)) is not None:
-            field = structs.replace(field_of(at, column, codec), name=self._config.field_name(column.name))
+            field = structs.replace(field_of(index, column, codec), name=self._config.field_name(column.name))
             if (mask := self._config.mask_of(*names)) is None:
                 return field
             return mask.in_key(field, column.type) if is_key else mask.in_value(field, column.type)
+
         problem = f"The column {names[0]} has the unknown type {column.type.name}"
         if is_key:
             raise ConnectError(f"{problem}, and is a part of the key. Set include.unknown.datatypes=true.")
@@ -110,27 +122,30 @@ class Catalog:
         return None
 
     async def _identity(self, session: Session, relation: Relation) -> list[int]:
-        indexes = {column.name: at for at, column in enumerate(relation.columns)}
-        today = [
+        indexes = {column.name: index for index, column in enumerate(relation.columns)}
+        current_key = [
             indexes.get(name) for (name,) in await session.query(_KEY, relation.oid, relation.identity == "i")
         ]
-        marked = [at for at, column in enumerate(relation.columns) if column.is_identity]
-        if relation.identity in "di" and marked and set(today) != set(marked):
+
+        marked = [index for index, column in enumerate(relation.columns) if column.is_identity]
+        if relation.identity in "di" and marked and set(current_key) != set(marked):
             return marked
-        return [] if None in today else [at for at in today if at is not None]
+        return [] if None in current_key else [index for index in current_key if index is not None]
 
     async def _type(self, session: Session, oid: int, modifier: int) -> PgType:
         if (oid, modifier) in self._built_in:
             return self._built_in[oid, modifier]
+
         rows = await session.query(_TYPE, oid)
         name, base, base_modifier, element, labels = (
             rows[0] if rows else ("text", 0, -1, 0, None)
         )  # the type was dropped
         if base:
             return await self._type(session, base, base_modifier)
-        found = PgType(
+
+        pg_type = PgType(
             name, modifier, labels, await self._type(session, element, modifier) if element else None
         )
         if oid < _FIRST_USER_OID:
-            self._built_in[oid, modifier] = found
-        return found
+            self._built_in[oid, modifier] = pg_type
+        return pg_type

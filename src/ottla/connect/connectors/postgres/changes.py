@@ -35,7 +35,7 @@ _ALL_OPERATIONS: Final = _REMOVALS | {"c", "u"}
 
 
 class ChangeHandler:
-    """The rules for a single change. `snapshot` is the snapshot that follows the stream, if there is one."""
+    """Applies these rules to one change at a time. `snapshot` is the one that follows the stream, if any."""
 
     def __init__(
         self, config: CaptureConfig, events: Events, queries: BatchSession, *, snapshot: Snapshot | None
@@ -48,7 +48,7 @@ class ChangeHandler:
     async def handle(
         self, streamed: StreamedTable, change: TableChange, *, place: Place, progress: CaptureProgress
     ) -> tuple[list[SourceRecord], CaptureProgress]:
-        """Return the change's records, and the progress with any new warning or snapshot request."""
+        """Return the records for a change, and the progress updated with any warning or snapshot request."""
         name = streamed.name
         if streamed.is_signal_table and change.op == "c":
             progress = after_signal(change.new or [], progress)
@@ -57,13 +57,16 @@ class ChangeHandler:
                 self._config.check_may_leave_out(name, streamed.refusal)
                 progress = progress.with_gap(name, f"its changes were left out: {streamed.refusal}")
             return [], progress
+
         if change.op == "t" and "t" in self._config.skipped_operations:
             progress = progress.with_gap(name, "it was truncated, and skipped.operations has t")
+
         change = completed(change)
         if streamed.has_deferrable_key and table.gets_new_key(change):
             progress = progress.with_gap(name, "its deferrable key was updated, so a copy may lack rows")
         if lacks_values(table, change):
             change = await with_current_values(await self._queries.get(), table, change, place.xid)
+
         skips_new_row = await self._is_left_to_snapshot(streamed, change, xid=place.xid, progress=progress)
         operations = _REMOVALS if skips_new_row else _ALL_OPERATIONS
         return self._events.of(table, change, place, progress.offset(), operations), progress
@@ -71,10 +74,11 @@ class ChangeHandler:
     async def _is_left_to_snapshot(
         self, streamed: StreamedTable, change: TableChange, *, xid: int, progress: CaptureProgress
     ) -> bool:
-        """Return whether the new row of a change is skipped, because a snapshot follows."""
+        """Return whether to skip a change's new row because the following snapshot will read it."""
         table = streamed.table
         if table is None or change.new is None:
             return False
+
         if streamed.is_unread and change.oid not in progress.requested:
             return change.op != "c" or await is_in_table(await self._queries.get(), table, change.new, xid)
         if self._snapshot is None or change.oid in progress.repeated:

@@ -1,4 +1,4 @@
-"""The settings `column.mask.*` and `column.truncate.*`, which change a value before it is in any record."""
+"""The `column.mask.*` and `column.truncate.*` settings, which alter values before they reach a record."""
 
 import hashlib
 import re
@@ -24,20 +24,20 @@ _ALGORITHMS: Final = {
     **{f"SHA3-{bits}": f"sha3_{bits}" for bits in (224, 256, 384, 512)},
 }
 _KEY_DIGITS_MIN: Final = 16
-"""A shorter hash would soon give two rows the same key."""
+"""With a shorter hash, two rows would soon end up with the same key."""
 _MODIFIER_OFFSET: Final = 4
 """PostgreSQL adds this number to the length in the type modifier of `varchar` and `char`."""
 
 
 @dataclass
 class ColumnMask(ABC):
-    """One setting, with its regular expressions for `SCHEMA.TABLE.COLUMN`."""
+    """One masking setting, with the regular expressions that it matches against `SCHEMA.TABLE.COLUMN`."""
 
     columns: list[str]
 
     @abstractmethod
     def in_value(self, field: EventField, type_: PgType) -> EventField:
-        """Return the field as it appears in the rows of events."""
+        """Return the field as it appears in an event's rows."""
 
     def in_key(self, field: EventField, type_: PgType) -> EventField:
         """Return the field as it appears in keys. Raises ConnectError if keys would not be unique."""
@@ -94,7 +94,7 @@ class _Truncation(ColumnMask):
 
 
 def parse_column_masks(properties: Mapping[str, str]) -> list[ColumnMask]:
-    """Return the masks of a connector, those that hide most first. Raises ConfigException."""
+    """Parse a connector's masks, ordered from most to least concealing. May raise ConfigException."""
     masks = []
     for key, text in sorted(properties.items()):
         if key.startswith(MASK_PREFIXES):
@@ -108,25 +108,27 @@ def parse_column_masks(properties: Mapping[str, str]) -> list[ColumnMask]:
 def _parse(key: str, columns: list[str]) -> ColumnMask:
     for pattern in columns:
         is_regex(pattern)
-    if found := re.fullmatch(r"column\.mask\.with\.([0-9]{1,5})\.chars", key):
-        return _Asterisks(columns, int(found[1]))
-    if found := re.fullmatch(r"column\.truncate\.to\.([0-9]{1,10})\.chars", key):
-        return _Truncation(columns, int(found[1]))
-    found = re.fullmatch(r"column\.mask\.hash\.(v2\.)?([^.]+)\.with\.salt\.(.+)", key)
-    if found is None or found[2].upper() not in _ALGORITHMS:
+
+    if match := re.fullmatch(r"column\.mask\.with\.([0-9]{1,5})\.chars", key):
+        return _Asterisks(columns, int(match[1]))
+    if match := re.fullmatch(r"column\.truncate\.to\.([0-9]{1,10})\.chars", key):
+        return _Truncation(columns, int(match[1]))
+
+    match = re.fullmatch(r"column\.mask\.hash\.(v2\.)?([^.]+)\.with\.salt\.(.+)", key)
+    if match is None or match[2].upper() not in _ALGORITHMS:
         raise ValueError(
             "Use column.mask.with.N.chars, column.truncate.to.N.chars, or "
             f"column.mask.hash.v2.ALGORITHM.with.salt.SALT with one of {', '.join(_ALGORITHMS)}"
         )
-    if "${" in found[3]:
+    if "${" in match[3]:
         raise ValueError("A variable is not resolved in the name of a setting, so give the salt itself")
-    encode = str.encode if found[1] else _java_serialized
-    return _Hash(columns, algorithm=_ALGORITHMS[found[2].upper()], salt=found[3].encode(), encode=encode)
+    encode = str.encode if match[1] else _java_serialized
+    return _Hash(columns, algorithm=_ALGORITHMS[match[2].upper()], salt=match[3].encode(), encode=encode)
 
 
 def _masked(field: EventField, mask: Callable[[str | None], str | None]) -> EventField:
-    """Return a field of masked strings, whatever the type of the column is."""
-    default = None if field.schema.default is None else ""  # the real default is the value of many rows
+    """Return a field that holds masked strings, regardless of the column's type."""
+    default = None if field.schema.default is None else ""  # the real default would reveal many rows' value
     schema = Schema(
         Type.STRING, optional=field.schema.optional, default=default, parameters={"masked": "true"}
     )
@@ -141,7 +143,7 @@ def _length_max(type_: PgType) -> int | None:
 
 
 def _java_serialized(text: str) -> bytes:
-    """Return a string as Java's `ObjectOutputStream` writes it. Debezium hashes these bytes without `v2`."""
+    """Serialize a string like Java's `ObjectOutputStream`. Without `v2`, Debezium hashes these bytes."""
     units = struct.iter_unpack(">H", text.encode("utf-16-be"))
     data = "".join(chr(unit) for (unit,) in units).encode(errors="surrogatepass")
     length = b"\x74" + len(data).to_bytes(2) if len(data) < 2**16 else b"\x7c" + len(data).to_bytes(8)

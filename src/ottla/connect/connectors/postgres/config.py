@@ -1,4 +1,4 @@
-"""The settings of `PostgresConnector`."""
+"""Settings for `PostgresConnector`."""
 
 import re
 from collections.abc import Mapping
@@ -17,7 +17,7 @@ from ottla.connect.transforms.shared.checks import are_regexes
 from ottla.java.regex import compile_java
 
 _REPACK_SCHEMA: Final = "repack"
-"""The schema in which the extension pg_repack makes its temporary copies of tables."""
+"""The schema in which the pg_repack extension makes its temporary copies of tables."""
 
 
 def _check_host(text: str) -> None:
@@ -49,7 +49,7 @@ def _check_operations(names: list[str]) -> None:
 
 
 def _key_columns(text: str) -> list[tuple[str, list[str]]]:
-    """Parse `message.key.columns`. Raises ValueError."""
+    """Parse `message.key.columns` into column patterns for each table. May raise ValueError."""
     entries = [entry.strip().rpartition(":") for entry in text.split(";") if entry.strip()]
     for table, _, columns in entries:
         if not table or not columns:
@@ -67,114 +67,123 @@ def _is_wanted(included: list[str], excluded: list[str], *names: str) -> bool:
 
 
 class CaptureConfig(Configurable):
-    """What is captured, and how it appears in events."""
+    """Settings that control which data is captured, and how it appears in events."""
 
     topic_prefix: str = setting(other_key="database.server.name", check=_check_prefix, importance="HIGH")
-    """The topic of a table is `PREFIX.SCHEMA.TABLE`.
+    """The prefix for topic names. Each table's changes go to the topic `PREFIX.SCHEMA.TABLE`.
 
-    The connector's offset is stored under this prefix, so do not change the prefix.
+    Don't change it later, because the connector's offset is stored under this prefix.
     """
     database_hostname: str = setting(check=_check_host, importance="HIGH")
-    """The host name of the PostgreSQL server. The server needs `wal_level=logical`."""
+    """The host name of the PostgreSQL server, which must be running with `wal_level=logical`."""
     database_port: int = setting(default=5432, type="INT", at_least=1, at_most=65_535)
-    """The port of the server."""
+    """The server's port."""
     database_user: str = setting(check=not_empty, importance="HIGH")
-    """A user with the attribute `REPLICATION`, who may read the tables."""
+    """The user to connect as. It needs the `REPLICATION` attribute and permission to read the tables."""
     database_password: Secret | None = setting(default=None, importance="HIGH")
-    """The password of `database.user`."""
+    """The password for `database.user`."""
     database_dbname: str = setting(check=not_empty, importance="HIGH")
-    """The database."""
+    """The database to capture changes from."""
     database_sslmode: Literal["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] = "prefer"
-    """Whether TLS is used. Only `verify-full` checks the name of the server."""
+    """How to use TLS. Only `verify-full` checks the server's host name."""
     database_sslrootcert: Path | None = None
-    """The certificates to trust, as PEM."""
+    """The certificates to trust, in PEM format."""
     database_sslcert: Path | None = None
-    """The connector's own certificate, as PEM."""
+    """The connector's client certificate, in PEM format."""
     database_sslkey: Path | None = None
-    """The private key for `database.sslcert`, as PEM."""
+    """The private key for `database.sslcert`, in PEM format."""
     database_sslpassword: Secret | None = None
-    """The password of `database.sslkey`."""
+    """The password for `database.sslkey`."""
     plugin_name: str = setting(default="pgoutput", check=_check_plugin, importance="LOW")
     """The server's logical decoding output plugin. Only `pgoutput` is supported."""
     slot_name: str = setting(default="debezium", check=_check_slot)
-    """The replication slot, which is created at the first start. Each connector needs its own."""
+    """The name of the replication slot, which is created when the connector first starts. Each connector
+    needs its own slot."""
     slot_failover: bool = False
-    """Whether standbys may synchronize the slot, so that it survives a failover. Needs PostgreSQL 17."""
+    """Whether standbys may synchronize the slot, so that it survives a failover. Requires PostgreSQL 17."""
     publication_name: str = setting(default="dbz_publication", check=not_empty)
-    """The publication, which decides for which tables the server sends changes."""
+    """The name of the publication, which determines the tables that the server sends changes for."""
     publication_autocreate_mode: Literal["all_tables", "filtered", "disabled"] | None = None
-    """`all_tables` creates a missing publication, and needs a superuser.
+    """How to create the publication if it is missing.
 
-    `filtered` adds the captured tables when it finds them, and needs a user who owns these tables. Tables
-    are never removed. Default: `filtered` with a list of tables or schemas, and otherwise `all_tables`. The
-    default never alters a publication that you have created.
+    `all_tables` publishes every table, and requires a superuser. `filtered` adds the captured tables as it
+    finds them (but never removes any), and requires a user who owns those tables.
+
+    The default is `filtered` if you have listed tables or schemas, and `all_tables` otherwise. With the
+    default, a publication that you created yourself is never altered.
     """
     publish_via_partition_root: bool = False
     """Whether a new publication treats a partitioned table as one table."""
     snapshot_mode: Literal["initial", "always", "no_data", "never"] = "initial"
-    """`initial` first reads the rows that exist, and `always` at each start. The others read only changes."""
+    """When to read the existing rows: `initial` reads them once, and `always` at every startup. The other
+    modes only read changes."""
     signal_data_collection: str = ""
-    """The `SCHEMA.TABLE` with the columns `id`, `type` and `data`, in which a new row requests a snapshot."""
+    """The signal table, as `SCHEMA.TABLE`. Inserting a row requests a snapshot. The table needs the columns
+    `id`, `type` and `data`."""
     schema_include_list: list[str] = setting(default=[], other_key="schema.whitelist", check=are_regexes)
-    """Regular expressions for the schemas to capture. Default: all but `repack`, which pg_repack uses."""
+    """Regular expressions for the schemas to capture. By default, all are captured except pg_repack's
+    `repack` schema."""
     schema_exclude_list: list[str] = setting(default=[], other_key="schema.blacklist", check=are_regexes)
-    """Regular expressions for the schemas to leave out."""
+    """Regular expressions for the schemas to exclude."""
     table_include_list: list[str] = setting(
         default=[], other_key="table.whitelist", check=are_regexes, importance="HIGH"
     )
-    """Regular expressions for the `SCHEMA.TABLE` to capture. Default: all."""
+    """Regular expressions for the tables (`SCHEMA.TABLE`) to capture. By default, all are captured."""
     table_exclude_list: list[str] = setting(default=[], other_key="table.blacklist", check=are_regexes)
-    """Regular expressions for the `SCHEMA.TABLE` to leave out."""
+    """Regular expressions for the tables (`SCHEMA.TABLE`) to exclude."""
     column_include_list: list[str] = setting(default=[], other_key="column.whitelist", check=are_regexes)
     """Regular expressions for the columns (`SCHEMA.TABLE.COLUMN`) to include in record values.
 
-    Default: all.
+    By default, all columns are included.
     """
     column_exclude_list: list[str] = setting(default=[], other_key="column.blacklist", check=are_regexes)
-    """Regular expressions for the `SCHEMA.TABLE.COLUMN` to leave out of values. Keys keep their columns."""
+    """Regular expressions for the columns (`SCHEMA.TABLE.COLUMN`) to exclude from record values. Record keys
+    aren't affected."""
     message_key_columns: str = setting(default="", check=_key_columns)
     """Columns to use as the record key instead of the primary key, as `SCHEMA.TABLE:COLUMN,COLUMN;...`.
 
-    Such a table needs `REPLICA IDENTITY FULL`.
+    The tables that you list here need `REPLICA IDENTITY FULL`.
     """
     tombstones_on_delete: bool = True
-    """Whether a record without a value follows each delete, so that compaction removes its key."""
+    """Whether to follow each delete event with a tombstone, so that log compaction removes its key."""
     skipped_operations: list[str] = setting(default=["t"], check=_check_operations)
-    """The changes to leave out: `c`reate, `u`pdate, `d`elete, `t`runcate, or `none`."""
+    """The operations to skip: `c`reate, `u`pdate, `d`elete, `t`runcate, or `none`."""
     decimal_handling_mode: Literal["precise", "double", "string"] = "precise"
-    """How `numeric` and `money` appear. In JSON, `precise` is Base64."""
+    """How to represent `numeric` and `money` values. In JSON, `precise` values are encoded as Base64."""
     time_precision_mode: Literal["adaptive", "adaptive_time_microseconds", "connect"] = "adaptive"
-    """`adaptive`: milliseconds or microseconds, as the column needs. `connect`: always milliseconds."""
+    """The precision of time values. `adaptive` uses milliseconds or microseconds to suit the column, and
+    `connect` always uses milliseconds."""
     interval_handling_mode: Literal["numeric", "string"] = "numeric"
-    """How `interval` values appear: as a number of microseconds, or as an ISO 8601 string."""
+    """How to represent `interval` values: as a number of microseconds, or as an ISO 8601 string."""
     binary_handling_mode: Literal["bytes", "base64", "base64-url-safe", "hex"] = "bytes"
-    """How `bytea` appears."""
+    """How to represent `bytea` values."""
     hstore_handling_mode: Literal["json", "map"] = "json"
-    """How `hstore` appears."""
+    """How to represent `hstore` values."""
     field_name_adjustment_mode: Literal["none", "avro"] = "none"
-    """`avro` replaces each character that Avro does not allow in the name of a field with `_`."""
+    """How to adjust field names. `avro` replaces each character that Avro doesn't allow with `_`."""
     sanitize_field_names: bool = setting(default=False, importance="LOW")
-    """The former spelling of `field.name.adjustment.mode=avro`."""
+    """The legacy equivalent of `field.name.adjustment.mode=avro`."""
     include_unknown_datatypes: bool = False
-    """Whether a column of an unsupported type is included, as the bytes of its text format."""
+    """Whether to include columns of unsupported types, as the bytes of their text representation."""
     unavailable_value_placeholder: str = setting(
         default=PLACEHOLDER, other_key="toasted.value.placeholder", check=not_empty, importance="LOW"
     )
-    """The placeholder for a large (TOAST) value that an update has not changed."""
+    """The placeholder for a large (TOAST) value that an update left unchanged."""
     extended_headers_enabled: bool = setting(default=True, importance="LOW")
-    """Whether records have the headers `__debezium.context.*`, and `__ottla.*.types` for the SQL sink."""
+    """Whether to add the `__debezium.context.*` headers to records, along with `__ottla.*.types` for the SQL
+    sink."""
     heartbeat_interval_ms: int = setting(default=0, at_least=0, importance="LOW")
     """How often a heartbeat record is written to `__debezium-heartbeat.PREFIX`.
 
-    0 disables heartbeats. The replication slot advances without them.
+    Set it to 0 to disable heartbeats. The replication slot still advances without them.
     """
     status_update_interval_ms: int = setting(default=10_000, at_least=1, importance="LOW")
     """How often the stored offset is confirmed to the server, which can then delete older WAL."""
     slot_retention_ms: int = setting(default=1_800_000, at_least=0, importance="LOW")
-    """How far the slot stays behind the stored offset.
+    """How far to keep the replication slot behind the stored offset.
 
-    If Kafka is restored from a backup that is at most this old, the connector reads the lost changes again.
-    The slot follows at once while it uses a quarter of `max_slot_wal_keep_size` or more.
+    If Kafka is restored from a backup no older than this, the connector can read the lost changes again. The
+    delay is suspended while the slot uses a quarter or more of `max_slot_wal_keep_size`.
     """
     max_batch_size: int = setting(default=2048, type="INT", at_least=1, importance="LOW")
     """The maximum number of replication messages per batch."""
@@ -186,6 +195,7 @@ class CaptureConfig(Configurable):
         config = super().from_properties(properties)
         config.masks = parse_column_masks(properties)
         config.is_tolerant = properties.get("errors.tolerance", "").strip().lower() == "all"
+
         patterns = "".join(config.table_include_list)
         if (config.masks or config.column_exclude_list) and (not patterns or {"*", "+"} & set(patterns)):
             raise ConfigException(
@@ -201,24 +211,25 @@ class CaptureConfig(Configurable):
 
     @property
     def takes_snapshots(self) -> bool:
-        """Whether snapshots start without a request."""
+        """Whether snapshots start automatically, without being requested."""
         return self.snapshot_mode in ("initial", "always")
 
     @property
     def has_list(self) -> bool:
-        """Whether a list includes or excludes tables or schemas."""
+        """Whether any include or exclude list is set for tables or schemas."""
         included = self.table_include_list or self.schema_include_list
         return bool(included or self.table_exclude_list or self.schema_exclude_list)
 
     def captures_table(self, schema: str, table: str) -> bool:
         if schema == _REPACK_SCHEMA and schema not in self.schema_include_list:
             return False
+
         return _is_wanted(self.schema_include_list, self.schema_exclude_list, schema) and _is_wanted(
             self.table_include_list, self.table_exclude_list, f"{schema}.{table}"
         )
 
     def check_may_leave_out(self, table: str, reason: str) -> None:
-        """Raise ConnectError unless `errors.tolerance` lets capture pass a table that it can't read."""
+        """Raise ConnectError unless `errors.tolerance` allows an unreadable table to be skipped."""
         if not self.is_tolerant:
             advice = "To skip what can't be read, set errors.tolerance=all."
             raise ConnectError(stop_text(table, f"{reason} {advice}"))
@@ -227,7 +238,10 @@ class CaptureConfig(Configurable):
         return self.signal_data_collection == f"{schema}.{table}"
 
     def captures_column(self, *names: str) -> bool:
-        """Return whether a column is in values. In a partition, it also has a name for each parent table."""
+        """Return whether change events include a column.
+
+        A column in a partition goes by several names: its own, and one for each parent table.
+        """
         return _is_wanted(self.column_include_list, self.column_exclude_list, *names)
 
     def mask_of(self, *names: str) -> ColumnMask | None:
@@ -241,7 +255,7 @@ class CaptureConfig(Configurable):
         return re.sub(r"[^A-Za-z0-9_]|^(?=[0-9])", "_", column) if is_adjusted else column
 
     def key_patterns(self, table: str) -> list[str]:
-        """Return the column patterns that `message.key.columns` has for a table."""
+        """Return the column patterns that `message.key.columns` specifies for a table."""
         entries = _key_columns(self.message_key_columns)
         return [column for pattern, columns in entries if matches([pattern], table) for column in columns]
 
@@ -267,7 +281,10 @@ class CaptureConfig(Configurable):
             "sslkey",
             "sslpassword",
         )
-        given = {name: getattr(self, f"database_{name}") for name in names} | {"host": self.database_hostname}
+
+        options = {name: getattr(self, f"database_{name}") for name in names} | {
+            "host": self.database_hostname
+        }
         return {
-            name: str(getattr(value, "value", value)) for name, value in given.items() if value is not None
+            name: str(getattr(value, "value", value)) for name, value in options.items() if value is not None
         }

@@ -1,4 +1,4 @@
-"""The transformation `EventRouter`, for the outbox pattern."""
+"""The `EventRouter` transformation, which implements the outbox pattern."""
 
 import json
 import logging
@@ -28,7 +28,7 @@ _TYPES: Final = {bool: Type.BOOLEAN, str: Type.STRING, float: Type.FLOAT64, int:
 
 
 def _placements(entries: list[str]) -> list[tuple[str, str, str]]:
-    """Parse each entry into its column, placement and new name. Raises ValueError."""
+    """Parse each entry into its column, placement and new name. May raise ValueError."""
     parts = [entry.split(":") for entry in entries]
     if any(len(part) not in (2, 3) or part[1] not in ("header", "envelope", "partition") for part in parts):
         raise ValueError(
@@ -56,36 +56,36 @@ class EventRouter(Transformation):
     }
 
     table_field_event_id: str = setting(default="id", check=not_empty)
-    """The column for the header `id`."""
+    """The column that holds the event id, which becomes the `id` header."""
     table_field_event_key: str = setting(
         default="aggregateid", other_key="table.field.event.payload.id", check=not_empty
     )
-    """The column for the key."""
+    """The column to use as the record key."""
     table_field_event_payload: str = setting(default="payload", check=not_empty)
-    """The column for the value."""
+    """The column to use as the record value."""
     table_field_event_timestamp: str = ""
-    """The column for the timestamp. Default: the time of the capture."""
+    """The column to use as the record timestamp. Defaults to the time at which the row was captured."""
     table_fields_additional_placement: list[str] = setting(default=[], check=_placements)
     """Additional columns and their placements, such as `type:header:eventType`.
 
-    With the placement `envelope`, the value is a struct of these columns and `payload`. With the placement
-    `partition`, the column chooses the partition.
+    With `envelope`, the record value becomes a struct of those columns plus `payload`. With `partition`, the
+    column's value selects the partition.
     """
     table_expand_json_payload: bool = False
-    """Whether a payload that is a JSON object becomes a struct, instead of staying a string."""
+    """Whether to expand a payload that is a JSON object into a struct, rather than leaving it as a string."""
     table_op_invalid_behavior: Literal["warn", "error", "fatal"] = setting(
         default="warn", other_key="debezium.op.invalid.behavior"
     )
-    """How to handle an update of an outbox row.
+    """What to do when an outbox row is updated.
 
     `fatal` fails the task. Otherwise the update is logged and dropped.
     """
     route_by_field: str = setting(default="aggregatetype", check=not_empty)
-    """The column that decides the topic."""
+    """The column whose value determines the topic."""
     route_topic_regex: str = setting(default="(?<routedByValue>.*)", check=is_regex)
-    """A regular expression for the value of the column `route.by.field`."""
+    """A regular expression to match against the value of the `route.by.field` column."""
     route_topic_replacement: str = "outbox.event.${routedByValue}"
-    """The name of the topic. It can refer to the capture groups of `route.topic.regex`."""
+    """The topic name, which can refer to the capture groups in `route.topic.regex`."""
     route_tombstone_on_empty_payload: bool = False
     """Whether an empty payload becomes a tombstone."""
 
@@ -104,10 +104,12 @@ class EventRouter(Transformation):
                 if is_row
                 else record
             )
+
         if event["op"] == "u":
             self._report_update(record.topic)
         if event["op"] not in ("c", "r") or event["source"].get("snapshot") == "incremental":
-            return None  # a repeated snapshot has only rows that were routed before
+            return None  # a repeated snapshot only holds rows that were already routed
+
         row = _Row(event["after"], record.value_schema and record.value_schema.fields["after"])
         return self._route(record, row, event.get("ts_ms"))
 
@@ -116,6 +118,7 @@ class EventRouter(Transformation):
         (key, key_schema) = row[self.table_field_event_key]
         if route is None:
             raise DataError(f"The column {self.route_by_field} is null, so the event has no topic.")
+
         value, schema = self._value(row, f"{record.topic}.{route}.Value")
         headers = [
             Header(name, *row[column])
@@ -125,6 +128,7 @@ class EventRouter(Transformation):
         partitions = [
             _partition(row, column) for column, placement, _ in self._placements if placement == "partition"
         ]
+
         routed = record.replace(
             topic=str(route),
             key=key,
@@ -148,12 +152,14 @@ class EventRouter(Transformation):
         if self.route_tombstone_on_empty_payload and value in (None, ""):
             return None, None
         if self.table_expand_json_payload and isinstance(value, str):
-            value, schema = _expanded(value, schema)
+            value, schema = _expand_json(value, schema)
+
         added = {
             alias: row[column] for column, placement, alias in self._placements if placement == "envelope"
         }
         if not added:
             return value, schema
+
         parts = {"payload": (value, schema), **added}
         schemas = {
             field: field_schema for field, (_, field_schema) in parts.items() if field_schema is not None
@@ -166,6 +172,7 @@ class EventRouter(Transformation):
         value, schema = row[column] if column else (None, None)
         if value is None:
             return None
+
         try:
             if isinstance(value, str | date):
                 return to_ms(parse_iso_timestamp(value) if isinstance(value, str) else value)
@@ -175,7 +182,7 @@ class EventRouter(Transformation):
 
 
 class _Row:
-    """Gives the value of a column together with its schema."""
+    """A row that returns each column's value together with its schema."""
 
     def __init__(self, values: dict[str, Any], schema: Schema | None) -> None:
         self._values = values
@@ -194,44 +201,49 @@ def _partition(row: _Row, column: str) -> int | None:
     return None if value is None else int(value)
 
 
-def _expanded(text: str, schema: Schema | None) -> tuple[Any, Schema | None]:
+def _expand_json(text: str, schema: Schema | None) -> tuple[Any, Schema | None]:
     """Expand a JSON object or array, with an inferred schema if one fits.
 
     Other strings stay unchanged, so that `null` does not become a tombstone.
     """
     try:
-        value = json.loads(text, parse_float=_fraction, parse_constant=int)  # int refuses NaN and Infinity
+        value = json.loads(
+            text, parse_float=_parse_fraction, parse_constant=int
+        )  # int rejects NaN and Infinity
     except (ValueError, ArithmeticError, RecursionError):
         return text, schema
     if not isinstance(value, dict | list):
         return text, schema
+
     try:
-        return value, _inferred([value], "payload")
+        return value, _infer_schema([value], "payload")
     except (ValueError, RecursionError):
         return value, None
 
 
-def _fraction(text: str) -> float | Decimal:
-    """Parse a fractional number. The result is a float only if that loses no digits."""
+def _parse_fraction(text: str) -> float | Decimal:
+    """Parse a fractional number as a float, or as a Decimal if a float would lose digits."""
     exact = Decimal(text)
     rounded = float(text)
     return rounded if Decimal(repr(rounded)) == exact else exact
 
 
-def _inferred(values: list[Any], name: str) -> Schema:
-    """Return the schema that all these values have. Raises ValueError."""
+def _infer_schema(values: list[Any], name: str) -> Schema:
+    """Infer one schema that fits all the values, raising ValueError if there isn't one."""
     values = [value for value in values if value is not None]
     kinds = {type(value) for value in values} or {str}
     (kind,) = {float} if kinds == {int, float} else kinds
+
     if kind is dict:
         names = dict.fromkeys(field for value in values for field in value)
         fields = {
-            field: _inferred([value.get(field) for value in values], f"{name}.{field}") for field in names
+            field: _infer_schema([value.get(field) for value in values], f"{name}.{field}") for field in names
         }
         return Schema(Type.STRUCT, optional=True, name=name, fields=fields)
     if kind is list:
         elements = [element for value in values for element in value]
-        return Schema(Type.ARRAY, optional=True, value_schema=_inferred(elements, name))
+        return Schema(Type.ARRAY, optional=True, value_schema=_infer_schema(elements, name))
+
     bits = max((value.bit_length() for value in values if type(value) is int), default=0)
     if kind is Decimal or bits > (53 if kind is float else 63):
         raise ValueError

@@ -1,4 +1,4 @@
-"""Builds the records of a change."""
+"""Converts row changes into Debezium-style change events."""
 
 from collections.abc import Collection
 from typing import Any, Final
@@ -19,7 +19,7 @@ _SERVER: Final = named(Type.STRUCT, "connector.common.ServerNameKey", fields={"s
 
 
 class Place(msgspec.Struct, frozen=True):
-    """Where and when PostgreSQL has made a change."""
+    """Where in the WAL a change was made, and when it was committed."""
 
     lsn: int
     xid: int
@@ -42,7 +42,8 @@ class Events:
         self.partition: Position = {"server": prefix}
         self.now_us = 0
         self.tables: dict[str, Table] = {}
-        """By topic, the table of its last change."""
+        """The table that most recently wrote a change to each topic."""
+
         context = {"connectorLogicalName": prefix, "taskId": "0", "connectorName": "postgresql"}
         headers = (Header(f"__debezium.context.{name}", text, _STRING) for name, text in context.items())
         self._headers = tuple(headers) if has_context else ()
@@ -55,13 +56,14 @@ class Events:
         offset: Position | None,
         ops: Collection[str] = "rcudt",
     ) -> list[SourceRecord]:
-        """Return the records of a change. Only the last record has the offset.
+        """Build the records for a change. Only the last record carries the offset.
 
         Args:
-            ops: The events to build. A change of the key consists of `d` and `c`.
+            ops: The kinds of event to build. A key change consists of a `d` event and a `c` event.
         """
         if change.op in self._skipped:
             return []
+
         self.tables[table.topic] = table
         try:
             return self._records(table, change, place, offset, ops)
@@ -91,6 +93,7 @@ class Events:
         after = None if new is None else table.values(new, table.fields)
         old_key = table.values(old, table.key, is_partial=True) if old and table.has_old_keys else None
         key = table.values(new, table.key) if new and table.key else old_key
+
         steps: list[tuple[str, Any, Any, Any, tuple[Header, ...]]]
         if op == "u" and old_key is not None and old_key != key:
             steps = [
@@ -99,6 +102,7 @@ class Events:
             ]
         else:
             steps = [(op, key, before if is_full or op == "d" else None, after, ())]
+
         records = []
         for op, key, before, after, headers in steps:
             if op in ops:
@@ -110,11 +114,12 @@ class Events:
                     value_schema=table.envelope_for(before, after),
                     headers=headers + self._headers,
                     source_partition=self.partition,
-                    is_topic_from_sender=True,  # database users choose the topic by naming a table
+                    is_topic_from_sender=True,  # the topic comes from a table name that users choose
                 )
                 records.append(record)
                 if op == "d" and self._has_tombstones and (key or not table.key):
                     records.append(record.replace(value=None, value_schema=None))
+
         if records and offset is not None:
             records[-1] = msgspec.structs.replace(records[-1], source_offset=offset)
         return records
@@ -126,6 +131,7 @@ class Events:
             place.previous_commit_lsn,
             place.origin,
         )
+
         source = {
             "version": __version__,
             "connector": "postgresql",

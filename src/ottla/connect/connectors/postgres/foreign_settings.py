@@ -1,7 +1,7 @@
-"""The settings of Debezium's connector that Ottla does not apply.
+"""Settings from Debezium's connector that Ottla doesn't implement.
 
-A setting is refused if ignoring it would change data or security, except with the values listed as ignored.
-All others, such as those for tuning, need no rule: unknown keys are ignored with a warning.
+We reject a setting if ignoring it would affect data or security, unless its value is listed in `IGNORED`. The
+rest, such as tuning options, don't need a rule, because unknown settings are ignored with a warning.
 """
 
 from typing import Final

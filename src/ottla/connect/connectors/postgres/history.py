@@ -1,4 +1,4 @@
-"""Detects that the database's history differs from the one that capture has read.
+"""Detects when the database's history has diverged from the one that the connector has read.
 
 After a restore, or the promotion of a lagging standby, PostgreSQL reuses LSNs for new transactions. Resuming
 at the offset would silently skip them. As in Raft's log matching, we therefore compare the last entry: the
@@ -39,7 +39,7 @@ DIFFERENT_HISTORY: Final = (
 
 
 class LastCommit(NamedTuple):
-    """The last transaction that capture has received, and where it came from."""
+    """The last transaction that the connector received, and where it came from."""
 
     lsn: int
     committed_us: int | None
@@ -50,7 +50,7 @@ class LastCommit(NamedTuple):
 
 
 class HistoryCheck:
-    """The comparison of one stream with the offset. It does no I/O.
+    """Checks a new stream's history against the stored offset, without doing any I/O.
 
     Args:
         last: The offset's last commit, if it has one.
@@ -73,7 +73,7 @@ class HistoryCheck:
             last = LastCommit(position, None, publication, server_started)
         self.has_passed = last.server_started == server_started
         self.start_lsn = position if self.has_passed else last.lsn
-        """Where the stream must begin."""
+        """The LSN at which the stream must start."""
         self.last_commit = last._replace(server_started=server_started)
         """What to store in the offset once the check has passed."""
         self._position = position

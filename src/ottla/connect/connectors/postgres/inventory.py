@@ -1,7 +1,7 @@
-"""The tables and columns that Kafka's records account for.
+"""The inventory of tables and columns that the records in Kafka reflect.
 
-PostgreSQL's log has no events for migrations. So the offset has an inventory of the tables, which
-`review.py` compares with the catalog from time to time.
+PostgreSQL's log doesn't contain events for schema migrations. To detect them, we store an inventory of the
+tables in the offset, and `review.py` periodically compares it with the catalog.
 """
 
 import zlib
@@ -27,7 +27,7 @@ PARENTS: Final = """ARRAY(
     SELECT nspname || '.' || p.relname
     FROM up JOIN pg_class p USING (oid) JOIN pg_namespace n ON n.oid = p.relnamespace ORDER BY depth, p.oid
 )"""
-"""The names of the tables that the table `c` is a partition of, or inherits from. The root is last."""
+"""Selects the names of the tables that table `c` is a partition of, or inherits from, with the root last."""
 _TYPE_PARTS: Final = """
     WITH RECURSIVE part (oid, fact) AS (
         SELECT a.atttypid, NULL::text COLLATE "C"
@@ -43,20 +43,20 @@ _TYPE_PARTS: Final = """
     )
     SELECT DISTINCT fact FROM part WHERE fact IS NOT NULL ORDER BY 1
 """
-"""The enum labels and composite layouts within the type of the column `a`."""
+"""Selects the enum labels and composite layouts used anywhere in the type of column `a`."""
 _ENTRIES: Final = """
     SELECT xmin, cmin FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = ANY(up.oids)
     UNION ALL SELECT xmin, cmin FROM pg_inherits
     WHERE inhrelid = ANY(up.oids) AND c.relispartition AND NOT p.puballtables
 """
-"""The rows of the catalog that put the table `c` into the publication `p`."""
+"""Selects the catalog rows that make table `c` a member of publication `p`."""
 _SCHEMA_ENTRIES: Final = """
     UNION ALL SELECT entry.* FROM pg_publication_namespace s
         JOIN pg_depend d ON (refclassid, refobjid) = ('pg_namespace'::regclass, pnnspid),
         LATERAL (VALUES (s.xmin, s.cmin), (d.xmin, d.cmin)) entry
     WHERE pnpubid = p.oid AND classid = 'pg_class'::regclass AND objid = ANY(up.oids)
 """
-"""The same for published schemas, which exist since PostgreSQL 15."""
+"""Extends `_ENTRIES` to cover published schemas, which were added in PostgreSQL 15."""
 _TABLES: Final = f"""
     SELECT c.oid, c.relnatts,
         json_build_array(p.xmin::text, pubowner::int8, pubinsert, pubupdate, pubdelete, pubtruncate),
@@ -101,24 +101,24 @@ _TABLES: Final = f"""
         ) AS oids OFFSET 0) down
     WHERE c.oid = ANY(%s::oid[])
 """  # noqa: S608
-"""Takes no lock on a table, unlike `pg_partition_tree`. So no migration delays it."""
+"""This query avoids `pg_partition_tree`, which locks tables, so that a migration can't block it."""
 _ALL_TABLES: Final = """
     SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND relpersistence <> 't' AND oid >= 16384 ORDER BY 1
 """
 
 
 class Entry(NamedTuple):
-    """When a row of the catalog was written: by which transaction, and by which of its commands."""
+    """Identifies when a catalog row was written, by transaction and by command within that transaction."""
 
     xid: int
     command: int
 
 
 class PublicationState(NamedTuple):
-    """The options of the publication."""
+    """The publication's options."""
 
     version: str
-    """The transaction that has last written them. An option may have been off in between."""
+    """The transaction that last wrote the options. It reveals an option that was turned off and on again."""
     owner: int
     has_inserts: bool
     has_updates: bool
@@ -130,11 +130,11 @@ class Storage(NamedTuple):
     """A plain table or a partition."""
 
     name: str
-    """The name as SQL needs it."""
+    """The table's name in the form that SQL statements need."""
     file: int
-    """Changes with each rewrite, and with TRUNCATE."""
+    """The table's `relfilenode`, which changes with every rewrite or TRUNCATE."""
     attached: Entry | None
-    """When it became a partition, if its table is published as a whole."""
+    """When the partition was attached, if its parent table is published as a whole."""
 
 
 class ColumnState(msgspec.Struct, array_like=True, kw_only=True):
@@ -142,13 +142,13 @@ class ColumnState(msgspec.Struct, array_like=True, kw_only=True):
 
     name: str
     version: str
-    """The transaction that has last written the definition. It matters only together with a rewrite."""
+    """The transaction that last wrote the definition. This only matters if the table was also rewritten."""
     has_missing_value: bool
-    """Whether the rows from before the column was added have its default."""
+    """Whether rows that predate the column were given its default value."""
     type_parts: list[str]
-    """The enum labels and composite layouts within its type. Values change if one of these goes."""
+    """The enum labels and composite layouts in the column's type. If one disappears, values have changed."""
     is_required: bool
-    """Whether the column has been NOT NULL since the table is captured. Otherwise its field is optional."""
+    """Whether the column has been NOT NULL ever since capture began. If not, its field is optional."""
     is_captured: bool
     is_hidden: bool
     """Whether a setting masks or excludes the column."""
@@ -160,33 +160,35 @@ class TableState(msgspec.Struct, array_like=True, kw_only=True):
     name: str
     publication: PublicationState
     entries: list[Entry]
-    """What puts the table into the publication. Changes may be missing if an entry goes or is replaced."""
+    """The catalog rows that put the table in the publication. If one is removed or replaced, changes may have
+    been missed."""
     is_listed: bool
-    """Whether the publication names the table itself. Such a table can't become unlogged."""
+    """Whether the publication lists the table explicitly, which prevents it from being made unlogged."""
     key: list[int]
-    """The numbers of the columns of its primary key or replica identity."""
+    """The column numbers of the primary key or replica identity."""
     generated: list[str]
-    """The generated columns that the settings would capture. PostgreSQL's log lacks them."""
+    """The generated columns that the settings would capture, but that PostgreSQL's log doesn't include."""
     storage: dict[int, Storage]
-    """The table itself by its oid, or its partitions if it is published as a whole."""
+    """The table's storage, by oid: either the table itself, or its partitions if it is published as a
+    whole."""
     column_count: int
     """The highest column number so far. It includes dropped and generated columns."""
     columns: dict[int, ColumnState]
-    """The columns by their numbers, which survive a rename and are never used again."""
+    """The columns, keyed by column number. These numbers survive a rename and are never reused."""
     parents: list[str]
     """The tables whose settings also apply to this table. See `former_parents`."""
     is_unread: bool = False
-    """Whether the table has joined the capture, and its first snapshot has not begun yet."""
+    """Whether the table is newly captured and its first snapshot hasn't started yet."""
     is_dropped: bool = False
-    """Whether the table is kept only for its parents. See `read_inventory`."""
+    """Whether the table was dropped, and is only kept to remember its parents. See `read_inventory`."""
 
     def names_of(self, number: int) -> list[str]:
-        """Return each `SCHEMA.TABLE.COLUMN` by which a setting can name a column."""
+        """Return every `SCHEMA.TABLE.COLUMN` name that a setting could use to refer to a column."""
         return [f"{table}.{self.columns[number].name}" for table in (self.name, *self.parents)]
 
 
 Inventory = dict[int, TableState | None]
-"""All tables by their oids. A table that is not captured has None."""
+"""Every table, keyed by oid. Tables that aren't captured map to None."""
 
 
 def encode(inventory: Inventory) -> str:
@@ -195,7 +197,10 @@ def encode(inventory: Inventory) -> str:
 
 @lru_cache(1)
 def decode(text: str) -> Inventory:
-    """Parse the inventory of an offset. Callers must not change the result. Raises ValueError."""
+    """Parse the inventory stored in an offset, raising ValueError if it is corrupt.
+
+    The result is cached, so callers must not modify it.
+    """
     try:
         return msgspec.json.decode(zlib.decompress(b64decode(text)), type=Inventory) if text else {}
     except (zlib.error, msgspec.DecodeError) as error:
@@ -203,23 +208,26 @@ def decode(text: str) -> Inventory:
 
 
 async def read_inventory(session: Session, config: CaptureConfig, earlier: Inventory) -> Inventory:
-    """Return the tables as they are now. Dropped columns of `earlier` are kept, as not captured.
+    """Read the tables' current state. Columns dropped since `earlier` are kept, marked as not captured.
 
-    If all partitions of a table are dropped, one of them is kept, because the log may still have their rows.
+    If all of a table's partitions have been dropped, one of them is kept, because the log may still contain
+    their rows.
     """
     published = await published_tables(session, config)
     captured = {table.oid: table for table in published if config.captures_table(table.schema, table.name)}
     inventory: Inventory = dict.fromkeys(oid for (oid,) in await session.query(_ALL_TABLES))
+
     query = _TABLES.replace("$entries", _ENTRIES + _SCHEMA_ENTRIES * (session.version >= 15))
     rows = await session.query(query, config.publication_name, list(captured))
-    for oid, count, publication, entries, is_listed, key, generated, storage, ancestors, found in rows:
+    for oid, count, publication, entries, is_listed, key, generated, storage, ancestors, column_rows in rows:
         table = captured[oid]
         name = f"{table.schema}.{table.name}"
         old_columns = old.columns if (old := earlier.get(oid)) else {}
         required = {(number, column.name) for number, column in old_columns.items() if column.is_required}
         columns = {number: replace(column, is_captured=False) for number, column in old_columns.items()}
-        parents = ancestors or former_parents(oid, (column[1] for column in found or ()), earlier)
-        for number, column, is_not_null, version, has_missing_value, type_parts in found or ():
+        parents = ancestors or former_parents(oid, (column[1] for column in column_rows or ()), earlier)
+
+        for number, column, is_not_null, version, has_missing_value, type_parts in column_rows or ():
             names = [f"{owner}.{column}" for owner in (name, *parents)]
             is_published = table.columns is None or column in table.columns
             columns[number] = ColumnState(
@@ -231,6 +239,7 @@ async def read_inventory(session: Session, config: CaptureConfig, earlier: Inven
                 is_captured=is_published and config.captures_column(*names),
                 is_hidden=config.hides_column(*names),
             )
+
         inventory[oid] = TableState(
             name=name,
             publication=PublicationState(*publication),
@@ -244,6 +253,7 @@ async def read_inventory(session: Session, config: CaptureConfig, earlier: Inven
             parents=parents,
             is_unread=old is not None and old.is_unread,
         )
+
     roots = {state.parents[-1] for state in inventory.values() if state and state.parents}
     for oid, state in earlier.items():
         if oid not in inventory and state and state.parents and state.parents[-1] not in roots:
@@ -255,14 +265,16 @@ async def read_inventory(session: Session, config: CaptureConfig, earlier: Inven
 def former_parents(
     oid: int, columns: Iterable[str], known: Inventory, *, is_dropped: bool = False
 ) -> list[str]:
-    """Return the parents of a table that has none in the catalog.
+    """Work out the parents of a table for which the catalog doesn't list any.
 
-    The log does not name parents, and a partition may be detached, dropped or not yet attached when its rows
-    are read. So a known table keeps its parents, and another table gets those of partitions with the same
-    columns. A dropped table may lack columns that its siblings have got since.
+    The log doesn't name a table's parents, and by the time we read a partition's rows, it may be detached,
+    dropped or not yet attached. A known table therefore keeps the parents that it had, and an unknown one is
+    given the parents of partitions with the same columns. A dropped table may lack columns that were added to
+    its siblings later.
     """
     if table := known.get(oid):
         return table.parents
+
     names = set(columns)
     parents: list[str] = []
     for sibling in known.values():
@@ -278,9 +290,10 @@ def has_hidden_column(table: TableState | None, config: CaptureConfig) -> bool:
 
 
 def exposing_rename(old: TableState | None, table: TableState | None, config: CaptureConfig) -> str | None:
-    """Describe a column that the settings hide under only one of its old and new names, if there is one."""
+    """Describe any renamed column that the settings hide under only one of its two names."""
     if table is None or old is None or old == table:
         return None
+
     for number in old.columns:
         old_names = old.names_of(number)
         names = table.names_of(number)
@@ -296,9 +309,10 @@ def exposing_rename(old: TableState | None, table: TableState | None, config: Ca
 
 
 def unmatched_patterns(tables: Inventory, config: CaptureConfig) -> list[str]:
-    """Return the patterns of masks and exclusions that match no column. They may be for later tables.
+    """Return the mask and exclusion patterns that don't match any column.
 
-    Raises ConnectError if such a pattern names a visible column with too few or too many parts.
+    They may be meant for tables that don't exist yet. However, if such a pattern names a visible column with
+    too few or too many parts, it is a mistake, and we raise ConnectError.
     """
     hidden: list[str] = []
     visible: list[str] = []
@@ -306,6 +320,7 @@ def unmatched_patterns(tables: Inventory, config: CaptureConfig) -> list[str]:
         for number, column in table.columns.items():
             if column.is_hidden or column.is_captured:
                 (hidden if column.is_hidden else visible).extend(table.names_of(number))
+
     patterns = [*(pattern for mask in config.masks for pattern in mask.columns), *config.column_exclude_list]
     unmatched = [pattern for pattern in patterns if pattern and not matches([pattern], *hidden)]
     for pattern, name in product(unmatched, visible):

@@ -1,7 +1,7 @@
 """Reads the large (TOAST) values of a row whose key has changed.
 
-PostgreSQL's log omits a large value that an update leaves as it is. A reader then keeps the value that it has
-for the key, but for a new key it has none.
+PostgreSQL's log omits any large value that an update leaves unchanged. Normally a consumer keeps the value
+that it already has for the key, but that doesn't work if the key is new.
 """
 
 import logging
@@ -17,36 +17,41 @@ _IS_RUNNING: Final = "SELECT 1 FROM pg_locks WHERE transactionid::text = %s"
 
 
 async def check_visible(session: Session, xid: int) -> None:
-    """Raise Retry unless queries see the effects of a transaction."""
+    """Raise Retry if a transaction's effects aren't visible to queries yet."""
     if await session.query(_IS_RUNNING, str(xid)):
         raise Retry("A transaction is in PostgreSQL's log, but other sessions can't see it yet.")
 
 
 def lacks_values(table: Table, change: TableChange) -> bool:
-    """Return whether a change gives a row a new key, and omits a captured value."""
+    """Return whether a change gives a row a new key while omitting a captured value."""
     new = change.new or []
     return table.gets_new_key(change) and any(new[field.at] is UNCHANGED for field in table.fields)
 
 
 async def with_current_values(session: Session, table: Table, change: TableChange, xid: int) -> TableChange:
-    """Fill in the omitted values from the table. If the row has changed since, a later event follows."""
+    """Fill in the omitted values from the table. If the row has changed again, a later event corrects it."""
     await check_visible(session, xid)
+
     row = list(change.new or ())
     _, schema, name, _, columns = table.relation
     omitted = {
         field.at: identifier(columns[field.at].name) for field in table.fields if row[field.at] is UNCHANGED
     }
     texts = [f"CASE WHEN {column} IS NOT NULL THEN concat({column}) END" for column in omitted.values()]
-    conditions = [f"{identifier(columns[at].name)} = {literal(row[at])}" for at in table.identity]
-    conditions += [f"pg_typeof({column})::oid = {columns[at].type_oid}" for at, column in omitted.items()]
+    conditions = [f"{identifier(columns[index].name)} = {literal(row[index])}" for index in table.identity]
+    conditions += [
+        f"pg_typeof({column})::oid = {columns[index].type_oid}" for index, column in omitted.items()
+    ]
     query = f"SELECT {', '.join(texts)} FROM {identifier(schema, name)} WHERE {' AND '.join(conditions)}"
+
     try:
-        found = await session.query(query)
+        rows = await session.query(query)
     except Retry:
         raise
     except ConnectError as error:  # the table has been altered or dropped
         _log.warning("A row of %s.%s has a new key, and lacks its large values: %s", schema, name, error)
         return change
-    for at, text in zip(omitted, found[0] if found else (), strict=False):
-        row[at] = text
+
+    for index, text in zip(omitted, rows[0] if rows else (), strict=False):
+        row[index] = text
     return TableChange(change.op, change.oid, change.old, row)

@@ -1,4 +1,4 @@
-"""Plans snapshots: of tables that have joined the capture, and of tables that an operator has requested."""
+"""Plans snapshots for newly captured tables, and for tables that an operator has requested."""
 
 import logging
 from collections.abc import Callable
@@ -26,17 +26,22 @@ class _SnapshotSignal(msgspec.Struct, rename="kebab", forbid_unknown_fields=True
 async def plan_snapshot(
     session: Session, config: CaptureConfig, progress: CaptureProgress, *, is_first: bool = False
 ) -> tuple[CaptureProgress, list[str]]:
-    """Return the progress with a snapshot of the tables that wait for one, and why some tables still wait.
+    """Schedule a snapshot of the tables that are waiting for one.
 
     Args:
-        is_first: Whether the snapshot of all tables is about to begin.
+        is_first: Whether the initial snapshot of all tables is about to start.
+
+    Returns:
+        The updated progress, and a message for each table that can't be read yet.
     """
     if progress.table_oid is not None and not is_first:
-        return progress, []  # the running snapshot ends first
+        return progress, []  # let the running snapshot finish first
+
     tables = dict(inventory.decode(progress.inventory))
     requested = progress.requested
     progress = progress._replace(requested=())
     problems = []
+
     for oid, table in tables.items():
         if table is None or table.is_dropped or not (table.is_unread or oid in requested):
             continue
@@ -48,6 +53,7 @@ async def plan_snapshot(
         if not is_first:
             _log.info("A snapshot reads the table %s.", table.name)
             progress = progress.with_table(oid, is_repeat=not table.is_unread)
+
     if progress.table_oid is not None:
         progress = progress._replace(inventory=inventory.encode(tables))
     return progress, problems
@@ -72,14 +78,14 @@ async def _why_unreadable(
 
 
 def with_request(progress: CaptureProgress, is_wanted: Callable[[str], bool]) -> CaptureProgress:
-    """Request a snapshot of the captured tables with these names."""
+    """Request a snapshot of the captured tables whose names satisfy `is_wanted`."""
     tables = inventory.decode(progress.inventory)
     oids = (oid for oid, table in tables.items() if table and is_wanted(table.name))
     return progress._replace(requested=tuple({*progress.requested, *oids}))
 
 
 def after_signal(signal: Row, progress: CaptureProgress) -> CaptureProgress:
-    """Apply a row of Debezium's signal table: request a snapshot of its tables, and end their warnings."""
+    """Handle a row in Debezium's signal table: request a snapshot of its tables and clear their warnings."""
     with suppress(ValueError, TypeError, msgspec.DecodeError):
         _, kind, data = signal[:3]
         if kind == "execute-snapshot":
@@ -89,6 +95,7 @@ def after_signal(signal: Row, progress: CaptureProgress) -> CaptureProgress:
             after = with_request(progress, lambda name: matches(patterns, name))
             if after.requested or ended:
                 return after._replace(gaps=gaps)
+
     _log.warning(
         "A signal is ignored. Its type must be execute-snapshot, and its data must name captured tables, "
         'without conditions: {"data-collections": ["SCHEMA.TABLE"]}'

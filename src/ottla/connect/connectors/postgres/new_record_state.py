@@ -1,4 +1,4 @@
-"""The transformation `ExtractNewRecordState`."""
+"""The `ExtractNewRecordState` transformation, which flattens change events into rows."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -15,12 +15,12 @@ from ottla.connect.converters.values.schema_cache import SchemaCache
 from ottla.connect.transforms.shared.checks import has_no_empty_names
 from ottla.connect.transforms.shared.structs import ReadsFields
 
-_OF_ENVELOPE: Final = ("op", "ts_ms", "ts_us", "ts_ns")
-_OF_TRANSACTION: Final = ("id", "total_order", "data_collection_order")
+_ENVELOPE_FIELDS: Final = ("op", "ts_ms", "ts_us", "ts_ns")
+_TRANSACTION_FIELDS: Final = ("id", "total_order", "data_collection_order")
 
 
 class _Addition(NamedTuple):
-    """A field of the event, and its new name."""
+    """An event field to copy into the row or the headers, and the name to give it there."""
 
     name: str
     struct: str | None
@@ -40,8 +40,8 @@ class _Addition(NamedTuple):
 def _addition(text: str, prefix: str) -> _Addition:
     path, _, alias = text.partition(":")
     struct, _, field = path.rpartition(".")
-    if not struct and field not in _OF_ENVELOPE:
-        struct = "transaction" if field in _OF_TRANSACTION else "source"
+    if not struct and field not in _ENVELOPE_FIELDS:
+        struct = "transaction" if field in _TRANSACTION_FIELDS else "source"
     return _Addition(prefix + (alias or path.replace(".", "_")), struct or None, field)
 
 
@@ -60,15 +60,15 @@ class ExtractNewRecordState(ReadsFields):
     delete_tombstone_handling_mode: (
         Literal["tombstone", "delete-to-tombstone", "drop", "rewrite", "rewrite-with-tombstone"] | None
     ) = None
-    """How a delete event and its tombstone are handled.
+    """How to handle a delete event and its tombstone.
 
-    `tombstone`, the default: one record whose value is null. `delete-to-tombstone`: the same, but the value
-    schema is null too. `rewrite`: the old row with the field `__deleted`.
+    `tombstone`, the default, emits a single record with a null value. `delete-to-tombstone` does the same,
+    but also sets the value schema to null. `rewrite` emits the old row with an added `__deleted` field.
     """
     delete_handling_mode: Literal["drop", "rewrite", "none"] | None = setting(default=None, importance="LOW")
-    """The legacy setting for deletes. `none`: the value becomes null."""
+    """The legacy setting for handling deletes. With `none`, the record value becomes null."""
     drop_tombstones: bool | None = setting(default=None, importance="LOW")
-    """The legacy setting for tombstones."""
+    """The legacy setting that controls whether tombstones are dropped."""
     add_fields: list[str] = setting(default=[], check=has_no_empty_names)
     """Fields of the event to add to the row, such as `op,table,source.ts_ms:changed`."""
     add_fields_prefix: str = "__"
@@ -78,7 +78,7 @@ class ExtractNewRecordState(ReadsFields):
     add_headers_prefix: str = "__"
     """The prefix for the names of added headers."""
     route_by_field: str = ""
-    """A field of the row whose value becomes the topic."""
+    """A field in the row whose value to use as the topic name."""
 
     def __post_init__(self) -> None:
         mode = self.delete_tombstone_handling_mode
@@ -92,6 +92,7 @@ class ExtractNewRecordState(ReadsFields):
             raise ConfigException(
                 "delete.tombstone.handling.mode replaces delete.handling.mode and drop.tombstones."
             )
+
         self._fields = [_addition(entry, self.add_fields_prefix) for entry in self.add_fields]
         self._headers = [_addition(entry, self.add_headers_prefix) for entry in self.add_headers]
         self._schemas = SchemaCache(self._row_schema, size=1000)
@@ -108,15 +109,18 @@ class ExtractNewRecordState(ReadsFields):
             return record.replace(headers=(*record.headers, *ops)) if self._keeps_tombstones else None
         if not isinstance(event, dict) or not is_event(event):
             return record
+
         is_delete = event["op"] == "d"
         row = event["before" if is_delete else "after"]
         if not isinstance(row, dict) or (is_delete and self._deletes == "drop"):
             return None
+
         added = (Header(header.name, header.value(event), header.schema(schema)) for header in self._headers)
         record = record.replace(topic=self._topic(record, row), headers=(*record.headers, *added))
         if is_delete and self._deletes != "rewrite":
             kept = schema.fields["after"] if schema and self._deletes != "delete-to-tombstone" else None
             return record.replace(value=None, value_schema=kept)
+
         if schema is not None:
             row = self.fields_of(schema.fields["after"], row, "extracting the row")
         fields = {"__deleted": "true" if is_delete else "false"} if self._deletes == "rewrite" else {}

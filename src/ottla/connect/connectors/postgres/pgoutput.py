@@ -7,9 +7,9 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 UNCHANGED: Final = object()
-"""Stands for a large value that an update has not changed, which PostgreSQL does not send."""
+"""A sentinel for a large value that an update left unchanged, which PostgreSQL doesn't send."""
 Row = list[Any]
-"""Each value is a string, None or `UNCHANGED`."""
+"""A row's values, each of which is a string, None or `UNCHANGED`."""
 _EPOCH_US: Final = 946_684_800_000_000
 _LENGTH: Final = Struct(">I").unpack_from
 _ESCAPE: Final = re.compile(r"\\(.)")
@@ -17,7 +17,7 @@ _ESCAPED: Final = {"b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "
 
 
 class Begin(NamedTuple):
-    """The start of a transaction that is committed already."""
+    """The start of a transaction, which has already been committed."""
 
     commit_lsn: int
     committed_us: int
@@ -47,7 +47,7 @@ class RelationColumn(NamedTuple):
 
 
 class Relation(NamedTuple):
-    """Describes the columns of a table. Applies to the changes that follow in the stream."""
+    """A description of a table's columns, which applies to the changes that follow it in the stream."""
 
     oid: int
     schema: str
@@ -58,10 +58,13 @@ class Relation(NamedTuple):
 
 
 class TableChange(msgspec.Struct, frozen=True):
-    """A change of one table. It is created several times as fast as a NamedTuple."""
+    """A change to one table.
+
+    This is a Struct rather than a NamedTuple because it is several times faster to create.
+    """
 
     op: str
-    """The operation, with the letters that events use: `c`reate, `u`pdate, `d`elete or `t`runcate."""
+    """The operation, using the same letters as change events: `c`reate, `u`pdate, `d`elete or `t`runcate."""
     oid: int
     old: Row | None
     new: Row | None
@@ -106,7 +109,7 @@ def parse_copy_row(line: bytes) -> Row:
 
 
 def printable(text: Any) -> Any:
-    """Return a value with an escape for each byte that is not UTF-8. Only SQL_ASCII allows such bytes."""
+    """Escape any bytes in a value that aren't valid UTF-8. Only SQL_ASCII databases allow such bytes."""
     if not isinstance(text, str) or text.isascii():
         return text
     return text.encode(errors="surrogateescape").decode(errors="backslashreplace")
@@ -121,53 +124,56 @@ def lsn_text(lsn: int) -> str:
     return f"{lsn >> 32:X}/{lsn & 0xFFFF_FFFF:X}"
 
 
-def _unescape(found: re.Match[str]) -> str:
-    return _ESCAPED.get(found[1], found[1])
+def _unescape(match: re.Match[str]) -> str:
+    return _ESCAPED.get(match[1], match[1])
 
 
-def _change(kind: str, data: bytes, at: int) -> TableChange:
-    (oid,) = _LENGTH(data, at)
-    at = at + 4
+def _change(kind: str, data: bytes, position: int) -> TableChange:
+    (oid,) = _LENGTH(data, position)
+    position = position + 4
     old = None
-    if data[at] in b"KO":
-        old, at = _row(data, at + 1)
+    if data[position] in b"KO":
+        old, position = _row(data, position + 1)
+
     if kind == "D":
         return TableChange("d", oid, old, None)
-    return TableChange("c" if kind == "I" else "u", oid, old, _row(data, at + 1)[0])
+    return TableChange("c" if kind == "I" else "u", oid, old, _row(data, position + 1)[0])
 
 
-def _row(data: bytes, at: int) -> tuple[Row, int]:
+def _row(data: bytes, position: int) -> tuple[Row, int]:
     row: Row = []
-    count = data[at] << 8 | data[at + 1]
-    at = at + 2
+    count = data[position] << 8 | data[position + 1]
+    position = position + 2
+
     for _ in range(count):
-        kind = data[at]
+        kind = data[position]
         if kind == 116:  # t
-            start = at + 5
-            at = start + _LENGTH(data, at + 1)[0]
-            row.append(data[start:at].decode("utf-8", "surrogateescape"))
+            start = position + 5
+            position = start + _LENGTH(data, position + 1)[0]
+            row.append(data[start:position].decode("utf-8", "surrogateescape"))
         else:
             row.append(None if kind == 110 else UNCHANGED)  # n or u
-            at += 1
-    return row, at
+            position += 1
+    return row, position
 
 
-def _relation(data: bytes, at: int) -> Relation:
-    (oid,) = _LENGTH(data, at)
-    schema, at = _name(data, at + 4)
-    table, at = _name(data, at)
-    identity, count = unpack_from(">cH", data, at)
+def _relation(data: bytes, position: int) -> Relation:
+    (oid,) = _LENGTH(data, position)
+    schema, position = _name(data, position + 4)
+    table, position = _name(data, position)
+    identity, count = unpack_from(">cH", data, position)
+
     columns = []
-    at = at + 3
+    position = position + 3
     for _ in range(count):
-        is_identity = bool(data[at] & 1)
-        name, at = _name(data, at + 1)
-        type_oid, modifier = unpack_from(">Ii", data, at)
+        is_identity = bool(data[position] & 1)
+        name, position = _name(data, position + 1)
+        type_oid, modifier = unpack_from(">Ii", data, position)
         columns.append(RelationColumn(name, type_oid, modifier, is_identity))
-        at += 8
+        position += 8
     return Relation(oid, schema, table, identity.decode(), columns)
 
 
-def _name(data: bytes, at: int) -> tuple[str, int]:
-    end = data.index(0, at)
-    return data[at:end].decode(), end + 1
+def _name(data: bytes, position: int) -> tuple[str, int]:
+    end = data.index(0, position)
+    return data[position:end].decode(), end + 1

@@ -1,4 +1,4 @@
-"""The offset of change data capture."""
+"""The source offset for change data capture, and how it is encoded."""
 
 from functools import lru_cache
 from typing import Any, Final, NamedTuple, Self
@@ -15,40 +15,45 @@ _LISTS: Final = ("only", "repeated", "requested", "former")
 
 
 class KeyPart(NamedTuple):
-    """One column of the key of a row."""
+    """One column of a row's key."""
 
     order: str
-    """Identifies the sort order: the column's number, type category and collation. These survive a rename."""
+    """Identifies the sort order by the column's number, type category and collation, all of which survive a
+    rename."""
     name: str
     text: str
 
 
 class CaptureProgress(NamedTuple):
-    """The capture position: for rows that the snapshot has read, Kafka has all changes up to `position`."""
+    """How far capture has progressed.
+
+    For every row that the snapshot has read, Kafka holds all changes up to `position`.
+    """
 
     position: int
-    """All transactions that were committed before this LSN are done."""
+    """Every transaction that committed before this LSN has been processed."""
     changes: int = 0
     """The number of changes already written from the transaction that commits at `position`."""
     table_oid: int | None = None
     """The oid of the table that the snapshot is reading, or None if the snapshot is complete.
 
-    All tables with a lower oid are already read.
+    All tables with a lower oid have already been read.
     """
     last_key: tuple[KeyPart, ...] = ()
     """The key of the last row that the snapshot has read from the table `table_oid`."""
     only: tuple[int, ...] = ()
     """If not empty, the snapshot reads only the tables with these oids."""
     repeated: tuple[int, ...] = ()
-    """The tables of `only` whose rows Kafka has already. None of their changes may be skipped."""
+    """The tables in `only` whose rows are already in Kafka. None of their changes may be skipped."""
     requested: tuple[int, ...] = ()
-    """The tables that an operator has requested, and those that can't be read yet. Their changes go on."""
+    """The tables whose snapshot an operator has requested, or that can't be read yet. Their changes are still
+    streamed."""
     inventory: str = ""
     """The encoded tables and columns that earlier snapshots account for. See `inventory.py`."""
     gaps: tuple[Gap, ...] = ()
-    """The warnings that no operator has ended yet."""
+    """The warnings that an operator hasn't cleared yet."""
     checked_xid: int = 0
-    """All transactions before this one had ended when the inventory was read."""
+    """Every transaction before this one had finished when the inventory was read."""
     former: tuple[int, ...] = ()
     """The oids of the tables that still exist, but are no longer captured."""
     last_commit: LastCommit | None = None
@@ -56,7 +61,7 @@ class CaptureProgress(NamedTuple):
 
     @classmethod
     def of(cls, offset: Position) -> Self:
-        """Parse a source offset. Raises ConnectError."""
+        """Parse a source offset, raising ConnectError if it is invalid."""
         numbers = [offset.get("position"), offset.get("changes", 0), offset.get("snapshot_table", 0)]
         numbers.append(offset.get("_checked_xid", 0))
         try:
@@ -68,10 +73,12 @@ class CaptureProgress(NamedTuple):
             decode(inventory := offset.get("_inventory", ""))
         except (TypeError, ValueError, msgspec.DecodeError):
             last_key = None
+
         if any(type(number) is not int or number < 0 for number in numbers) or last_key is None:
             raise ConnectError(
                 "An offset has the number position, which is an LSN. To start anew, delete it."
             )
+
         return cls(
             position=offset["position"],
             changes=offset.get("changes", 0),
@@ -88,7 +95,7 @@ class CaptureProgress(NamedTuple):
         )
 
     def at(self, position: int, changes: int) -> "CaptureProgress":
-        """Return a copy at another position. This runs for every change, and is faster than `_replace`."""
+        """Return a copy at another position. This runs for every change, so it avoids the slow `_replace`."""
         return CaptureProgress(position, changes, *self[2:])
 
     def has_passed(self, oid: int) -> bool:
@@ -96,7 +103,7 @@ class CaptureProgress(NamedTuple):
         return oid < (self.table_oid or 0) or (bool(self.only) and oid not in self.only)
 
     def with_table(self, oid: int, *, is_repeat: bool) -> Self:
-        """Return a copy in which a snapshot, which has not begun yet, also reads this table."""
+        """Return a copy that adds a table to the upcoming snapshot, which must not have started yet."""
         repeated = (*self.repeated, oid) if is_repeat else self.repeated
         return self._replace(table_oid=0, only=(*self.only, oid), repeated=repeated)
 
@@ -113,6 +120,7 @@ class CaptureProgress(NamedTuple):
             "_inventory": self.inventory,
             "_checked_xid": self.checked_xid,
         }
+
         if self.table_oid is not None:
             offset["snapshot_table"] = self.table_oid
         if self.last_key:
@@ -128,7 +136,7 @@ class CaptureProgress(NamedTuple):
 
 
 def _decode_last_commit(offset: Position) -> LastCommit | None:
-    """Return the last commit, unless an operator has changed the position that it was stored with.
+    """Return the last commit, or None if an operator has since changed the offset's position.
 
     The transactions that the operator has skipped would otherwise look like a different history.
     """
@@ -147,7 +155,10 @@ def _encoded(gaps: tuple[Gap, ...]) -> str:
 
 
 def from_debezium(offset: Position, confirmed_lsn: int) -> CaptureProgress:
-    """Resume at the LSN that Debezium last confirmed for its slot. Changes may repeat, but none is lost."""
+    """Convert a Debezium offset, resuming at the LSN that Debezium last confirmed for its slot.
+
+    Some changes may be repeated, but none are lost.
+    """
     is_in_snapshot = offset.get("snapshot") and not (
         offset.get("snapshot_completed") or offset.get("last_snapshot_record")
     )

@@ -1,4 +1,4 @@
-"""Creates the publication, and finds the tables that it has or lacks."""
+"""Creates the publication, and finds out which tables it includes and which are missing."""
 
 import logging
 from collections.abc import Iterator
@@ -20,12 +20,13 @@ _PUBLICATION: Final = """
     SELECT puballtables, obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = %s
 """
 _OWN_COMMENT: Final = "Ottla adds the captured tables to this publication."
-"""Marks a publication that capture has created. Databases store this string, so it must not change."""
+"""Marks a publication that this connector created. The string is stored in users' databases, so it must not
+change."""
 _LINEAGES: Final = """
     SELECT ARRAY(SELECT relid::oid FROM pg_partition_ancestors(oid))
     FROM pg_class WHERE relispartition AND relkind = 'r'
 """
-"""For each partition that stores rows, its oid and those of its ancestors."""
+"""For each partition that stores rows, selects its own oid and its ancestors' oids."""
 _MEMBERS: Final = """
     SELECT nspname, relname FROM pg_publication p JOIN pg_publication_rel ON p.oid = prpubid
         JOIN pg_class c ON c.oid = prrelid JOIN pg_namespace n ON n.oid = relnamespace
@@ -39,7 +40,7 @@ _PARTITIONS: Final = """
         AND EXISTS (SELECT FROM pg_publication WHERE pubname = %s AND NOT pubviaroot)
 """
 _IN_SCHEMA: Final = "relnamespace IN (SELECT pnnspid FROM pg_publication_namespace WHERE pnpubid = p.oid)"
-"""Whether the publication `p` has the schema of a table. Needs PostgreSQL 15."""
+"""Tests whether publication `p` includes a table's schema. Requires PostgreSQL 15."""
 _PUBLISHED: Final = """
     WITH p AS (SELECT * FROM pg_publication WHERE pubname = %s),
     member AS (
@@ -72,7 +73,8 @@ _PUBLISHED: Final = """
     END
     ORDER BY c.oid
 """
-"""The tables of `pg_publication_tables`. That view would wait for the lock of each table."""
+"""Selects the same tables as `pg_publication_tables`, without waiting for each table's lock as that view
+would."""
 _ROW_FILTER: Final = "SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE oid = %s"
 
 
@@ -86,7 +88,7 @@ class _Table(NamedTuple):
 
 
 class Published(NamedTuple):
-    """A table of the publication."""
+    """A table in the publication."""
 
     oid: int
     schema: str
@@ -95,7 +97,7 @@ class Published(NamedTuple):
     is_partitioned: bool
     columns: list[str] | None
     filter_oid: int | None
-    """Its row in `pg_publication_rel`, if that has a row filter."""
+    """The oid of the table's row in `pg_publication_rel`, if it has a row filter."""
     has_identity: bool
 
 
@@ -105,7 +107,7 @@ async def published_tables(session: Session, config: CaptureConfig) -> list[Publ
 
 
 async def row_filter(session: Session, table: Published) -> str:
-    """Return the condition that the published rows of a table meet. May wait for the table's lock."""
+    """Return the SQL condition that selects a table's published rows. May wait for the table's lock."""
     if table.filter_oid is None:
         return "true"
     ((condition,),) = await session.query(_ROW_FILTER, table.filter_oid)
@@ -120,26 +122,28 @@ async def ensure_publication(session: Session, config: CaptureConfig, *, has_off
     """
     name = identifier(config.publication_name)
     mode = config.publication_autocreate_mode or ("filtered" if config.has_list else "all_tables")
-    found = await session.query(_PUBLICATION, config.publication_name)
+    existing = await session.query(_PUBLICATION, config.publication_name)
     options = " WITH (publish_via_partition_root)" if config.publish_via_partition_root else ""
-    if not found and has_offset:
+
+    if not existing and has_offset:
         raise ConnectError(
             f"The publication {name} does not exist, and a new one would lack the changes since the offset. "
             f"Check publication.name. {START_ANEW}"
         )
-    if not found and mode == "disabled":
+    if not existing and mode == "disabled":
         raise ConnectError(f"The publication {name} does not exist. Create it, or change publication.name.")
-    if not found and mode == "all_tables":
+
+    if not existing and mode == "all_tables":
         await _define(session, config, f"CREATE PUBLICATION {name} FOR ALL TABLES{options}")
-    elif not found:
+    elif not existing:
         comment = f"COMMENT ON PUBLICATION {name} IS {literal(_OWN_COMMENT)}"
         await _define(session, config, f"CREATE PUBLICATION {name}{options}; {comment}")
 
 
 async def complete_publication(session: Session, config: CaptureConfig) -> list[str]:
-    """With `filtered`, add the tables that the publication lacks. Return why tables are not captured.
+    """Add missing tables to a `filtered` publication, and return why any tables aren't captured.
 
-    No table is removed, because another connector may use the same publication.
+    Tables are never removed, because another connector may use the same publication.
     """
     name = config.publication_name
     may_add = await _may_add_tables(session, config)
@@ -151,23 +155,26 @@ async def complete_publication(session: Session, config: CaptureConfig) -> list[
     published = await published_tables(session, config)
     members = {*await session.query(_MEMBERS, name), *((table.schema, table.name) for table in published)}
     unpublished = await _unpublished_partitions(session, published)
+
     problems = []
     for oid, schema, table, is_unlogged, is_plain in wanted:
         if (schema, table) in members:
             continue
         add = f"ALTER PUBLICATION {identifier(name)} ADD TABLE ONLY {identifier(schema, table)}"
-        lacks = f"The table {schema}.{table} is not captured"
-        # Without a list, the publication is the operator's choice.
+        not_captured = f"The table {schema}.{table} is not captured"
+        # Without an include or exclude list, the operator decides what the publication contains.
         is_named = config.has_list or config.is_signal_table(schema, table)
+
         if is_unlogged and is_named:
-            problems.append(f"{lacks}. Run: ALTER TABLE {identifier(schema, table)} SET LOGGED;")
+            problems.append(f"{not_captured}. Run: ALTER TABLE {identifier(schema, table)} SET LOGGED;")
         elif may_add and not is_unlogged:
             try:
                 await session.probe(add)
             except TableUnavailable as error:
-                problems.append(f"{lacks}. {error} As an administrator, run: {add};")
+                problems.append(f"{not_captured}. {error} As an administrator, run: {add};")
         elif is_named and (is_plain or oid in unpublished):
-            problems.append(f"{lacks}, because the publication lacks it. Run: {add};")
+            problems.append(f"{not_captured}, because the publication lacks it. Run: {add};")
+
     unmatched = list(_unmatched("include", config.schema_include_list, config.table_include_list, wanted))
     problems += unmatched
     if unmatched and may_add:
@@ -179,14 +186,18 @@ async def complete_publication(session: Session, config: CaptureConfig) -> list[
 
 
 async def log_unmatched_exclusions(session: Session, config: CaptureConfig) -> None:
-    """Log exclusions that match nothing. They raise no alert, because they may be meant for future tables."""
+    """Log exclusions that match nothing. This isn't an alert, as they may be meant for future tables."""
     tables = await _tables(session)
     for problem in _unmatched("exclude", config.schema_exclude_list, config.table_exclude_list, tables):
         _log.warning("%s", problem)
 
 
 async def _may_add_tables(session: Session, config: CaptureConfig) -> bool:
-    """An administrator's publication needs an explicit `filtered`: a new table can stop its subscribers."""
+    """Return whether we may add tables to the publication.
+
+    If an administrator created it, we need an explicit `filtered` mode, because a new table can break its
+    subscribers.
+    """
     mode = config.publication_autocreate_mode
     for has_all_tables, comment in await session.query(_PUBLICATION, config.publication_name):
         if not has_all_tables:
@@ -199,20 +210,22 @@ async def _tables(session: Session) -> list[_Table]:
 
 
 async def _unpublished_partitions(session: Session, published: list[Published]) -> set[int]:
-    """Return the oids of the partitions whose changes the server does not send, and of their ancestors."""
+    """Return the oids of the partitions whose changes aren't published, along with their ancestors."""
     oids = {table.oid for table in published}
     return {
         oid for (lineage,) in await session.query(_LINEAGES) if oids.isdisjoint(lineage) for oid in lineage
     }
 
 
-def _unmatched(kind: str, of_schemas: list[str], of_tables: list[str], tables: list[_Table]) -> Iterator[str]:
-    """Yield a warning for each of the two lists that has patterns which match none of the tables."""
+def _unmatched(
+    kind: str, schema_patterns: list[str], table_patterns: list[str], tables: list[_Table]
+) -> Iterator[str]:
+    """Yield a warning for the schema list and the table list, if it has patterns that match nothing."""
     schemas = {table.schema for table in tables}
     names = [f"{table.schema}.{table.name}" for table in tables]
-    if patterns := ", ".join(pattern for pattern in of_schemas if not matches([pattern], *schemas)):
+    if patterns := ", ".join(pattern for pattern in schema_patterns if not matches([pattern], *schemas)):
         yield f"These names in schema.{kind}.list match no table: {patterns}."
-    if patterns := ", ".join(pattern for pattern in of_tables if not matches([pattern], *names)):
+    if patterns := ", ".join(pattern for pattern in table_patterns if not matches([pattern], *names)):
         yield f"These names in table.{kind}.list match no table: {patterns}. A name is SCHEMA.TABLE."
 
 
@@ -235,7 +248,7 @@ async def _define(session: Session, config: CaptureConfig, statement: str) -> No
         await session.query(statement)
     except ConnectError as error:
         if isinstance(error, Retry) or str(error).endswith(("23505).", "42710).")):
-            raise Retry(str(error)) from None  # another connector has created it at the same time
+            raise Retry(str(error)) from None  # another connector created it at the same time
         raise ConnectError(
             f"{error} Let an administrator create the publication {config.publication_name}, and set "
             "publication.autocreate.mode=disabled."

@@ -39,11 +39,11 @@ class StreamedTable:
     table: Table | None = None
     """The table's topic and schemas, or None if it isn't captured or its changes can't be read."""
     refusal: str | None = None
-    """Why the changes of a captured table can't be read."""
+    """Why the table's changes can't be read, even though it is captured."""
     is_unread: bool = False
-    """Whether the table has just joined the capture. A new stream follows its snapshot."""
+    """Whether the table is newly captured, in which case a new stream will follow its snapshot."""
     has_deferrable_key: bool = False
-    """Whether two rows can have the same key until a transaction ends."""
+    """Whether two rows can temporarily share a key, until the transaction ends."""
 
 
 class Relations:
@@ -55,52 +55,61 @@ class Relations:
         self._catalog = Catalog(config)
         self.by_oid: dict[int, StreamedTable] = {}
         self._review: Review | None = None
-        """The review that is newer than the messages of the current batch, if one was needed."""
+        """A catalog review made after the current batch's messages arrived, if one was needed."""
 
     def start_batch(self) -> None:
-        """Forget the last review, because the next messages may be newer."""
+        """Discard the last review, because the next batch's messages may be newer than it."""
         self._review = None
 
     async def apply(self, relation: Relation, xid: int, progress: CaptureProgress) -> CaptureProgress:
-        """Update a table for transaction `xid`. Return the progress with any new inventory and warnings."""
+        """Apply a Relation message that arrived in transaction `xid`.
+
+        Returns the progress, updated with any new inventory and warnings.
+        """
         name = f"{relation.schema}.{relation.name}"
         streamed = self.by_oid.setdefault(relation.oid, StreamedTable(name))
         streamed.name = name
         streamed.is_signal_table |= self._config.is_signal_table(relation.schema, relation.name)
         streamed.table = None
         streamed.refusal = None
+
         progress = await self._compare_with_inventory(relation, xid, progress)
         if streamed.refusal or not self._config.captures_table(relation.schema, relation.name):
             return progress
+
         session = await self._queries.get()
         known = inventory.decode(progress.inventory)
         if (state := known.get(relation.oid)) and state.is_unread:
             streamed.is_unread = True
+
         try:
             streamed.table = await self._catalog.table(session, relation, known)
         except Retry:
             raise
         except ConnectError as error:
             streamed.refusal = str(error)
+
         streamed.has_deferrable_key = bool(await session.query(_IS_DEFERRABLE, relation.oid))
         return progress
 
     async def _compare_with_inventory(
         self, relation: Relation, xid: int, progress: CaptureProgress
     ) -> CaptureProgress:
-        """Warn of names that a table or its columns had only between two reviews. Only the log has these."""
+        """Warn about table or column names that existed only between two reviews, and so only in the log."""
         oid = relation.oid
         known = inventory.decode(progress.inventory)
         state = known.get(oid)
         is_captured = self._config.captures_table(relation.schema, relation.name)
-        is_news = _unknown_name(relation, state) if state else is_captured or oid not in known
-        if not is_news and not inventory.has_hidden_column(state, self._config):
+        is_unfamiliar = _unknown_name(relation, state) if state else is_captured or oid not in known
+        if not is_unfamiliar and not inventory.has_hidden_column(state, self._config):
             return progress
+
         session = await self._queries.get()
         await check_visible(session, xid)
         if self._review is None:
             self._review = await review(session, self._config, progress)
             progress = self._review.progress
+
         state = inventory.decode(progress.inventory).get(oid)
         if oid in self._review.refusals:
             self.by_oid[oid].refusal = self._review.refusals[oid]
@@ -113,7 +122,7 @@ class Relations:
 
 
 def _unknown_name(relation: Relation, state: inventory.TableState) -> str | None:
-    """Return a name of the table or of a column that the inventory lacks."""
+    """Return a table or column name in the message that isn't in the inventory, if there is one."""
     if (name := f"{relation.schema}.{relation.name}") != state.name:
         return name
     known = {column.name for column in state.columns.values()}

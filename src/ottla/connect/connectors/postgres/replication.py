@@ -26,7 +26,7 @@ from ottla.connect.connectors.postgres.pgoutput import Keepalive, Message, lsn_t
 from ottla.connect.connectors.postgres.session import Session, identifier, literal
 
 Messages = list[tuple[int, Message | Keepalive]]
-"""Messages in the order of their arrival, each with its LSN."""
+"""Messages in order of arrival, each paired with its LSN."""
 _HEAD: Final = Struct(">cQ")
 _DATA_AT: Final = 25
 _STATUS: Final = Struct(">cQQQq?")
@@ -34,11 +34,12 @@ _EPOCH_MS: Final = 946_684_800_000
 _TIMEOUT: Final = "SELECT setting::int / 1000.0::float8 FROM pg_settings WHERE name = 'wal_sender_timeout'"
 """Reads `wal_sender_timeout`. Even a busy server responds within this time."""
 _UNREAD_MS_MAX: Final = 30_000
-"""How long a connection may stay unread. A server can't shut down while it has changes to send."""
+"""How long a connection may go unread before we close it, since a server can't shut down while it has changes
+to send."""
 
 
 class Replication:
-    """The streaming replication protocol on one session.
+    """Runs the streaming replication protocol on one session.
 
     Args:
         received_lsn: Returns the position to show in `pg_stat_replication`.
@@ -63,12 +64,13 @@ class Replication:
 
     @asynccontextmanager
     async def streaming(self, start_lsn: int) -> AsyncIterator[None]:
-        """Stream the transactions that commit at or after an LSN, and send confirmations during the block."""
+        """Stream the transactions that commit at or after an LSN, sending confirmations meanwhile."""
         slot = identifier(self._config.slot_name)
         publication = literal(identifier(self._config.publication_name))
         ((self._timeout_s,),) = await self._session.query(_TIMEOUT)
         if self._config.slot_failover:
             await self._session.query(f"ALTER_REPLICATION_SLOT {slot} (FAILOVER)")
+
         await self._session.start_copy(
             f"START_REPLICATION SLOT {slot} LOGICAL {lsn_text(start_lsn)} "
             f"(proto_version '1', publication_names {publication})"
@@ -80,12 +82,14 @@ class Replication:
             confirming.cancel()
 
     async def read(self, wait_s: float) -> Messages:
-        """Return the next messages with their LSNs. Raises Retry if the server has stopped or hangs."""
+        """Return the next messages with their LSNs. Raises Retry if the server has stopped or is hung."""
         frames = await self._session.read(self._config.max_batch_size, wait_s)
         if not self._session.is_copying:
             raise Retry("PostgreSQL has ended the replication.")
+
         self._silent_s = 0 if frames else self._silent_s + wait_s
         self._check_silence()
+
         messages: Messages = []
         for frame in frames:
             kind, lsn = _HEAD.unpack_from(frame)
@@ -104,7 +108,7 @@ class Replication:
 
     @contextmanager
     def paused(self) -> Iterator[None]:
-        """Mark a wait for Kafka. If the block takes too long, the connection is closed."""
+        """Mark the enclosed block as waiting for Kafka. If it takes too long, the connection is closed."""
         self._unread_since_ms = wall_ms()
         try:
             yield
@@ -112,7 +116,7 @@ class Replication:
             self._unread_since_ms = None
 
     def _check_silence(self) -> None:
-        """Detect a hung server or proxy, which TCP does not notice. Counts only the time spent waiting."""
+        """Detect a hung server or proxy, which TCP won't notice. Only time spent waiting to read counts."""
         if 0 < self._timeout_s < self._silent_s:
             raise Retry(f"PostgreSQL has sent nothing for {self._timeout_s:g} s, its wal_sender_timeout.")
         if 0 < self._timeout_s / 4 < self._silent_s:
@@ -121,13 +125,14 @@ class Replication:
     async def _confirm_regularly(self) -> None:
         """Confirm the stored offset periodically.
 
-        This keeps the connection alive while Kafka is slow. During a long Kafka outage, close the connection.
+        This keeps the connection alive while Kafka is slow. If Kafka stays unavailable for too long, we close
+        the connection instead.
         """
-        with suppress(Retry):  # the next read fails too
+        with suppress(Retry):  # the next read will fail too
             while self._unread_since_ms is None or wall_ms() - self._unread_since_ms <= _UNREAD_MS_MAX:
                 self._send_status(self._released_lsn())
-                # The slot keeps that LSN. But a client whose last LSN is 0 can't become a synchronous
-                # standby, if synchronous_standby_names changes before the next review.
+                # Follow up with LSN 0. The slot keeps the LSN above, but a client whose last LSN is 0 can't
+                # be made a synchronous standby if synchronous_standby_names changes before the next review.
                 self._send_status(0)
                 await asyncio.sleep(self._config.status_update_interval_ms / 1000)
             await self._session.aclose()

@@ -1,4 +1,4 @@
-"""Compares the inventory with the catalog: finds the tables that have joined, and the causes of warnings."""
+"""Compares the inventory with the catalog, to find newly captured tables and reasons for warnings."""
 
 from collections.abc import AsyncIterator, Iterator
 from typing import Final, NamedTuple
@@ -19,12 +19,12 @@ _LSN: Final = """
 
 
 class Review(NamedTuple):
-    """The result of a comparison."""
+    """The result of comparing the inventory with the catalog."""
 
     progress: CaptureProgress
-    """The progress with the current inventory, and with the new gaps."""
+    """The progress, updated with the current inventory and any new gaps."""
     refusals: dict[int, str]
-    """By oid, why the changes of a table must be left out."""
+    """The reason why each table's changes must be skipped, keyed by oid."""
 
 
 async def review(session: Session, config: CaptureConfig, progress: CaptureProgress) -> Review:
@@ -33,19 +33,22 @@ async def review(session: Session, config: CaptureConfig, progress: CaptureProgr
     ((oldest_xid,),) = await session.query(_OLDEST_XID)
     tables = await inventory.read_inventory(session, config, earlier)
     await session.query("COMMIT")
+
     refusals = {}
     for oid, old in earlier.items():
         if refusal := inventory.exposing_rename(old, tables.get(oid), config):
             refusals[oid] = refusal
             tables[oid] = old  # so that the next review finds the rename again
-    found = [*_gone(earlier, tables, config), *_returned(progress, tables), *_generated(earlier, tables)]
-    found += [gap async for gap in _compare(session, config, progress, tables)]
+
+    new_gaps = [*_gone(earlier, tables, config), *_returned(progress, tables), *_generated(earlier, tables)]
+    new_gaps += [gap async for gap in _compare(session, config, progress, tables)]
+
     uncaptured = (oid for oid, table in tables.items() if table is None)
     former = tuple(oid for oid in uncaptured if earlier.get(oid) or oid in progress.former)
     progress = progress._replace(inventory=inventory.encode(tables), checked_xid=oldest_xid, former=former)
-    if found:
+    if new_gaps:
         ((lsn,),) = await session.query(_LSN)
-        progress = progress._replace(gaps=with_gaps(progress.gaps, [Gap(*gap, int(lsn)) for gap in found]))
+        progress = progress._replace(gaps=with_gaps(progress.gaps, [Gap(*gap, int(lsn)) for gap in new_gaps]))
     return Review(progress, refusals)
 
 
@@ -72,11 +75,12 @@ def _generated(earlier: Inventory, tables: Inventory) -> Iterator[tuple[str, str
 async def _compare(
     session: Session, config: CaptureConfig, progress: CaptureProgress, tables: Inventory
 ) -> AsyncIterator[tuple[str, str]]:
-    """Yield the name of a table with each reason for a warning, and mark the tables that have joined."""
+    """Yield a table name and a reason for each warning, and mark newly captured tables as unread."""
     earlier = inventory.decode(progress.inventory)
     migrations = Migrations(session, config, progress.checked_xid)
     copied = {gap.table for gap in progress.gaps if gap.reason == GONE}
     copied |= {old.name for old in earlier.values() if old}
+
     for oid, table in tables.items():
         if table is None or table.is_dropped or table == (old := earlier.get(oid)):
             continue
@@ -85,10 +89,10 @@ async def _compare(
                 yield table.name, reason
         elif not progress.inventory:
             table.is_unread = progress.table_oid is not None
-        elif table.name in copied:  # a snapshot would repeat the rows that a migration has moved to it
+        elif table.name in copied:  # a snapshot would repeat the rows that a migration moved here
             yield table.name, "it has replaced a table of this name, so rows and deletes may be missing"
         elif await migrations.has_joined_late(table):
-            # The rows of a new table are changes, which capture owes in each snapshot.mode.
+            # A new table's rows count as changes, so we must deliver them in every snapshot.mode.
             table.is_unread = config.takes_snapshots or await migrations.is_new(oid)
             yield table.name, "it has joined the publication late, so earlier events may be missing"
         elif oid in earlier:

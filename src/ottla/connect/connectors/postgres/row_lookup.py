@@ -1,7 +1,7 @@
-"""Looks up whether an inserted row still exists, so that a snapshot will deliver it.
+"""Checks whether an inserted row still exists, and will therefore be delivered by a snapshot.
 
-The row of an outbox is deleted at once, and only its insert has the event. If a lookup fails, as after a
-migration of the key, the row counts as gone: a duplicate is better than a loss.
+An outbox row is deleted immediately, so its insert is the only record of the event. If a lookup fails, for
+example after the key was migrated, we assume that the row is gone: a duplicate is better than a loss.
 """
 
 from ottla.connect.api.errors import Retry
@@ -12,9 +12,9 @@ from ottla.connect.connectors.postgres.tables import Table
 
 
 def lookup_query(rows: str, table: Table, row: Row) -> str:
-    """Return a query for the key of a row in the FROM item `rows`. Without a key, any row matches."""
+    """Build a query that looks for a row's key in the FROM item `rows`. Without a key, any row matches."""
     columns = table.relation.columns
-    conditions = [_equals(columns[at].name, row[at]) for at in table.identity]
+    conditions = [_equals(columns[index].name, row[index]) for index in table.identity]
     return f"SELECT 1 FROM {rows} WHERE {' AND '.join(conditions) or 'true'} LIMIT 1"  # noqa: S608
 
 
@@ -23,7 +23,7 @@ def _equals(column: str, text: str | None) -> str:
 
 
 async def is_in_table(session: Session, table: Table, row: Row, xid: int) -> bool:
-    """Return whether a table now has the key of a row that transaction `xid` has inserted. Raises Retry."""
+    """Return whether the key that transaction `xid` inserted is still in the table. May raise Retry."""
     await check_visible(session, xid)
     name = identifier(table.relation.schema, table.relation.name)
     try:

@@ -14,7 +14,7 @@ from ottla.connect.connectors.sql import hang_detector
 from ottla.connect.connectors.sql.libpq import connection_error, connection_options, is_retriable
 
 _SETTINGS: Final = {
-    # The text format of values
+    # Pin down the text format of values.
     "DateStyle": "ISO",
     "TimeZone": "UTC",
     "IntervalStyle": "iso_8601",
@@ -23,11 +23,11 @@ _SETTINGS: Final = {
     "lc_monetary": "C",
     "standard_conforming_strings": "on",
     "search_path": "pg_catalog",
-    # A snapshot takes long, and must fail instead of leaving out rows.
+    # A snapshot can take a long time, and it must fail rather than silently skip rows.
     "statement_timeout": "0",
     "idle_in_transaction_session_timeout": "0",
     "row_security": "off",
-    # Compiling a query of the catalog takes longer than running it.
+    # Compiling a catalog query takes longer than running it.
     "jit": "off",
     # While it waits for a standby, the server answers every status with a warning. That traffic could keep
     # `read` from ever timing out.
@@ -47,16 +47,16 @@ def literal(text: str) -> str:
 
 
 class TableUnavailable(ConnectError):
-    """A statement about one table has failed, although the connection works."""
+    """A statement on one table failed, but the connection still works."""
 
     def __init__(self, message: str, *, is_busy: bool) -> None:
         super().__init__(message)
         self.is_busy = is_busy
-        """Whether the statement has waited too long, usually for a lock."""
+        """Whether the statement timed out, usually while waiting for a lock."""
 
 
 class Session:
-    """A connection. Methods raise Retry if PostgreSQL is unavailable or hangs, and otherwise ConnectError."""
+    """A connection whose methods raise Retry if PostgreSQL is down or hung, and ConnectError otherwise."""
 
     def __init__(self, connection: psycopg.AsyncConnection[Any], arguments: Mapping[str, Any]) -> None:
         self._connection = connection
@@ -74,6 +74,7 @@ class Session:
         arguments["options"] = " ".join(f"-c {name}={value}" for name, value in _SETTINGS.items())
         if is_replication:
             arguments["replication"] = "database"
+
         try:
             return cls(
                 await psycopg.AsyncConnection.connect(autocommit=True, prepare_threshold=None, **arguments),
@@ -85,14 +86,17 @@ class Session:
     async def query(self, statement: str, *parameters: Any) -> list[Any]:
         watching = asyncio.create_task(self._watch())
         try:
-            with _translating():
+            with _translate_errors():
                 cursor = await self._connection.execute(statement.encode(), parameters or None)
                 return await cursor.fetchall() if cursor.description else []
         finally:
             watching.cancel()
 
     async def probe(self, statement: str, *parameters: Any) -> list[Any]:
-        """Run a statement about one table, which must not delay the others. Raises TableUnavailable."""
+        """Run a statement on one table, with a short lock timeout so that it can't delay other tables.
+
+        Raises TableUnavailable if the statement fails.
+        """
         await self.query(f"BEGIN; SET LOCAL lock_timeout = {_PROBE_LOCK_MS}")
         try:
             rows = await self.query(statement, *parameters)
@@ -103,23 +107,25 @@ class Session:
         return rows
 
     async def start_copy(self, command: str) -> None:
-        """Run a command after which the server sends messages."""
-        if self._is_unchecked:  # otherwise one byte that is not UTF-8 would end the command
+        """Start a command that makes the server stream messages, such as COPY or START_REPLICATION."""
+        if self._is_unchecked:  # otherwise one invalid UTF-8 byte would abort the command
             await self.query("SET client_encoding = 'SQL_ASCII'")
-        with _translating():
+
+        with _translate_errors():
             self._pq.send_query(command.encode())
             self.is_copying = True
             await self._check_result()
 
     async def read(self, count_max: int, timeout_s: float) -> list[bytes]:
-        """Return the messages that have arrived, or wait for one.
+        """Return the messages that have arrived, waiting for one if there aren't any yet.
 
-        After the last message, `is_copying` is False.
+        `is_copying` becomes False after the last message.
         """
         messages: list[bytes] = []
         size = 0
         may_wait = True
-        with _translating():
+
+        with _translate_errors():
             while len(messages) < count_max and size < _BATCH_BYTES:
                 length, data = self._pq.get_copy_data(1)
                 if length == 0:
@@ -142,7 +148,7 @@ class Session:
         return messages
 
     def send(self, message: bytes) -> None:
-        with _translating():
+        with _translate_errors():
             self._pq.put_copy_data(message)
             self._pq.flush()
 
@@ -153,6 +159,7 @@ class Session:
         while self._pq.flush() or self._pq.is_busy():
             await self._wait(0.1)
             self._pq.consume_input()
+
         result = self._pq.get_result()
         if result is not None and result.status == ExecStatus.FATAL_ERROR:
             raise psycopg.errors.error_from_result(result)
@@ -169,17 +176,18 @@ class Session:
                     await readable.wait()
         finally:
             loop.remove_reader(socket)
+
         self._silent_s = 0 if readable.is_set() else self._silent_s + timeout_s
         if self._silent_s >= hang_detector.SILENCE_S:
-            await self._leave_if_hanging()
+            await self._disconnect_if_hung()
         return readable.is_set()
 
     async def _watch(self) -> None:
         while True:
             await asyncio.sleep(hang_detector.SILENCE_S)
-            await self._leave_if_hanging()
+            await self._disconnect_if_hung()
 
-    async def _leave_if_hanging(self) -> None:
+    async def _disconnect_if_hung(self) -> None:
         self._silent_s = 0
         if await asyncio.to_thread(self._backend.is_working) or self._connection.closed:
             return
@@ -189,13 +197,14 @@ class Session:
 
 
 @contextmanager
-def _translating() -> Iterator[None]:
+def _translate_errors() -> Iterator[None]:
     try:
         yield
     except psycopg.Error as error:
         state = error.sqlstate
         if state is None:
             raise Retry("The connection to PostgreSQL is lost.") from None
+
         may_quote_values = state.startswith(("22", "23", "P0"))
         reason = type(error).__name__ if may_quote_values else error.diag.message_primary
         kind = Retry if is_retriable(state) and state not in ("25006", "53400") else ConnectError

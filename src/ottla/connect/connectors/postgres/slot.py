@@ -34,24 +34,28 @@ START_ANEW: Final = (
 
 
 class Retention:
-    """Keeps the slot behind the stored offset, so that a restored Kafka gets its lost changes again."""
+    """Holds the slot behind the stored offset, so that changes lost in a Kafka restore can be read again."""
 
     def __init__(self, retention_ms: int) -> None:
         self._retention_ms = retention_ms
         self._held = deque[tuple[int, int]]()
-        """Pairs of a time and the LSN that was stored then."""
+        """The stored LSNs that are being held back, each with the time at which it was stored."""
         self._released_lsn = 0
         self.keeps_all = False
-        """Whether no LSN may be confirmed at present."""
+        """Whether confirmations are currently suspended altogether."""
         self.is_near_limit = False
-        """Whether the retention must give way, because the server would invalidate the slot."""
+        """Whether to give up the retention delay, because the server is close to invalidating the slot."""
 
     def released_lsn(self, stored_lsn: int, now_ms: int) -> int:
-        """Return the LSN to confirm, or 0. Time alone does not move it, so it stays in an outage."""
+        """Return the LSN to confirm, or 0 to confirm nothing.
+
+        It only advances when the stored LSN does, so it stays put during an outage.
+        """
         if not self._held or stored_lsn > self._held[-1][1]:
             self._held.append((now_ms, stored_lsn))
             while self._held and abs(now_ms - self._held[0][0]) >= self._retention_ms:
                 _, self._released_lsn = self._held.popleft()
+
         if self.is_near_limit:
             self._held.clear()
             self._released_lsn = stored_lsn
@@ -62,6 +66,7 @@ async def confirmed_lsn(session: Session, name: str) -> int | None:
     """Return the LSN at which the slot resumes, or None if the slot does not exist."""
     if await session.query("SHOW wal_level") != [("logical",)]:
         raise ConnectError("Set wal_level=logical in postgresql.conf, and restart PostgreSQL.")
+
     for confirmed, is_suitable, pid, is_lost in await session.query(_SLOT, name):
         if not is_suitable:
             raise ConnectError(f"The slot {name} belongs to another database or decoder. Change slot.name.")
@@ -76,7 +81,7 @@ async def confirmed_lsn(session: Session, name: str) -> int | None:
 
 
 async def server_start_and_confirmed_lsn(session: Session, name: str) -> tuple[str, int]:
-    """Return when the server started, and the slot's LSN. This also works on a replication connection."""
+    """Return the server's start time and the slot's LSN. This also works on a replication connection."""
     rows = await session.query(_START_AND_CONFIRMED.replace("$name", literal(name)))
     if not rows:
         raise Retry(f"The slot {name} has just been dropped.")  # the next attempt explains how to recover
@@ -90,7 +95,7 @@ async def is_near_wal_limit(session: Session, name: str) -> bool:
 
 
 def check_no_gap(name: str, confirmed: int | None, position: int) -> None:
-    """Raise ConnectError unless the slot has all changes from a position on."""
+    """Raise ConnectError unless the slot still holds every change from `position` onwards."""
     if confirmed is None:
         raise ConnectError(f"The slot {name} is gone, and with it the changes since the offset. {START_ANEW}")
     if confirmed > position:
@@ -102,13 +107,16 @@ def check_no_gap(name: str, confirmed: int | None, position: int) -> None:
 
 
 async def wal_ends_before(session: Session, position: int) -> bool:
-    """Return whether a primary lacks a position. A standby may only lag."""
+    """Return whether the server is a primary whose WAL ends before `position`.
+
+    Standbys are exempt, because they may simply be lagging.
+    """
     ((end,),) = await session.query(_END)
     return end is not None and parse_lsn(end) < position
 
 
 async def create_slot(config: CaptureConfig, *, is_temporary: bool, reader: Session | None) -> int:
-    """Create a slot and return its LSN. `reader` starts a transaction that sees the data as of that LSN."""
+    """Create a slot and return its LSN. If given, `reader` starts a transaction as of that LSN."""
     async with aclosing(await Session.connect(config.libpq_options(), is_replication=True)) as session:
         slot = f"ottla_snapshot_{session.pid} TEMPORARY" if is_temporary else identifier(config.slot_name)
         export = "NOEXPORT_SNAPSHOT" if reader is None else "EXPORT_SNAPSHOT"

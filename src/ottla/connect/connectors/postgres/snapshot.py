@@ -71,21 +71,21 @@ _END_IF_BLOCKING: Final = """
 _LOCK_CHECK_S: Final = 1.0
 _log: Final = logging.getLogger("ottla.connect")
 _UNDIVIDED_BYTES_MAX: Final = 4 * 1024 * 1024
-"""A table without a key is read as one batch, and so as one Kafka transaction, if it is at most this large.
-"""
+"""A table without a key is read in a single batch, and so in a single Kafka transaction, if it is no larger
+than this."""
 
 
 class _Part(NamedTuple):
-    """The rows of one table that are not read yet."""
+    """The rows of one table that haven't been read yet."""
 
     table: Table
     query: str
-    """Selects the rows, in no order. Has NULL for the columns that events do not use."""
+    """Selects the rows in no particular order, with NULL for the columns that events don't use."""
     estimated_rows: int
-    """The number of all rows in PostgreSQL's statistics. It is not positive if unknown."""
+    """The table's total row count according to PostgreSQL's statistics. Zero or negative if unknown."""
     is_undivided: bool
     key: list[tuple[str, str, int]]
-    """For each column of the key: its `KeyPart.order`, its name, and its index in a row."""
+    """The `KeyPart.order`, name and row index of each key column."""
 
 
 def _rows_of(table: Published) -> str:
@@ -102,24 +102,26 @@ class Snapshot:
         self._events = events
         self._parts: list[_Part] = []
         self.activity = ""
-        """What the snapshot reads now, and how far it is."""
+        """A description of what the snapshot is currently reading, and how far it has got."""
         self._casts: dict[str, str] = {}
         """For each key column of the interrupted table, the cast that makes a literal sort like the column.
         """
 
     async def prepare(self, catalog: Catalog, progress: CaptureProgress) -> None:
-        """Lock the remaining tables against changes of their columns, and describe them."""
+        """Lock the remaining tables against schema changes, and look up their definitions."""
         self.progress = progress
         config = self._config
         session = self._session
         known = inventory.decode(progress.inventory)
         current = await inventory.read_inventory(session, config, known)
-        # These tables get a snapshot of their own afterwards.
+
+        # These tables will get their own snapshot later.
         later = {oid for oid, state in known.items() if state is None or state.is_unread}
         for published in await published_tables(session, config):
             oid = published.oid
             if progress.has_passed(oid) or oid in later or not current.get(oid):
                 continue
+
             await session.query("SAVEPOINT part")
             try:
                 if refusal := inventory.exposing_rename(known.get(oid), current[oid], config):
@@ -137,6 +139,7 @@ class Snapshot:
                 config.check_may_leave_out(name, str(error))
                 self.progress = self.progress.with_gap(name, f"the snapshot has left it out: {error}")
             await session.query("RELEASE part")
+
         await session.query("SAVEPOINT prepared")
 
     async def _newest_inventory(self, known: inventory.Inventory) -> inventory.Inventory:
@@ -144,14 +147,16 @@ class Snapshot:
             return await inventory.read_inventory(session, self._config, known)
 
     async def give_way_to_migrations(self) -> None:
-        """End the snapshot's session when a statement waits for its locks. The snapshot then resumes.
+        """Terminate the snapshot's session if a statement is waiting for its locks, and resume later.
 
-        All queries of a table would queue behind a waiting ALTER TABLE. A large table without a key would
-        be read again from its start, so such a snapshot keeps its locks.
+        Otherwise, every query on the table would queue up behind a waiting ALTER TABLE. The exception is a
+        snapshot that includes a large table without a key: it keeps its locks, because that table would have
+        to be read again from the start.
         """
         pid = self._session.pid
         can_resume = all(part.key or part.is_undivided for part in self._parts)
         task = asyncio.current_task()
+
         while can_resume and task and not task.cancelling():  # psycopg can swallow a cancellation
             await asyncio.sleep(_LOCK_CHECK_S)
             try:
@@ -163,7 +168,7 @@ class Snapshot:
                 return
 
     async def will_read(self, table: Table, row: Row) -> bool:
-        """Return whether the rows that are not read yet have the key of a row. See `row_lookup.py`."""
+        """Return whether a row's key is among the rows that haven't been read yet. See `row_lookup.py`."""
         part = next((part for part in self._parts if part.table.relation.oid == table.relation.oid), None)
         if part is None:
             return False
@@ -181,10 +186,12 @@ class Snapshot:
         last_key = self.progress.last_key
         if oid != self.progress.table_oid or not last_key:
             return self.progress.has_passed(oid)
+
         texts = dict(zip((column.name for column in table.relation.columns), row, strict=False))
         key = [texts.get(name, texts.get(old.name)) for name, old in zip(self._casts, last_key, strict=False)]
         if not key or not all(isinstance(value, str) for value in key):
-            return True  # an altered table: prefer duplicates to loss
+            return True  # the table was altered, so prefer a duplicate to a loss
+
         last = self._key(key_part.text for key_part in last_key)
         return bool((await self._session.query(f"SELECT {self._key(map(str, key))} <= {last}"))[0][0])
 
@@ -222,9 +229,9 @@ class Snapshot:
         )
 
     def _after(self, part: _Part, row: Row) -> CaptureProgress:
-        key = tuple(KeyPart(order, name, row[at]) for order, name, at in part.key)
+        key = tuple(KeyPart(order, name, row[index]) for order, name, index in part.key)
         if any(printable(key_part.text) != key_part.text for key_part in key):
-            key = ()  # no query can name this row
+            key = ()  # a query couldn't resume from this key
         return CaptureProgress(self.position, 0, part.table.relation.oid, key, *self.progress[4:])
 
     def _end_of(self, part: _Part, marker: str) -> tuple[str, CaptureProgress]:
@@ -234,49 +241,54 @@ class Snapshot:
         return (marker if marker == "first" else "last_in_data_collection"), progress
 
     async def _rows(self, part: _Part) -> AsyncIterator[tuple[list[Row], bool]]:
-        """Yield batches of rows, each with a flag for the last batch."""
+        """Yield batches of rows, each with a flag that says whether it is the last."""
         columns = part.table.relation.columns
-        key = ", ".join(identifier(columns[at].name) for at in part.table.identity)
+        key = ", ".join(identifier(columns[index].name) for index in part.table.identity)
         await self._session.start_copy(f"COPY ({part.query}{key and f' ORDER BY {key}'}) TO STDOUT")
-        held: list[bytes] = []
+
+        held_back: list[bytes] = []
         while self._session.is_copying:
-            lines = held + await self._session.read(self._config.max_batch_size, timeout_s=1)
+            lines = held_back + await self._session.read(self._config.max_batch_size, timeout_s=1)
             # Hold back one row, so that the last batch has a record to carry the end-of-table offset.
-            held = [lines.pop()] if lines and self._session.is_copying else []
+            held_back = [lines.pop()] if lines and self._session.is_copying else []
             yield list(map(parse_copy_row, lines)), not self._session.is_copying
 
     async def _part(self, catalog: Catalog, published: Published) -> _Part:
         oid = published.oid
         name = identifier(published.schema, published.name)
-        # Take the lock. LOCK TABLE would refuse a user who may read only some columns.
+        # Take the lock with a SELECT, because LOCK TABLE rejects users who can only read some columns.
         await self._session.query(f"SELECT FROM {_rows_of(published)} LIMIT 0")
         # Check only once we hold the lock, or a rewrite could slip in between the check and the read.
         ((is_rewritten, size, estimated_rows),) = await self._session.query(_STORAGE, oid)
         if is_rewritten:
             raise Retry(f"The table {name} was rewritten before the snapshot could lock it.")
-        found = await self._session.query(_COLUMNS, oid)
+
+        column_rows = await self._session.query(_COLUMNS, oid)
         columns = [
             RelationColumn._make((*column[:3], False))
-            for column in found
+            for column in column_rows
             if column[0] in (published.columns or column[:1])
         ]
         relation = Relation(oid, published.schema, published.name, published.identity, columns)
         table = await catalog.table(self._session, relation, inventory.decode(self.progress.inventory))
+
         conditions = [await row_filter(self._session, published)]
-        orders = {column[0]: column[5] for column in found}
+        orders = {column[0]: column[5] for column in column_rows}
         last_key = self.progress.last_key
         key = [(orders[columns[at].name], columns[at].name, at) for at in table.identity]
         if not {field.at for field in (*table.fields, *table.key) if not field.mask} >= set(table.identity):
             key = []  # an offset must not reveal a value that the records hide
         has_same_order = [key_part.order for key_part in last_key] == [order for order, _, _ in key]
+
         if oid == self.progress.table_oid and last_key and has_same_order:
             casts = {
                 column[0]: f"::{column[3]}" + (f" COLLATE {column[4]}" if column[4] else "")
-                for column in found
+                for column in column_rows
             }
             self._casts = {name: casts[name] for _, name, _ in key}
             last = self._key(key_part.text for key_part in last_key)
             conditions.append(f"({', '.join(map(identifier, self._casts))}) > {last}")
+
         needed = {*table.identity, *(field.at for field in (*table.fields, *table.key))}
         names = (identifier(column.name) if at in needed else "NULL" for at, column in enumerate(columns))
         query = f"SELECT {', '.join(names)} FROM {_rows_of(published)} WHERE ({') AND ('.join(conditions)})"  # noqa: S608

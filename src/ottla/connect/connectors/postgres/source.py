@@ -1,4 +1,4 @@
-"""The connector `PostgresConnector`."""
+"""A change data capture source that is compatible with Debezium's `PostgresConnector`."""
 
 import asyncio
 import logging
@@ -48,12 +48,12 @@ _REVIEW_INTERVAL_MS: Final = 5_000
 """How often the catalog is checked for new tables and for migrations."""
 _REVIEW_INTERVAL_MS_MAX: Final = 60_000
 _REVIEW_SHARE_MAX: Final = 0.02
-"""The share of the time that these checks may take. A large catalog is checked less often."""
+"""The fraction of the time that catalog checks may take up, so a large catalog is checked less often."""
 _PATIENCE_S: Final = 5.0
-"""After this time without a batch, the status names the transactions that capture waits for."""
+"""How long to go without a batch before reporting which transactions are blocking capture."""
 _ACTIVITY_INTERVAL_MS: Final = 5_000
 _DELAY_MS_MAX: Final = 60_000
-"""A later snapshot causes a warning when the changes have waited for it this long."""
+"""How long a later snapshot may delay streaming before we warn about it."""
 _INVALID: Final = "some of its changes were left out; the last error or their dead letters say why"
 _USED_SLOT: Final = (
     "The connector had no offset, but its slot {slot} existed. So it may repeat events that were sent "
@@ -69,7 +69,7 @@ _log: Final = logging.getLogger("ottla.connect")
 
 
 class PostgresSource(SnapshotSource, CaptureConfig):
-    """Captures each insert, update and delete in the tables of PostgreSQL, after a snapshot of their rows."""
+    """Takes a snapshot of PostgreSQL tables, and then captures every insert, update and delete."""
 
     class_name = "io.debezium.connector.postgresql.PostgresConnector"
     plugin_version = __version__
@@ -95,7 +95,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
 
     async def check_request(self, request: SnapshotRequest) -> None:
         unknown = {name for name in request.tables if "." not in name}
-        if request.action == "snapshot" and not unknown:  # a warning can outlast the capture of its table
+        # A table can still have a warning after capture ends.
+        if request.action == "snapshot" and not unknown:
             async with aclosing(await Session.connect(self.libpq_options())) as session:
                 published = await published_tables(session, self)
             captured = [table for table in published if self.captures_table(table.schema, table.name)]
@@ -106,10 +107,10 @@ class PostgresSource(SnapshotSource, CaptureConfig):
     async def open(self) -> None:
         self._batches: _Batches | None = None
         self._reporting: set[asyncio.Task[None]] = set()
-        """The checks for blockers. One that is cancelled in a query needs a moment to end."""
+        """The tasks that check for blockers. A task that is cancelled mid-query needs a moment to finish."""
         self._gaps: tuple[Gap, ...] = ()
         self._incomplete: set[str] = set()
-        """The tables with invalid records whose warning is not in the offset yet."""
+        """The tables that had invalid records, and whose warning hasn't been stored in the offset yet."""
         self._problems: list[str] = []
         self._delay: list[str] = []
         self._repeats: list[str] = []
@@ -125,10 +126,11 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         )
 
     async def poll(self) -> list[SourceRecord]:
-        """Return the next records. After an error, capture restarts at the offset of the last record."""
+        """Return the next records. After an error, capture restarts from the last record's offset."""
         reporting = asyncio.create_task(self._report_blockers())
         self._reporting.add(reporting)
         reporting.add_done_callback(self._reporting.discard)
+
         try:
             while True:
                 batches = self._batches or self._capture()
@@ -157,11 +159,11 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         return progress
 
     async def _report_blockers(self) -> None:
-        """Show a wait in the status. A snapshot waits for all open transactions that have written."""
+        """Report the transactions that block us, since a snapshot waits for every open write transaction."""
         task = asyncio.current_task()
         while task and not task.cancelling():  # psycopg can swallow a cancellation
             await asyncio.sleep(_PATIENCE_S)
-            with suppress(ConnectError):  # the poll reports an outage
+            with suppress(ConnectError):  # `poll` reports outages
                 async with aclosing(await Session.connect(self.libpq_options())) as session:
                     pids = [
                         str(pid or "of a prepared transaction") for (pid,) in await session.query(_BLOCKERS)
@@ -173,15 +175,16 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                 self._warn([wait] if pids else [])
 
     async def _capture(self) -> _Batches:
-        """Yield the records of the snapshot, and then of the stream, until another snapshot is needed."""
+        """Yield the snapshot's records and then the stream's, until another snapshot is needed."""
         async with aclosing(await Session.connect(self.libpq_options())) as session:
             if self.slot_failover and session.version < 17:
                 raise ConnectError("slot.failover=true needs PostgreSQL 17 or later. Remove the setting.")
             stored = await self._stored_progress(session)
             has_offset = self.task.offset(self._events.partition) is not None
             await ensure_publication(session, self, has_offset=has_offset)
+
             first = CaptureProgress(0, table_oid=0 if self.takes_snapshots else None)
-            progress = await self._reviewed(await self._after_requests(stored) or first)
+            progress = await self._review_catalog(await self._after_requests(stored) or first)
             await log_keyless_tables(session, self)
             await log_unmatched_exclusions(session, self)
             if patterns := inventory.unmatched_patterns(inventory.decode(progress.inventory), self):
@@ -190,6 +193,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                     "captured table: %s",
                     ", ".join(patterns),
                 )
+
             if stored is not None:
                 await self.task.advance(self._events.partition, progress.offset())
             if stored is None or progress.table_oid is not None:
@@ -197,7 +201,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                     self.task.report("A snapshot begins.")
                 reader = None if progress.table_oid is None else session
                 position = await create_slot(self, is_temporary=stored is not None, reader=reader)
-                if stored is None:  # so that the next task knows the slot as its own
+                if stored is None:  # so that the next task recognizes the slot as its own
                     progress = progress._replace(position=position)
                     await self.task.advance(self._events.partition, progress.offset())
                 if reader is not None:
@@ -209,7 +213,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                     progress = snapshot.progress
                 progress = progress.after_snapshot(position)
                 await self.task.advance(self._events.partition, progress.offset())
-                progress = await self._reviewed(progress)
+                progress = await self._review_catalog(progress)
+
         self._delay = []
         self.task.report(None)
         async with aclosing(self._stream(progress)) as batches:
@@ -217,7 +222,10 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                 yield batch
 
     async def _after_requests(self, progress: CaptureProgress | None) -> CaptureProgress | None:
-        """Apply the operator's requests, or else `snapshot.mode=always`. A first snapshot fulfils all."""
+        """Apply any operator requests, or failing that, `snapshot.mode=always`.
+
+        If there is no progress yet, the initial snapshot satisfies every request.
+        """
         requests = SnapshotRequest.all_in(self.task.offsets())
         if progress is not None:
             if self._owes_snapshot and not requests and progress.table_oid is None:
@@ -229,16 +237,18 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                     progress = with_request(progress, request.covers)
             if progress.inventory:
                 await self.task.advance(self._events.partition, progress.offset())
+
         self._owes_snapshot = False
         for partition, _ in requests:
             await self.task.advance(partition, None)
         return progress
 
     async def _stream(self, progress: CaptureProgress) -> _Batches:
-        """Yield changes until a table needs a snapshot, which the offset then names."""
+        """Yield changes until a table needs a snapshot, and then record that table in the offset."""
         reviewed_ms = wall_ms()
         pause_ms: float = _REVIEW_INTERVAL_MS
         stream = Stream(self.task, self, self._events, progress, retention=self._retention)
+
         async with aclosing(stream.batches()) as batches:
             while stream.progress.table_oid is None:
                 before = stream.progress
@@ -247,13 +257,14 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                 yield batch
                 stream.progress = self._with_incomplete(stream.progress)
                 await self._standby_wait.check_if_due(stream.progress)
+
                 now_ms = wall_ms()
-                has_news = (stream.progress.requested, stream.progress.inventory) != (
+                needs_review = (stream.progress.requested, stream.progress.inventory) != (
                     before.requested,
                     before.inventory,
                 )
-                if has_news or abs(now_ms - reviewed_ms) >= pause_ms:
-                    stream.progress = await self._reviewed(stream.progress)
+                if needs_review or abs(now_ms - reviewed_ms) >= pause_ms:
+                    stream.progress = await self._review_catalog(stream.progress)
                     reviewed_ms = wall_ms()
                     pause_ms = max(_REVIEW_INTERVAL_MS, (reviewed_ms - now_ms) / _REVIEW_SHARE_MAX)
                     pause_ms = min(pause_ms, _REVIEW_INTERVAL_MS_MAX)
@@ -261,7 +272,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                     await self.task.advance(self._events.partition, stream.progress.offset())
         await self.task.advance(self._events.partition, stream.progress.offset())
 
-    async def _reviewed(self, progress: CaptureProgress) -> CaptureProgress:
+    async def _review_catalog(self, progress: CaptureProgress) -> CaptureProgress:
         """Compare the catalog with the inventory, and plan the next snapshot."""
         is_first = not progress.inventory and progress.table_oid is not None
         async with aclosing(await Session.connect(self.libpq_options())) as session:
@@ -271,6 +282,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             problems += await complete_publication(session, self)
             progress, refusals = await review(session, self, progress)
             progress, waits = await plan_snapshot(session, self, progress, is_first=is_first)
+
         problems += [*refusals.values(), *waits]
         for problem in set(problems) - set(self._problems):
             _log.warning("%s", problem)
@@ -279,7 +291,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         return progress
 
     async def _stored_progress(self, session: Session) -> CaptureProgress | None:
-        """Return the progress in the source offset, or None at the first start."""
+        """Return the progress stored in the source offset, or None on the first run."""
         confirmed = await confirmed_lsn(session, self.slot_name)
         offset = self.task.offset(self._events.partition)
         if offset is None:
@@ -288,6 +300,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
             self._repeats = [_USED_SLOT.format(slot=self.slot_name)]
             _log.warning("%s", *self._repeats)
             return CaptureProgress(confirmed, table_oid=0 if self.takes_snapshots else None)
+
         progress = from_debezium(offset, confirmed or 0) if "lsn" in offset else CaptureProgress.of(offset)
         check_no_gap(self.slot_name, confirmed, progress.position)
         if await wal_ends_before(session, progress.position):
@@ -300,8 +313,8 @@ class PostgresSource(SnapshotSource, CaptureConfig):
         return progress
 
     async def _snapshot(self, snapshot: Snapshot, *, catches_up: bool) -> _Batches:
-        """Yield the rows of a snapshot. With `catches_up`, the changes up to its position come first."""
-        began_ms = wall_ms()
+        """Yield a snapshot's rows. If `catches_up` is true, first stream the changes up to its position."""
+        started_ms = wall_ms()
         watching = asyncio.create_task(snapshot.give_way_to_migrations())
         try:
             if catches_up:
@@ -319,6 +332,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                         await self._standby_wait.check_if_due(stream.progress)
                 self._standby_wait.warnings.clear()  # reading the rows doesn't depend on a standby
                 snapshot.progress = stream.progress
+
             self._gaps = snapshot.progress.gaps
             reported_ms = 0
             async with aclosing(snapshot.batches()) as batches:
@@ -328,7 +342,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                     if abs(wall_ms() - reported_ms) >= _ACTIVITY_INTERVAL_MS:
                         reported_ms = wall_ms()
                         self.task.report(snapshot.activity)
-                        if snapshot.progress.only and reported_ms - began_ms >= _DELAY_MS_MAX:
+                        if snapshot.progress.only and reported_ms - started_ms >= _DELAY_MS_MAX:
                             self._delay = ["The changes of all tables wait for the end of a long snapshot."]
                     yield batch
         finally:

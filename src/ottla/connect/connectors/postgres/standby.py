@@ -1,7 +1,8 @@
-"""Detects that PostgreSQL may take capture for a synchronous standby.
+"""Detects when PostgreSQL might mistake the connector for a synchronous standby.
 
-Each commit would then wait until capture confirms it, which is `slot.retention.ms` later. Only privileged
-users can read `pg_stat_replication.sync_priority`, so this module reads the server's setting.
+If it did, every commit would wait for the connector's confirmation, which only comes `slot.retention.ms`
+later. We check the server's setting, because only privileged users can read
+`pg_stat_replication.sync_priority`.
 """
 
 import re
@@ -19,13 +20,13 @@ _NAMES: Final = """
     SELECT current_setting('synchronous_standby_names'), current_setting('application_name')
     WHERE NOT pg_is_in_recovery()
 """
-"""A server that is a standby itself ignores the setting."""
+"""Returns no rows on a server that is itself a standby, because such a server ignores the setting."""
 _TOKEN: Final = re.compile(r'"((?:[^"]|"")*)"|([^\s,()"]+)', re.ASCII)
-"""A word of `[FIRST | ANY] COUNT (NAME, ...)` or of `NAME, ...`, with or without quotes."""
+"""Matches one word, quoted or not, in `[FIRST | ANY] COUNT (NAME, ...)` or `NAME, ...`."""
 
 
 async def is_standby_candidate(session: Session) -> bool:
-    """Return whether `synchronous_standby_names` matches the connections of capture."""
+    """Return whether `synchronous_standby_names` matches the connector's connections."""
     return any(_matches(setting, name) for setting, name in await session.query(_NAMES))
 
 

@@ -26,7 +26,10 @@ _WARNING: Final = (
 
 
 class StandbyWait:
-    """A periodic check that outlives a single stream, so its warning stays while a snapshot is waiting."""
+    """Periodically checks whether a standby is blocking capture.
+
+    It outlives any single stream, so that its warning stays visible while a snapshot is waiting.
+    """
 
     def __init__(self, config: CaptureConfig) -> None:
         self.warnings: list[str] = []

@@ -57,10 +57,10 @@ class _Transaction:
 
 
 class Stream:
-    """The changes after an offset.
+    """Streams the changes that follow an offset.
 
     Args:
-        snapshot: A snapshot that is about to run. The stream ends at its position.
+        snapshot: A snapshot that is about to run, at whose position the stream will end.
     """
 
     def __init__(
@@ -88,7 +88,7 @@ class Stream:
         self._transaction: _Transaction | None = None
         self._previous_commit_lsn: int | None = None
         self._advanced_ms = 0
-        self._heartbeat_ms = wall_ms()  # none at the start: a refused change must be the task's first record
+        self._heartbeat_ms = wall_ms()  # none at startup: a rejected change must be the first record
 
     async def batches(self) -> AsyncGenerator[list[SourceRecord], None]:
         """Yield batches of change records."""
@@ -109,7 +109,8 @@ class Stream:
                         yield batch
 
     async def _begin_history_check(self, session: Session) -> None:
-        # Ask on the replication connection itself: during a failover, another one may reach another server.
+        # Query the replication connection itself: during a failover, another connection might reach a
+        # different server.
         started, confirmed_lsn = await server_start_and_confirmed_lsn(session, self._config.slot_name)
         self._history = HistoryCheck(
             self.progress.last_commit,
@@ -145,10 +146,12 @@ class Stream:
             messages = self._skip_overlap(messages)
             if not messages:
                 return []
+
         now_ms = wall_ms()
         self._events.now_us = now_ms * 1000
         self._relations.start_batch()
         records = list[SourceRecord]()
+
         for lsn, message in messages:
             if self._is_at_end and not isinstance(message, Keepalive):
                 return records
@@ -201,11 +204,12 @@ class Stream:
 
     async def _on_change(self, change: TableChange, lsn: int) -> list[SourceRecord]:
         transaction = self._transaction
-        assert transaction is not None, "a change is a part of a transaction"
+        assert transaction is not None, "a change is always part of a transaction"
         commit_lsn, committed_us, xid = transaction.begin
         transaction.changes += 1
         if (commit_lsn, transaction.changes) <= (self.progress.position, self.progress.changes):
-            return []  # an earlier stream has handled it
+            return []  # an earlier stream already handled it
+
         if change.oid in self._held_relations:
             await self._on_message(self._held_relations[change.oid])
         records, self.progress = await self._changes.handle(
@@ -217,11 +221,12 @@ class Stream:
         return records
 
     async def _with_progress(self, records: list[SourceRecord], now_ms: int) -> list[SourceRecord]:
-        """Advance the offset even while no captured table changes, so the server can delete old WAL."""
+        """Advance the offset even when no captured table changes, so that the server can delete old WAL."""
         offset = self.progress.offset()
         partition = self._events.partition
         if records:
             records[-1] = records[-1].replace(source_offset=offset)
+
         if 0 < self._config.heartbeat_interval_ms <= abs(now_ms - self._heartbeat_ms):
             self._heartbeat_ms = now_ms
             records.append(self._events.heartbeat(offset))

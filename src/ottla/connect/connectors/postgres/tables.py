@@ -1,4 +1,4 @@
-"""A captured table: its topic, its schemas, and the values of its rows."""
+"""Captured tables: their topics and schemas, and how their rows are decoded."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -69,7 +69,7 @@ class EventField(Struct, frozen=True):
     missing: Any
     """The value to use for this field if PostgreSQL sends only the key columns of an old row."""
     mask: Callable[[str | None], str | None] | None = None
-    """Replaces the text of the column before it is decoded."""
+    """Transforms the column's text before it is decoded."""
 
     def text_in(self, row: Row) -> Any:
         text = printable(row[self.at])
@@ -79,14 +79,16 @@ class EventField(Struct, frozen=True):
 def field_of(at: int, column: Column, codec: Codec) -> EventField:
     """Return the field for a column.
 
-    An optional field gets no default, because converters would write the default instead of null.
+    Optional fields never get a default, because converters would write the default in place of null.
     """
     if not column.is_required:
         return EventField(at, column.name, codec.schema.as_optional(), codec.decode, None)
+
     value = codec.decode(codec.zero)
     if literal := _LITERAL.fullmatch(column.default or ""):
         with suppress(ValueError, ArithmeticError, IndexError):
             value = _rounded(codec.decode(literal[2] or literal[1].replace("''", "'")), codec.schema)
+
     has_default = column.default is not None and not isinstance(value, list | dict)
     return EventField(
         at, column.name, replace(codec.schema, default=value if has_default else None), codec.decode, value
@@ -101,10 +103,10 @@ def _rounded(value: Any, schema: Schema) -> Any:
 
 
 class Table:
-    """One version of a table.
+    """One version of a captured table's definition.
 
     Args:
-        identity: The indexes of the columns that identify a row in PostgreSQL, in the order of their index.
+        identity: The positions of the columns that identify a row in PostgreSQL, in index order.
     """
 
     def __init__(
@@ -123,17 +125,20 @@ class Table:
         self.identity = identity
         self.topic = re.sub(r"[^a-zA-Z0-9._-]", "_", f"{prefix}.{relation.schema}.{relation.name}")
         self._placeholder = placeholder
-        sent = {at for at, column in enumerate(relation.columns) if column.is_identity}
+
+        sent = {index for index, column in enumerate(relation.columns) if column.is_identity}
         in_key = {field.at for field in key}
         self.has_old_keys = bool(key) and (in_key <= sent or sent <= in_key)
-        """Whether old rows contain the whole key. A key filled with placeholders could match another row."""
+        """Whether old rows contain the whole key. If not, a key padded with placeholders could match the
+        wrong row."""
+
         self._required = [field.name for field in fields if not field.schema.optional]
         key_fields = {field.name: field.schema for field in key}
         self.key_schema = Schema(Type.STRUCT, name=f"{self.topic}.Key", fields=key_fields) if key else None
         self._strict_envelope = self._envelope({field.name: field.schema for field in fields})
 
     def gets_new_key(self, change: TableChange) -> bool:
-        """Return whether a change is an update of the columns that identify its row."""
+        """Return whether a change updates any of the columns that identify its row."""
         old, new = change.old, change.new
         return old is not None and new is not None and any(old[at] != new[at] for at in self.identity)
 
@@ -152,7 +157,7 @@ class Table:
         )
 
     def values(self, row: Row, fields: Sequence[EventField], *, is_partial: bool = False) -> dict[str, Any]:
-        """Decode these fields of a row. Raises DataError."""
+        """Decode the given fields of a row, raising DataError if a value can't be represented."""
         values = {}
         for field in fields:
             name = field.name
@@ -177,13 +182,14 @@ class Table:
         return values
 
     def texts(self, row: Row | None) -> dict[str, Any] | None:
-        """Return the captured columns as PostgreSQL has sent them, but with their masks."""
+        """Return the captured columns as the text that PostgreSQL sent, with any masks applied."""
         return None if row is None else {field.name: field.text_in(row) for field in self.fields}
 
     def _unavailable(self, name: str, schema: Schema) -> Any:
         text = self._placeholder
         element = schema.value_schema if schema.type is Type.ARRAY else None
         inner = element or schema
+
         if inner.type is Type.STRING or (inner.type is Type.BYTES and "Decimal" not in (inner.name or "")):
             value = text if inner.type is Type.STRING else text.encode()
             return [value] if element else value

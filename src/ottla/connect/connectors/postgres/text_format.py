@@ -1,4 +1,7 @@
-"""Parses PostgreSQL's text format of values, in the styles that `session.py` sets. Raises ValueError."""
+"""Parsers for PostgreSQL's text representation of values, in the styles that `session.py` selects.
+
+They raise ValueError if the text can't be parsed.
+"""
 
 import re
 from collections.abc import Callable
@@ -23,7 +26,7 @@ _ZONED_TIME: Final = re.compile(r"([\d:.]+)([+-])([\d:]+)")
 
 
 def days(text: str) -> int:
-    """Return the days since 1970, also for years before 1 and after 9999."""
+    """Return the number of days since 1970, even for years before 1 or after 9999."""
     year, month, day = map(int, text.removesuffix(" BC").split("-"))
     cycles, year = divmod(1 - year if text.endswith("BC") else year, 400)
     return (date(year + 400, month, day) - EPOCH.date()).days + (cycles - 1) * _DAYS_OF_400_YEARS
@@ -46,6 +49,7 @@ def zoned_timestamp(text: str, digits: int) -> str:
     """Convert a timestamp to ISO 8601, with a fixed number of fractional digits."""
     if text.endswith("infinity"):
         return text
+
     moment, _, era = text.partition("+00")
     whole, _, fraction = moment.replace(" ", "T").partition(".")
     year, _, rest = whole.partition("-")
@@ -90,7 +94,7 @@ def variable_decimal(text: str) -> dict[str, Any]:
 
 
 def array(text: str, element: Callable[[str], Any]) -> list[Any]:
-    """Parse an array with one dimension."""
+    """Parse a one-dimensional array."""
     inner = text[text.index("{") + 1 : -1]
     if inner.startswith("{"):
         raise ValueError
@@ -108,6 +112,6 @@ def hstore(text: str) -> dict[str, str | None]:
 
 
 def _match(pattern: re.Pattern[str], text: str) -> re.Match[str]:
-    if (found := pattern.fullmatch(text)) is None:
+    if (match := pattern.fullmatch(text)) is None:
         raise ValueError
-    return found
+    return match

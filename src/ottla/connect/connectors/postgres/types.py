@@ -28,13 +28,13 @@ class PgType(NamedTuple):
 
 
 class Codec(NamedTuple):
-    """How a column appears in events."""
+    """Describes how a column's values are represented in events."""
 
     schema: Schema
     decode: Callable[[str], Any] = str
     """Decodes the text format. Raises ValueError or ArithmeticError if the schema can't hold the value."""
     zero: str = ""
-    """The value, in text format, of a required field for which PostgreSQL sends nothing."""
+    """The stand-in value, in text format, for a required field that PostgreSQL doesn't send."""
 
 
 def named(kind: Type, name: str, **more: Any) -> Schema:
@@ -112,7 +112,7 @@ class Codecs:
     includes_unknown: bool = False
 
     def of(self, kind: PgType) -> Codec | None:
-        """Return the codec of a type, or None if events omit the type."""
+        """Return the codec for a type, or None if columns of that type are omitted from events."""
         known = self._known(kind)
         return self._binary(str.encode, "") if known is None and self.includes_unknown else known
 
@@ -125,6 +125,7 @@ class Codecs:
             return Codec(schema, partial(text_format.array, element=inner.decode), "{}")
         if kind.labels is not None:
             return Codec(named(Type.STRING, "data.Enum", parameters={"allowed": ",".join(kind.labels)}))
+
         digits = 6 if kind.modifier < 0 else kind.modifier
         makers: dict[str, Callable[[], Codec]] = {
             "numeric": lambda: self._numeric(kind.modifier),
@@ -148,6 +149,7 @@ class Codecs:
             return Codec(_DOUBLE, float, "0")
         if modifier < 0:
             return Codec(_VARIABLE_DECIMAL, text_format.variable_decimal, "0")
+
         precision = modifier - 4 >> 16
         scale = ((modifier - 4 & 0x7FF) ^ 0x400) - 0x400
         parameters = {"scale": str(scale), "connect.decimal.precision": str(precision)}

@@ -1,8 +1,8 @@
-"""Decides when no row can be committed below a position any more.
+"""Decides when it is certain that no more rows can be committed below a position.
 
-Transaction A takes id 7, B takes id 8 and commits. A source that reads 8 now would never see 7. So the source
-first notes the highest position, and then lists the open transactions. It reads up to that position only
-after all these transactions have ended.
+Suppose that transaction A takes id 7, and then B takes id 8 and commits. A source that read 8 now would never
+see 7. To prevent this, the source first notes the highest position, and then lists the open transactions.
+Only once all of those have committed or rolled back does it read up to the position that it noted.
 """
 
 from dataclasses import dataclass
@@ -14,12 +14,13 @@ class OpenTransactions(NamedTuple):
 
     running: frozenset[str] = frozenset()
     prepared: frozenset[str] = frozenset()
-    """The transactions that are prepared for a two-phase commit. Preparing gives a transaction a new name."""
+    """The transactions that are prepared for two-phase commit. A transaction's name changes when it is
+    prepared."""
 
 
 @dataclass
 class Barrier:
-    """A position, and what has to happen before the rows up to it may be read."""
+    """A position, and the conditions that must be met before the rows up to it can be read."""
 
     position: Any
     earliest_s: float

@@ -1,7 +1,8 @@
-"""The offsets of `mode=bulk`, with which an interrupted pass over a table continues.
+"""Offsets for `mode=bulk`, which let an interrupted pass over a table resume.
 
-Rows have no position in this mode. So the offset has the number of rows that Kafka has, and their checksum.
-If the query begins with the same rows again, they are skipped. Otherwise the pass starts anew.
+Rows don't have a position in this mode, so the offset holds the number of rows written to Kafka and their
+checksum. If the query starts with the same rows next time, they are skipped. Otherwise, the pass starts again
+from the beginning.
 """
 
 from collections.abc import Callable, Generator, Iterator
@@ -23,6 +24,7 @@ def remaining_rows(query: Callable[[], Rows], offset: Position, now_ms: int) -> 
             if any(reached == offset for _, reached in islice(pairs, count - 1, count)):
                 yield from pairs
                 return
+
     with closing(query()) as rows:
         yield from _with_offsets(rows, now_ms)
 

@@ -1,6 +1,6 @@
 """Makes a delete treat `ON DELETE CASCADE`, `SET NULL` and `SET DEFAULT` like `RESTRICT`.
 
-Topics have no order among each other, so the children of a row can be newer than its delete. They must stay
+There is no ordering between topics, so a row's children can be newer than its delete. They must be left alone
 until their own records change them.
 """
 
@@ -36,11 +36,12 @@ _CASCADES: Final = {
         ORDER BY 1, 2, 4
     """,
 }
-"""One row for each column of a foreign key. SQLite's foreign keys are not enforced."""
+"""Each query returns one row per foreign key column. SQLite needs none, as its foreign keys aren't
+enforced."""
 
 
 class Cascade(NamedTuple):
-    """A foreign key through which a delete in `parent` changes `child`. The columns are quoted lists."""
+    """A foreign key through which a delete in `parent` changes `child`. Columns are quoted SQL lists."""
 
     parent: TableName
     parent_columns: str
@@ -49,10 +50,11 @@ class Cascade(NamedTuple):
     is_recursive: bool
 
     def check(self, connection: sa.Connection, condition: str, parameters: tuple[Any, ...]) -> None:
-        """Raise ForeignKeyViolation if deleting the parents that meet a condition would change other rows."""
+        """Raise ForeignKeyViolation if deleting the parent rows that match `condition` would cascade."""
         parents = f"FROM {self.parent.in_statement(connection)} WHERE {condition}"
         # The lock keeps other tasks from adding a child between this check and the delete.
         connection.exec_driver_sql(f"SELECT count(*) FROM (SELECT 1 {parents} FOR UPDATE) AS p", [parameters])
+
         query = (
             f"SELECT 1 FROM {self.child.in_statement(connection)} "
             f"WHERE ({self.child_columns}) IN (SELECT {self.parent_columns} {parents})"
@@ -60,6 +62,7 @@ class Cascade(NamedTuple):
         if self.is_recursive:
             query += f" AND NOT ({condition})"
             parameters *= 2
+
         # Without a lock, MariaDB would read an older snapshot.
         lock = "LOCK IN SHARE MODE" if connection.dialect.name == "mysql" else ""
         if connection.exec_driver_sql(f"{query} LIMIT 1 {lock}", [parameters]).first():
@@ -72,10 +75,11 @@ class Cascade(NamedTuple):
 def find_cascades(
     connection: sa.Connection, table: TableName, allowed: Collection[str]
 ) -> tuple[Cascade, ...]:
-    """Return the cascades of a delete in a table, except those into the `allowed` tables."""
+    """Return the cascades that a delete from `table` could trigger, except into the `allowed` tables."""
     query = _CASCADES.get(connection.dialect.name)
     rows = connection.execute(sa.text(query), {"quoted": table.quoted(), **table._asdict()}) if query else ()
     quote = connection.dialect.identifier_preparer.quote_identifier
+
     cascades = []
     for (schema, name, is_recursive, _), group in groupby(rows, lambda row: row[:4]):
         child_columns, parent_columns = zip(*(row[4:] for row in group), strict=True)

@@ -1,4 +1,4 @@
-"""Decides what a record does to a table."""
+"""Converts each record into the row change that it represents."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ from ottla.connect.connectors.typed_fields.type_header import (
 Action = Literal["insert", "upsert", "update", "patch", "delete", "truncate"]
 """The kind of write.
 
-`patch` is an upsert that omits unchanged columns. It updates the row if that exists, and otherwise inserts.
+`patch` is an upsert that omits unchanged columns. It updates the row if it exists, and inserts it otherwise.
 """
 KAFKA_COLUMNS: Final = ("__connect_topic", "__connect_partition", "__connect_offset")
 _KAFKA_TYPES: Final = ("string", "int32", "int64")
@@ -33,7 +33,7 @@ class RowChange(NamedTuple):
     """The values by field name, including the key fields."""
     key: tuple[str, ...]
     types: Types
-    """The logical types of the fields, as far as they are known."""
+    """The fields' logical types, where known."""
     is_event: bool = False
 
 
@@ -49,13 +49,14 @@ class Planner:
     placeholders: tuple[Any, ...]
 
     def change(self, record: SinkRecord) -> RowChange:
-        """Return the row change for a record. Raises DataError."""
+        """Return the row change for a record, raising DataError if the record is invalid."""
         value = record.value
         is_event = isinstance(value, dict) and debezium.is_event(value)
         if is_event:
             if value["op"] not in ("c", "r", "u", "d", "t"):
                 raise DataError("The event does not change a table. Drop it with a transformation.")
             value = value["after"]
+
         if value is None and not self.deletes:
             raise DataError("The record deletes rows. Set delete.enabled=true, or drop such records.")
         if is_event and record.value["op"] == "t":
@@ -64,15 +65,17 @@ class Planner:
             raise DataError(
                 "The value must be a struct or a JSON object. Check value.converter, or use HoistField."
             )
+
         key, key_types = self._key(record, value)
         if value is None:
             return RowChange(record.topic, "delete", key, tuple(key), key_types)
+
         types = {**field_types(record, record.value_schema, VALUE_HEADER), **key_types}
         if self.fields:
             value = {name: item for name, item in value.items() if name in self.fields}
-        known = {name: item for name, item in value.items() if item not in self.placeholders}
-        action = "patch" if self.mode == "upsert" and len(known) < len(value) else self.mode
-        return RowChange(record.topic, action, key | known | key, tuple(key), types, is_event)
+        available = {name: item for name, item in value.items() if item not in self.placeholders}
+        action = "patch" if self.mode == "upsert" and len(available) < len(value) else self.mode
+        return RowChange(record.topic, action, key | available | key, tuple(key), types, is_event)
 
     def _key(self, record: SinkRecord, value: Any) -> tuple[dict[str, Any], Types]:
         match self.pk_mode:
@@ -80,10 +83,11 @@ class Planner:
                 return {}, {}
             case "kafka":
                 names = self.pk_fields or KAFKA_COLUMNS
-                place = (record.original_topic, record.original_partition, record.offset)
-                return dict(zip(names, place, strict=True)), dict(zip(names, _KAFKA_TYPES, strict=True))
+                coordinates = (record.original_topic, record.original_partition, record.offset)
+                return dict(zip(names, coordinates, strict=True)), dict(zip(names, _KAFKA_TYPES, strict=True))
             case "record_value":
                 return self._select(value, "value"), {}
+
         types = field_types(record, record.key_schema, KEY_HEADER)
         if isinstance(record.key, dict):
             return self._select(record.key, "key"), types

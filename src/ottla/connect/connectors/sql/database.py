@@ -1,4 +1,4 @@
-"""The connection of a task to its database, and the settings that source and sink share."""
+"""A task's database connection, and the settings that the source and sink share."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -23,28 +23,31 @@ from ottla.extras import install_advice
 
 
 class DatabaseConfig(Configurable):
-    """The settings of the connection."""
+    """Settings for connecting to the database."""
 
     connection_url: str = setting(syntax="JDBC", importance="HIGH")
-    """`jdbc:postgresql://HOST:PORT/DATABASE`, `jdbc:mysql://HOST:PORT/DATABASE` or `jdbc:sqlite:FILE`."""
+    """The database's JDBC URL: `jdbc:postgresql://HOST:PORT/DATABASE`, `jdbc:mysql://HOST:PORT/DATABASE` or
+    `jdbc:sqlite:FILE`."""
     connection_user: str | None = setting(default=None, importance="HIGH")
-    """The user of the database."""
+    """The user to connect as."""
     connection_password: Secret | None = setting(default=None, importance="HIGH")
-    """The password of `connection.user`."""
+    """The password for `connection.user`."""
     dialect_name: str = setting(default="", importance="LOW")
     """The SQL dialect, such as `PostgreSqlDatabaseDialect`. If set, it must match `connection.url`."""
     db_timezone: str = setting(default="UTC", check=time_zone)
-    """The time zone for columns without a time zone."""
+    """The time zone to assume for columns that don't store one."""
 
     def address(self) -> Address:
-        """The parsed connection settings. Raises ConfigException."""
+        """Parse the connection settings, raising ConfigException if they are invalid."""
         try:
             address = parse_url(self.connection_url)
         except ValueError as error:
             raise invalid("connection.url", HIDDEN, str(error)) from None
+
         dialect = self.dialect_name.rpartition(".")[2].lower().removesuffix("databasedialect")
         if dialect not in ("", "generic", address.dialect):
             raise invalid("dialect.name", self.dialect_name, "connection.url names another kind of database")
+
         if self.connection_user:
             address.options["user"] = self.connection_user
         if self.connection_password:
@@ -61,6 +64,7 @@ class Database:
                 raise ConnectError(
                     f"connection.url names {path}, which is not in the worker's allowed.paths."
                 )
+
         self.dialect = address.dialect
         self._is_source = is_source
         self._engine = _engine(address, is_source)
@@ -73,10 +77,11 @@ class Database:
         """Run the block in a transaction. Database errors become Retry, DataError or ConnectError."""
         if self._file is not None and (inode := _inode(self._file)) != self._inode:
             self._inode = inode
-            self.close()  # SQLite would go on with a file that is deleted or replaced
+            self.close()  # SQLite would keep using a file that was deleted or replaced
         connection = self._connection = self._connection or self._connect()
         if self._file is not None and self._inode is None:
             self._inode = _inode(self._file)
+
         try:
             with connection.begin():
                 yield connection
@@ -97,7 +102,7 @@ class Database:
         connection = self._connection
         self._connection = None
         if connection is not None:
-            with suppress(exc.DBAPIError):  # it is broken already
+            with suppress(exc.DBAPIError):  # it may already be broken
                 connection.close()
 
     def _connect(self) -> sa.Connection:
@@ -118,6 +123,7 @@ def _engine(address: Address, is_source: bool) -> sa.Engine:
     if address.dialect == "sqlite":
         path = Path(address.database).absolute()
         return sa.create_engine("sqlite://", creator=lambda: _open_sqlite(path, is_source), **options)
+
     url = sa.URL.create(address.driver, database=address.database or None)
     try:
         if address.dialect == "mysql":
@@ -128,6 +134,7 @@ def _engine(address: Address, is_source: bool) -> sa.Engine:
     except ModuleNotFoundError as error:
         extra = "mysql" if address.dialect == "mysql" else "postgres"
         raise ConnectError(f"The package {error.name} is missing. {install_advice(extra)}") from None
+
     arguments = connection_options(address.options)
     timeout_s = int(arguments.pop("socket_timeout")) if "socket_timeout" in arguments else None
     engine = sa.create_engine(url, connect_args=arguments, use_native_hstore=False, **options)
@@ -149,7 +156,7 @@ def _open_sqlite(path: Path, is_source: bool) -> sqlite3.Connection:
 
 
 def _text_or_bytes(data: bytes) -> str | bytes:
-    """Decode UTF-8, or return invalid data as bytes, so that only its record fails and not the query."""
+    """Decode UTF-8, or return invalid data as bytes, so that one record fails instead of the whole query."""
     try:
         return data.decode()
     except UnicodeDecodeError:

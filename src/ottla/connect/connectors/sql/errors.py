@@ -1,4 +1,4 @@
-"""Classifies database errors. Driver messages can quote rows, so they are not passed on."""
+"""Classifies database errors. Driver messages are not passed on, because they can quote row data."""
 
 import re
 from typing import Any, Final
@@ -9,9 +9,9 @@ from ottla.connect.api.errors import ConnectError, DataError, Retry, WriteRefuse
 from ottla.connect.connectors.sql.libpq import is_retriable
 
 _INVALID_DATA_STATES: Final = ("22", "23", "44", "54000", "54001", "54011", "42804", "42883", "P0")
-_PASSING_SQLITE: Final = ("BUSY", "LOCKED", "FULL", "IOERR", "CANTOPEN", "PROTOCOL")
+_TRANSIENT_SQLITE: Final = ("BUSY", "LOCKED", "FULL", "IOERR", "CANTOPEN", "PROTOCOL")
 _INVALID_DATA_SQLITE: Final = ("CONSTRAINT", "MISMATCH", "TOOBIG")
-_PASSING_MYSQL: Final = (0, 1021, 1040, 1053, 1114, 1205, 1213, 1290, 1927, 2002, 2003, 2006, 2013)
+_TRANSIENT_MYSQL: Final = (0, 1021, 1040, 1053, 1114, 1205, 1213, 1290, 1927, 2002, 2003, 2006, 2013)
 _INVALID_DATA_MYSQL: Final = (1118, 1153, 1265, 1292, 1364, 1366, 1644, 3140, 3819, 4025)
 _ABOUT_NAMES: Final = re.compile(r"(no such (table|column)|table \S+ has no column|ON CONFLICT clause).*")
 _FOREIGN_KEY_MYSQL: Final = (1216, 1217, 1451, 1452)
@@ -23,11 +23,11 @@ _NAME_IN_MYSQL: Final = re.compile(
     r"|Incorrect .* for column `\w+`\.`\w+`\.`(\w+)` at row \d+"
     r"|Cannot .* FOREIGN KEY \(`(\w+)`.*"
 )
-"""Finds the column in a message of MariaDB."""
+"""Extracts the column name from a MariaDB error message."""
 
 
 class ForeignKeyViolation(DataError):
-    """A row refers to a missing row, or a deleted row is still referred to."""
+    """A row refers to a row that doesn't exist, or a row being deleted is still referenced."""
 
 
 class UniqueViolation(DataError):
@@ -40,9 +40,13 @@ def translated(error: exc.SQLAlchemyError, dialect: str) -> ConnectError:
     if not isinstance(error, exc.DBAPIError):
         kind = DataError if isinstance(cause, ValueError | OverflowError | TypeError) else ConnectError
         return kind(f"The driver of the database reports {type(cause).__name__}.")
-    describe = {"postgresql": _of_postgres, "sqlite": _of_sqlite, "mysql": _of_mysql}[dialect]
+
+    describe = {"postgresql": _describe_postgres, "sqlite": _describe_sqlite, "mysql": _describe_mysql}[
+        dialect
+    ]
     reason, is_invalid_data, is_unavailable = describe(cause)
     code = getattr(cause, "sqlstate", None) if dialect == "postgresql" else next(iter(cause.args), None)
+
     if code in ("23503", "23001", *_FOREIGN_KEY_MYSQL):
         return ForeignKeyViolation(f"The row violates a foreign key: {reason}.")
     if code in ("23505", *_UNIQUE_MYSQL):
@@ -54,31 +58,33 @@ def translated(error: exc.SQLAlchemyError, dialect: str) -> ConnectError:
     return WriteRefused(f"The database refuses a statement: {reason}.")
 
 
-def _of_postgres(cause: Any) -> tuple[str, bool, bool]:
+def _describe_postgres(cause: Any) -> tuple[str, bool, bool]:
     state = cause.sqlstate
     details = cause.diag
     is_refused_by_trigger = details.source_function == "exec_stmt_raise" and not is_retriable(state)
     is_invalid_data = is_refused_by_trigger or (state or "").startswith(_INVALID_DATA_STATES)
+
     parts = [type(cause).__name__]
     parts += [f"SQLSTATE {state}"] if state else []
     parts += [f"column {details.column_name}"] if details.column_name else []
     parts += [f"constraint {details.constraint_name}"] if details.constraint_name else []
-    # These classes are about the statement, not its values. But a trigger, whose errors have a context, can
-    # raise any class with any text.
+    # Messages in these SQLSTATE classes are safe to show, as they describe the statement and not its values.
+    # The exception is a trigger, which can raise any class with any text, and whose errors come with a
+    # context.
     if (state or "").startswith(("42", "3F")) and not details.context:
         parts.append(details.message_primary)
     return ", ".join(parts), is_invalid_data, is_retriable(state)
 
 
-def _of_sqlite(cause: Any) -> tuple[str, bool, bool]:
+def _describe_sqlite(cause: Any) -> tuple[str, bool, bool]:
     name = getattr(cause, "sqlite_errorname", type(cause).__name__)
     code = name.removeprefix("SQLITE_")
     reason = f"{name}, {cause}" if _ABOUT_NAMES.fullmatch(str(cause)) else name
-    return reason, code.startswith(_INVALID_DATA_SQLITE), code.startswith(_PASSING_SQLITE)
+    return reason, code.startswith(_INVALID_DATA_SQLITE), code.startswith(_TRANSIENT_SQLITE)
 
 
-def _of_mysql(cause: Any) -> tuple[str, bool, bool]:
+def _describe_mysql(cause: Any) -> tuple[str, bool, bool]:
     number = cause.args[0] if cause.args and isinstance(cause.args[0], int) else 0
-    found = _NAME_IN_MYSQL.fullmatch(str(cause.args[-1])) if number else None
-    column = f", column {''.join(found.groups(''))}" if found else ""
-    return f"error {number} of MySQL{column}", number in _INVALID_DATA_MYSQL, number in _PASSING_MYSQL
+    match = _NAME_IN_MYSQL.fullmatch(str(cause.args[-1])) if number else None
+    column = f", column {''.join(match.groups(''))}" if match else ""
+    return f"error {number} of MySQL{column}", number in _INVALID_DATA_MYSQL, number in _TRANSIENT_MYSQL

@@ -1,4 +1,4 @@
-"""Turns the columns that the source reads into the fields of its records."""
+"""Maps the columns that the source reads to the fields of its records."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -19,11 +19,11 @@ _DIGITS: Final = ((2, Type.INT8), (4, Type.INT16), (9, Type.INT32), (18, Type.IN
 
 
 class ColumnField(NamedTuple):
-    """How a column appears in records."""
+    """Describes how a column is represented in records."""
 
     schema: Schema
     convert: Callable[[Any], Any] | None = None
-    """Converts a non-null value. If it raises, the row is an invalid record."""
+    """Converts a non-null value. If this raises an exception, the row is treated as an invalid record."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,7 +36,7 @@ class Fields:
     timestamp_granularity: str
 
     def of(self, column: Any) -> ColumnField:
-        """Return the field for a SQLAlchemy type. A type that Connect does not have becomes a string."""
+        """Return the field for a SQLAlchemy type. Types with no Connect equivalent become strings."""
         match kind := kind_of(column, self.dialect):
             case "array":
                 schema, convert = self.of(column.item_type)
@@ -69,6 +69,7 @@ class Fields:
         mapping = self.numeric_mapping
         if precision is None:  # each value has its own scale, which a schema can't express
             return ColumnField(Schema(Type.FLOAT64), float) if mapping == "best_fit_eager_double" else _TEXT
+
         fitting = next((kind for digits, kind in _DIGITS if precision <= digits), None)
         if mapping != "none" and fitting and not scale:
             return ColumnField(Schema(fitting), int)
@@ -83,6 +84,7 @@ class Fields:
 
         if self.timestamp_granularity == "connect_logical":
             return ColumnField(TIMESTAMP_SCHEMA, instant)
+
         schema, factor = (
             (NANO_INSTANT, 1000) if self.timestamp_granularity == "nanos_long" else (MICRO_INSTANT, 1)
         )
@@ -91,7 +93,7 @@ class Fields:
 
 
 def _with_zero_as_null(field: ColumnField) -> ColumnField:
-    """Read 0000-00-00 as null. It is MariaDB's value for a missing date, also in a NOT NULL column."""
+    """Read 0000-00-00 as null. MariaDB uses it for a missing date, even in a NOT NULL column."""
     convert = field.convert or unchanged
     return ColumnField(
         field.schema.as_optional(),

@@ -1,8 +1,9 @@
-"""Finds an order of writes that the foreign keys and unique indexes of the target accept.
+"""Reorders writes until the target database's foreign keys and unique indexes accept them.
 
-Kafka keeps no order between topics, so a child row can arrive before its parent, or after the parent has been
-deleted. A snapshot can also have a row before the row of the same table that it refers to. And a change that
-is repeated after a crash can have a unique value that has since moved to another row.
+Kafka doesn't preserve order between topics, so a child row can arrive before its parent, or after its parent
+has been deleted. Likewise, a snapshot can deliver a row before another row in the same table that it refers
+to. Finally, a change that is repeated after a crash can contain a unique value that has since moved to
+another row.
 """
 
 from collections.abc import Container, Hashable, Iterator, Sequence
@@ -18,22 +19,22 @@ from ottla.connect.connectors.sql.statements import Write, execute
 _CHUNK_SIZE: Final = 32
 _REMEDY: Final = "If no other record resolves this, drop the constraint until the sink has caught up."
 Conflicts = tuple[type[Exception], ...]
-"""The errors that the write of another row can resolve."""
+"""The kinds of error that writing another row might resolve."""
 Reasons = list[tuple[SinkRecord, str]]
 """The records that can't be written, each with the database's reason."""
 
 
 class Blocked(Exception):
-    """Some writes conflict with other rows in every order that was tried."""
+    """Some writes conflicted with other rows in every order that we tried."""
 
     def __init__(self, reasons: Reasons, moved: list[SinkRecord]) -> None:
         self.reasons = reasons
         self.moved = moved
-        """All records that have failed at their first attempt, including those that have worked later."""
+        """Every record that failed on its first attempt, including those that succeeded later."""
 
 
 class _Attempts:
-    """Executes writes after a savepoint, which moves forward with each success."""
+    """Executes writes under a savepoint, which moves forward after each success."""
 
     def __init__(self, connection: sa.Connection, conflicts: Conflicts) -> None:
         self._connection = connection
@@ -42,7 +43,7 @@ class _Attempts:
         connection.exec_driver_sql("SAVEPOINT ottla")
 
     def run(self, *writes: Write) -> str | None:
-        """Execute writes. If one has a conflict, undo them all and return the reason."""
+        """Execute the writes. If any of them conflicts, undo them all and return the reason."""
         connection = self._connection
         try:
             execute(connection, writes, _CHUNK_SIZE)
@@ -54,6 +55,7 @@ class _Attempts:
                 raise
             connection.exec_driver_sql("ROLLBACK TO SAVEPOINT ottla")
             return f"{meaning} {_REMEDY}"
+
         connection.exec_driver_sql("RELEASE SAVEPOINT ottla")
         connection.exec_driver_sql("SAVEPOINT ottla")
         self.has_written = True
@@ -63,19 +65,21 @@ class _Attempts:
 def execute_reordered(
     connection: sa.Connection, writes: Sequence[Write], *, conflicts: Conflicts, may_overtake: bool
 ) -> Reasons:
-    """Execute writes, and repeat at the end those that have a conflict. Return those that still have one.
+    """Execute writes, retrying any that conflict at the end. Return those that still conflict.
 
-    A later write of the same row is merged into the waiting write. So a child that is inserted and deleted
-    needs no parent.
+    A later write to the same row is merged into the waiting one, so a child that is inserted and then deleted
+    doesn't need a parent.
 
     Raises:
-        Blocked: A write still has a conflict, and writes of other rows must not overtake it.
+        Blocked: If a write still conflicts, and writes to other rows aren't allowed to overtake it.
     """
     if connection.dialect.name == "postgresql":
         connection.exec_driver_sql("SET CONSTRAINTS ALL IMMEDIATE")
+
     attempts = _Attempts(connection, conflicts)
     waiting: dict[Hashable, tuple[Write, str]] = {}
     moved = []
+
     for write in _execute_chunks(attempts, writes, waiting):
         table, action, *_ = write.statement
         row_id = _row_id(write)
@@ -83,22 +87,25 @@ def execute_reordered(
         if reason := attempts.run(merged):
             waiting[row_id] = merged, reason
             moved.append(merged.record)
+
         if action == "truncate":
-            if reason:  # at the end, it would delete newer rows
+            if reason:  # it can't be deferred, or it would delete newer rows
                 raise Blocked([(write.record, reason)], moved)
             waiting = {row: entry for row, entry in waiting.items() if entry[0].statement.table != table}
+
     rest = list(waiting.values())
     while rest and attempts.has_written:
         attempts.has_written = False
         # Each pass reverses the order, so that a chain of references in either direction needs few passes.
         rest = [(write, reason) for write, _ in reversed(rest) if (reason := attempts.run(write))]
+
     if rest and not may_overtake:
         raise Blocked([(write.record, reason) for write, reason in rest], moved)
     return list(_with_merged(writes, {id(write.record): reason for write, reason in rest}))
 
 
 def _with_merged(writes: Sequence[Write], reasons: dict[int, str]) -> Iterator[tuple[SinkRecord, str]]:
-    """Yield the records that have a reason under their `id`, and all later records of the same rows."""
+    """Yield each record whose `id` is in `reasons`, and all later records for the same rows."""
     by_row: dict[Hashable, str] = {}
     for write in writes:
         if reason := reasons.get(id(write.record)) or by_row.get(_row_id(write)):
@@ -109,7 +116,7 @@ def _with_merged(writes: Sequence[Write], reasons: dict[int, str]) -> Iterator[t
 def _execute_chunks(
     attempts: _Attempts, writes: Sequence[Write], waiting: Container[Hashable]
 ) -> Iterator[Write]:
-    """Execute writes in chunks. Yield the writes of each chunk that fails, or may affect a waiting row."""
+    """Execute writes in chunks, yielding back any chunk that fails or may affect a waiting row."""
     for start in range(0, len(writes), _CHUNK_SIZE):
         chunk = writes[start : start + _CHUNK_SIZE]
         may_affect = any(_row_id(write) in waiting or write.statement.action == "truncate" for write in chunk)
@@ -123,11 +130,12 @@ def _row_id(write: Write) -> Hashable:
 
 
 def _merged(first: Write, second: Write) -> Write:
-    """Return one write with the effect of two writes of the same row. It has the record of the first."""
+    """Merge two writes to the same row into one equivalent write, which keeps the first one's record."""
     if second.statement.action == "delete":
         return second._replace(record=first.record)
     if (first.statement.action, second.statement.action) == ("delete", "update"):
         return first
+
     values = dict(
         zip(first.statement.columns + second.statement.columns, first.row + second.row, strict=True)
     )

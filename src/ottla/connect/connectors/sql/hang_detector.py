@@ -1,8 +1,8 @@
 """Distinguishes a hung PostgreSQL server from a slow one.
 
-libpq has no timeout for responses, and TCP does not notice a server or proxy that hangs. A fixed timeout
-would end slow statements too. So after a silence, a second connection checks whether the backend process is
-still working.
+libpq has no response timeout, and TCP doesn't notice when a server or proxy hangs. A fixed timeout would also
+abort statements that are merely slow. Instead, after a period of silence, we open a second connection and
+check whether the backend process is still working.
 """
 
 import os
@@ -18,7 +18,7 @@ from ottla.client.runtime.ports import wall_ms
 from ottla.connect.connectors.sql.libpq import server_responds
 
 SILENCE_S: float = 60
-_QUESTION_S: Final = 10
+_CHECK_TIMEOUT_S: Final = 10
 _IS_WORKING: Final = """
     SELECT FROM pg_stat_activity
     WHERE coalesce(wait_event, '') NOT IN ('ClientRead', 'ClientWrite') AND pid <> pg_backend_pid()
@@ -33,7 +33,7 @@ application name.
 
 
 class Backend:
-    """The process that serves a connection."""
+    """The PostgreSQL process that serves a connection."""
 
     def __init__(self, connection: psycopg.BaseConnection[Any], arguments: Mapping[str, Any]) -> None:
         info = connection.info
@@ -44,12 +44,12 @@ class Backend:
         } | address
 
     def is_working(self) -> bool:
-        """Return False if the backend is gone or idle, or if the server does not respond. Blocks."""
+        """Return False if the backend is gone or idle, or the server doesn't respond. This call blocks."""
         try:
-            with closing(WatchedConnection.open(self._arguments, _QUESTION_S)) as connection:
+            with closing(WatchedConnection.open(self._arguments, _CHECK_TIMEOUT_S)) as connection:
                 pids = {"pid": self.pid, "own_pid": connection.info.backend_pid}
                 return connection.execute(_IS_WORKING, pids).rowcount > 0
-        except psycopg.Error as error:  # a refusal, such as for too many connections, is a sign of life
+        except psycopg.Error as error:  # a rejection (e.g. too many connections) is a sign of life
             return error.sqlstate is not None or server_responds(error)
 
 
@@ -61,7 +61,7 @@ class WatchedConnection(psycopg.Connection[Any]):
 
     @classmethod
     def open(cls, arguments: Mapping[str, Any], timeout_s: int | None) -> Self:
-        """Connect. `timeout_s` replaces hang detection with a fixed timeout, and 0 disables both."""
+        """Connect. A `timeout_s` replaces hang detection with a fixed timeout, and 0 disables both."""
         connection = cls.connect(**arguments)
         connection.backend = Backend(connection, arguments)
         connection.timeout_s = timeout_s
@@ -73,7 +73,7 @@ class WatchedConnection(psycopg.Connection[Any]):
     def _watched(self, steps: Generator[Any, Any, Any]) -> Generator[Any, Any, Any]:
         """Wrap a psycopg generator to detect hangs.
 
-        Psycopg resumes the generator periodically, with a true value if the socket is ready.
+        Psycopg resumes the generator periodically, sending a true value if the socket is ready.
         """
         ready = None
         ready_ms = wall_ms()
@@ -82,6 +82,7 @@ class WatchedConnection(psycopg.Connection[Any]):
                 awaited = steps.send(ready)
             except StopIteration as end:
                 return end.value
+
             if not (ready := (yield awaited)):
                 if abs(wall_ms() - ready_ms) < (self.timeout_s or SILENCE_S) * 1000:
                     continue
@@ -92,13 +93,13 @@ class WatchedConnection(psycopg.Connection[Any]):
 
 
 def has_input(descriptor: int) -> bool:
-    """Return whether a socket has data. The response may have arrived during `is_working`."""
+    """Return whether a socket has data to read, such as a response that arrived during `is_working`."""
     poll = select.poll()
     poll.register(descriptor, select.POLLIN)
     return bool(poll.poll(0))
 
 
 def disconnect(descriptor: int) -> None:
-    """Make all calls that wait for a socket fail. The socket stays open for its owner to close."""
-    with socket.socket(fileno=os.dup(descriptor)) as copy, suppress(OSError):  # it is disconnected already
+    """Make every call that is waiting on a socket fail, but leave the socket for its owner to close."""
+    with socket.socket(fileno=os.dup(descriptor)) as copy, suppress(OSError):  # may be disconnected already
         copy.shutdown(socket.SHUT_RDWR)

@@ -15,7 +15,7 @@ _DEFAULTS: Final = {
     "application_name": "ottla",
     "client_encoding": "UTF8",
     "connect_timeout": "10",
-    # Without these, a connection whose packets vanish would wait for hours.
+    # Without these, a connection would hang for hours if its packets were silently dropped.
     "keepalives_idle": "15",
     "keepalives_interval": "5",
     "keepalives_count": "3",
@@ -27,14 +27,15 @@ _DEFAULTS: Final = {
     "gssencmode": "disable",
 }
 _ONLY_SQLSTATE: Final = 3
-"""libpq's verbosity `PQERRORS_SQLSTATE`, with which a message of the server is `SEVERITY:  SQLSTATE`."""
+"""libpq's `PQERRORS_SQLSTATE` verbosity level, which reduces server messages to `SEVERITY:  SQLSTATE`."""
 _STATE: Final = re.compile(rb":  ([0-9A-Z]{5})$", re.MULTILINE)
 _CONNECTED: Final = "00000"
 _SILENT: Final = "08001"
 _UNAUTHENTICATED: Final = "28P01"
 _SILENCE_MS_MAX: Final = 5_000
 _RETRIABLE_STATES: Final = ("08", "40", "53", "57", "58", "55P03", "55006", "25006", "25P03")
-"""Retriable SQLSTATEs: connections, deadlocks, resources, shutdowns, I/O, locks, failover, timeouts."""
+"""SQLSTATEs worth retrying, covering connections, deadlocks, resources, shutdowns, I/O, locks, failover and
+timeouts."""
 
 
 def connection_options(options: Mapping[str, str]) -> dict[str, str]:
@@ -44,24 +45,28 @@ def connection_options(options: Mapping[str, str]) -> dict[str, str]:
 
 
 def connection_error(error: BaseException) -> ConnectError:
-    """Return the error for a failed connection attempt. Its message can't contain record content. Blocks."""
+    """Convert a failed connection attempt into Retry or ConnectError.
+
+    This blocks while it probes the server. The message is safe to show, since it can't contain record data.
+    """
     reason = " ".join(str(error).partition("\n")[0].split())
-    if _is_lasting(error):
+    if _is_permanent(error):
         return ConnectError(f"PostgreSQL refuses the connection: {reason}")
     return Retry(f"PostgreSQL is not available: {reason}")
 
 
-def _is_lasting(error: BaseException) -> bool:
+def _is_permanent(error: BaseException) -> bool:
     if not server_responds(error):
         return False
+
     state = _attempt(_options_of(error) | {"target_session_attrs": "any"})
-    if state is None:  # the client refuses the server, as for its certificate, or the server has just exited
+    if state is None:  # the client rejected the server (e.g. its certificate), or the server just exited
         return server_responds(error)
     return state != _CONNECTED and not is_retriable(state)
 
 
 def server_responds(error: BaseException) -> bool:
-    """Return whether the server of a failed connection attempt responds to a client without credentials."""
+    """Return whether the server that we failed to connect to responds to an anonymous client."""
     options = _options_of(error)
     address: dict[str, str] = {
         name: options[name] for name in ("host", "hostaddr", "port", "user", "dbname") if name in options
@@ -76,15 +81,17 @@ def _options_of(error: BaseException) -> dict[str, str]:
 
 
 def _attempt(options: Mapping[str, str]) -> str | None:
-    """Connect, and return the server's SQLSTATE, or None if the server has sent none.
+    """Try to connect, and return the SQLSTATE that the server sent, or None if it didn't send one.
 
-    libpq reveals the SQLSTATE of a refusal only at a verbosity that psycopg can't set before it connects.
+    We drive libpq directly, because it only reveals a rejection's SQLSTATE at a verbosity that psycopg can't
+    set before connecting.
     """
-    from psycopg import conninfo, pq  # an optional package
+    from psycopg import conninfo, pq  # an optional dependency
 
     driver = sys.modules[pq.PGconn.__module__].__file__
     libpq = ctypes.CDLL(pq.misc.find_libpq_full_path() if pq.__impl__ == "python" else driver)
     connection = pq.PGconn.connect_start(conninfo.make_conninfo(**options).encode())
+
     try:
         libpq.PQsetErrorVerbosity(ctypes.c_void_p(connection.pgconn_ptr), _ONLY_SQLSTATE)
         step: int = pq.PollingStatus.WRITING
@@ -96,6 +103,7 @@ def _attempt(options: Mapping[str, str]) -> str | None:
             if not poll.poll(_SILENCE_MS_MAX):
                 return _SILENT
             step = connection.connect_poll()
+
         if connection.status == pq.ConnStatus.OK:
             return _CONNECTED
         states = [state.decode() for state in _STATE.findall(connection.error_message)]
@@ -107,7 +115,7 @@ def _attempt(options: Mapping[str, str]) -> str | None:
 
 
 def is_retriable(sqlstate: str | None) -> bool:
-    """Return whether the same statement can succeed later.
+    """Return whether the same statement could succeed if it were retried later.
 
     A missing SQLSTATE means that the connection has failed.
     """

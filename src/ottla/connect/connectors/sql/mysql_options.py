@@ -1,4 +1,4 @@
-"""Translates the URL options of MySQL's and MariaDB's JDBC drivers for PyMySQL. Names are in lower case."""
+"""Translates MySQL and MariaDB JDBC URL options for PyMySQL. All option names here are lowercase."""
 
 import ssl
 from collections.abc import Mapping
@@ -29,7 +29,7 @@ _MODES: Final = {
 
 
 def mysql_tls_options(given: Mapping[str, str], *, is_mariadb: bool) -> dict[str, str]:
-    """Return `sslmode` and `sslrootcert`, with the meaning that they have in libpq. Raises ValueError."""
+    """Translate the TLS options into libpq-style `sslmode` and `sslrootcert`. May raise ValueError."""
     enabled = {name for name, value in given.items() if value.lower() not in ("false", "no", "0")}
     roots = {"sslrootcert": given["sslrootcert"]} if "sslrootcert" in given else {}
     if "sslmode" in given:
@@ -42,18 +42,20 @@ def mysql_tls_options(given: Mapping[str, str], *, is_mariadb: bool) -> dict[str
         mode = "verify-ca"
     else:
         mode = "require" if enabled & {"usessl", "requiressl"} else "prefer"
+
     if mode not in _MODES:
         raise ValueError("sslMode must be DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY")
     return {"sslmode": _MODES[mode], **roots}
 
 
 def pymysql_arguments(options: Mapping[str, str]) -> dict[str, Any]:
-    """Return the arguments of a connection. Raises TlsError."""
+    """Return PyMySQL's connection arguments, raising TlsError if the TLS options can't be used."""
     arguments: dict[str, Any] = {**options, "port": int(options["port"])}
     mode = arguments.pop("sslmode")
     roots = arguments.pop("sslrootcert", None)
     if mode in ("disable", "prefer"):
         return arguments | {"ssl_disabled": mode == "disable"}
+
     context = client_context(TlsSettings(truststore_location=None if roots == "system" else roots))
     context.check_hostname = mode == "verify-full"
     if mode == "require" and roots is None:

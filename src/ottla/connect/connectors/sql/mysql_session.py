@@ -1,4 +1,4 @@
-"""Prepares PyMySQL's connections, and reads the column types of their queries."""
+"""Configures PyMySQL connections, and reads the column types of query results."""
 
 from typing import Any, Final
 
@@ -27,16 +27,16 @@ _OTHERS: Final = {
     13: mysql.YEAR(),
     245: sa.JSON(),
 }
-"""Types by their codes in MySQL's protocol. The remaining codes are strings or bytes."""
+"""SQLAlchemy types, keyed by MySQL protocol type code. Any other code is a string or bytes."""
 
 
 def prepare(connection: Any, *, is_source: bool) -> None:
     with connection.cursor() as cursor:
-        # The server converts each TIMESTAMP to and from the zone of the session.
+        # The server converts TIMESTAMP values to and from the session's time zone.
         cursor.execute("SET time_zone = '+00:00'")
         if is_source:
             cursor.execute("SET SESSION TRANSACTION READ ONLY")
-        else:  # without these modes, the server cuts long values, and replaces the id 0
+        else:  # otherwise the server truncates long values and replaces an id of 0
             cursor.execute("SET sql_mode = CONCAT(@@sql_mode, ',STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO')")
 
 

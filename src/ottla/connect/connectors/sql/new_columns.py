@@ -1,4 +1,4 @@
-"""The SQL types of the columns that the sink creates."""
+"""Chooses the SQL types for the columns that the sink creates."""
 
 from datetime import date, datetime, time
 from decimal import Decimal
@@ -33,7 +33,7 @@ _TYPES: Final = {
     "json": ("JSONB", "JSON", "TEXT"),
 }
 """The column type for each family of logical types, in each of `_DIALECTS`."""
-_OF_CLASSES: Final[dict[type, str]] = {
+_FAMILY_BY_CLASS: Final[dict[type, str]] = {
     # JSON has one number type, so a field that is 37 in one record may be 37.2 in the next.
     **dict.fromkeys((int, float, Decimal), "number"),
     bool: "boolean",
@@ -48,10 +48,11 @@ _OF_CLASSES: Final[dict[type, str]] = {
 def column_type(logical: str | None, value: Any, dialect: Any, *, is_key: bool) -> str:
     """Return the SQL type for a field in a SQLAlchemy dialect.
 
-    Without a logical type, the class of the value decides. Nested values are stored as JSON.
+    If there is no logical type, it is inferred from the value's class. Nested values are stored as JSON.
     """
     if logical is None:
-        logical = "int64" if is_key and type(value) is int else _OF_CLASSES.get(type(value), "json")
+        logical = "int64" if is_key and type(value) is int else _FAMILY_BY_CLASS.get(type(value), "json")
+
     name = family(logical)
     if dialect.name == "postgresql" and name == "array" and (element := _TYPES.get(family(logical[:-2]))):
         return f"{element[0]}[]"

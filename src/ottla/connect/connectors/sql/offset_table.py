@@ -35,13 +35,15 @@ class OffsetTable:
             schema=name.schema,
         )
         self._expected: dict[TopicPartition, int] = {}
-        """The offsets expected in the table. Another task or an unconfirmed commit may have changed them."""
+        """The offsets that we expect the table to hold, unless another task or an unconfirmed commit has
+        changed them."""
 
     def load(self, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, StoredOffset]:
-        """Return the stored offsets of newly assigned partitions. Creates the table if it is missing."""
-        with suppress(ConnectError):  # another task may create it at the same time
+        """Return the stored offsets for newly assigned partitions, creating the table if necessary."""
+        with suppress(ConnectError):  # another task may be creating it at the same time
             self._create()
         self._create()
+
         with self._database.transaction() as connection:
             stored = self._read(connection)
         for partition in partitions:
@@ -49,24 +51,27 @@ class OffsetTable:
         return {partition: stored[partition] for partition in partitions if partition in stored}
 
     def advance(self, connection: sa.Connection, ends: Offsets) -> Offsets:
-        """Lock and store offsets. Return the stored offsets that are higher than expected.
+        """Lock and store the offsets, and return any stored offsets that were higher than expected.
 
-        Records below a returned offset are already written. Offsets may also go back, because a topic can be
-        created again.
+        Records below a returned offset have already been written. An offset is allowed to move backwards,
+        because its topic may have been recreated.
         """
         for partition in sorted(ends):
             self._update(connection, partition, self._table.c.next_offset)
         stored = {partition: offset for partition, (offset, _) in self._read(connection).items()}
+
         if any(stored.get(partition, -1) < self._expected.get(partition, -1) for partition in ends):
             raise ConnectError(
                 f"An offset in {self._name} has gone back, as after a failover or a restore of the database. "
                 "When the task starts again, it continues at the offsets of that table."
             )
+
         written = {
             partition: stored[partition]
             for partition in ends
             if stored.get(partition, -1) > self._expected.get(partition, -1)
         }
+
         for partition, end in ends.items():
             if partition not in stored:
                 self._insert(connection, partition, end)
@@ -75,13 +80,16 @@ class OffsetTable:
         return written
 
     def confirm(self, ends: Offsets, written: Offsets) -> None:
-        """Note that the transaction of `advance` is committed."""
+        """Record that the transaction in which `advance` ran has been committed."""
         self._expected |= {
             partition: end for partition, end in ends.items() if end >= written.get(partition, -1)
         }
 
     def replace_foreign(self, confirmation: Confirmation) -> None:
-        """Replace the offsets of another cluster. A row that has got this cluster's id meanwhile stays."""
+        """Replace the offsets that belong to another cluster.
+
+        A row that has been given this cluster's id in the meantime is left alone.
+        """
         stored = self.load(list(confirmation.ends))
         foreign = sa.update(self._table).where(
             self._table.c.cluster_id.is_distinct_from(confirmation.cluster_id)

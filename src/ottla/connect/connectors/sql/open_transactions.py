@@ -1,6 +1,6 @@
 """Asks a database for the transactions that may still commit rows below a position.
 
-The queries need no special privileges.
+None of the queries requires special privileges.
 """
 
 from typing import Final
@@ -25,12 +25,13 @@ _ON_TABLE: Final = """
         OR pg_get_serial_sequence(:name, :id) IS NULL AND l.relation IN (SELECT seqrelid FROM pg_sequence)
     )
 """
-"""A transaction can also take an id from the sequence, and insert its row later."""
+"""This includes the table's sequence, because a transaction can take an id from it and insert the row
+later."""
 _PREPARED: Final = "SELECT transaction::text FROM pg_prepared_xacts WHERE database = current_database()"
 
 
 def shows_open_transactions(connection: sa.Connection) -> bool:
-    """Return whether the database lists its open transactions. A PostgreSQL standby does not."""
+    """Return whether the database can list its open transactions, which a PostgreSQL standby can't."""
     if connection.dialect.name == "postgresql":
         return not connection.scalar(sa.text("SELECT pg_is_in_recovery()"))
     return connection.dialect.name == "sqlite"
@@ -41,8 +42,8 @@ def open_transactions(
 ) -> OpenTransactions:
     """Return the transactions that may hold an uncommitted id, or a timestamp if there is no `id_column`.
 
-    A timestamp is usually the start time of its transaction. So for timestamps, transactions that have not
-    written yet are included.
+    A timestamp is usually the time at which its transaction started, so in that case we also include
+    transactions that haven't written anything yet.
     """
     if connection.dialect.name == "postgresql":
         query = _RUNNING + (_WRITING if id_column else "") + (_ON_TABLE if id_column and quoted_table else "")

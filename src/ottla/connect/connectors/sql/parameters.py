@@ -1,6 +1,7 @@
-"""Turns the value of a field into the parameter for a column.
+"""Converts a field's value into the statement parameter for a column.
 
-`ACCEPTED`, at the end, lists which values go into which kind of column. All other pairs are refused.
+`ACCEPTED`, at the end of this module, lists the values that each kind of column accepts. Any other
+combination is rejected.
 """
 
 import math
@@ -40,20 +41,21 @@ _NO_UNIT: Final = (
 
 @dataclass(frozen=True, kw_only=True)
 class Binding:
-    """A field together with the column that it goes into."""
+    """Pairs a field with the column that it is written to."""
 
     column: str
     sql_type: Any
     logical_type: str | None
-    """None if neither a schema nor a header names the type of the field."""
+    """The field's logical type, or None if neither a schema nor a header specifies one."""
     is_event: bool
     dialect: str
     zone: tzinfo
 
     def parameter(self, value: Any) -> Any:
-        """Return what the driver sends for a value. Raises DataError."""
+        """Convert a value into the parameter that the driver sends, raising DataError if it doesn't fit."""
         if value is None:
             return None
+
         try:
             if decode := self._decoders.get(type(value)):
                 value = decode(value)
@@ -69,13 +71,17 @@ class Binding:
             reason = str(error)
         except INVALID_VALUE:
             reason = f"The value is malformed or out of range. {_REMEDY}"
+
         raise DataError(
             f"A value of type {type(value).__name__} does not fit the column {self.column} of type "
             f"{type(self.sql_type).__name__}. {reason}"
         )
 
     def refuse_rounding(self, is_rounded: object) -> None:
-        """Raise InvalidValue if the column would round a typed field. Plain JSON has no precision to keep."""
+        """Raise InvalidValue if the column would round a typed field.
+
+        Plain JSON is exempt, because it doesn't have a declared precision to preserve.
+        """
         if is_rounded and self.logical_type is not None:
             raise InvalidValue("The column would round the value. Give the column more digits.")
 
@@ -91,7 +97,7 @@ class Binding:
 
     @cached_property
     def resolution_us(self) -> int:
-        """The smallest difference between two times that the column keeps."""
+        """The smallest time difference that the column can represent."""
         if self.dialect == "mysql":
             return int(10 ** (6 - (self.sql_type.fsp or 0)))
         digits = getattr(self.sql_type, "precision", None)
@@ -99,7 +105,7 @@ class Binding:
 
     @cached_property
     def _is_too_large(self) -> Callable[[Any], bool] | None:
-        """The check of a column's size in PostgreSQL, whose own error does not name the column."""
+        """A check for values too large for a PostgreSQL column, as the server's error wouldn't name it."""
         column = self.sql_type
         name = type(column).__name__
         if self.dialect != "postgresql":
@@ -114,10 +120,10 @@ class Binding:
 
     @cached_property
     def _decoders(self) -> Mapping[type, Convert]:
-        found = dict(decoders(self.logical_type or ""))
+        by_type = dict(decoders(self.logical_type or ""))
         if self.kind == "integer":
-            found.pop(int, None)  # such a column keeps the number of days or microseconds
-        return found
+            by_type.pop(int, None)  # an integer column stores the raw number of days or microseconds
+        return by_type
 
 
 # --- numbers -------------------------------------------------------------------------------------
@@ -127,10 +133,10 @@ def _number(value: Any) -> Decimal:
     if isinstance(value, Bits):
         return Decimal(int.from_bytes(value, "little"))
     value = _NOT_FINITE.get(value, value)
-    if isinstance(value, str) and ("_" in value or not value.isascii()):  # only Python reads these
+    if isinstance(value, str) and ("_" in value or not value.isascii()):  # only Python accepts these
         raise ValueError
     number = Decimal(repr(value) if isinstance(value, float) else value)
-    if abs(number.adjusted()) > DIGITS_MAX:  # the digits of 1e999999999 would fill the memory
+    if abs(number.adjusted()) > DIGITS_MAX:  # expanding 1e999999999 would exhaust memory
         raise ValueError
     return number
 
@@ -162,16 +168,18 @@ def _float(value: Any, binding: Binding) -> float:
         return number
     if math.isinf(number):
         raise OverflowError
+
     if binding.kind == "float64":
         binding.refuse_rounding(exact not in (_number(number), number))
         return number
+
     stored: float = struct.unpack("<f", struct.pack("<f", number))[0]
     binding.refuse_rounding(exact not in (_number(short_float32(stored)), _number(stored)))
     return stored
 
 
 def _decimal_with_scale(value: Any, binding: Binding) -> Decimal:
-    """Return a number after checking that the column has enough digits after the point."""
+    """Convert a value to a Decimal, checking that the column has enough digits after the point."""
     number = _number(value)
     scale = 2 if binding.kind == "money" else getattr(binding.sql_type, "scale", None)
     if not number.is_finite():
@@ -186,6 +194,7 @@ def _decimal(value: Any, binding: Binding) -> Any:
     number = _decimal_with_scale(value, binding)
     if binding.dialect != "sqlite":
         return number
+
     if fits(number, 64) and int(number) == number:
         return int(number)
     if binding.logical_type is not None and _number(float(number)) != number:
@@ -201,6 +210,7 @@ def _bits(value: Any, binding: Binding) -> int | str:
     length = binding.sql_type.length or 1
     if isinstance(value, str) and not re.fullmatch(f"[01]{{{length}}}", value):
         raise ValueError
+
     number = int(value, 2) if isinstance(value, str) else _integer(value, binding)
     if not 0 <= number < 1 << length:
         raise ValueError
@@ -226,7 +236,7 @@ def _date(value: Any, binding: Binding) -> str:
 
 
 def _time(value: Any, binding: Binding) -> str:
-    """Convert a time of day. It has no date, so `db.timezone` counts with its offset on 1 January 1970."""
+    """Convert a time of day. As it has no date, we use the `db.timezone` offset for 1 January 1970."""
     if value == "24:00:00":
         return str(value)
     moment = _in_column(datetime.combine(EPOCH, parse_iso_time(str(value))), binding)
@@ -243,7 +253,7 @@ def _timestamp(value: Any, binding: Binding) -> str:
 
 
 def _in_column(moment: datetime, binding: Binding) -> datetime:
-    """Return a time with or without a zone, as the column needs. `db.timezone` is the missing zone."""
+    """Add or remove the time zone to suit the column, using `db.timezone` where one is missing."""
     binding.refuse_rounding(moment.microsecond % binding.resolution_us)
     if binding.sql_type.timezone:
         return moment if moment.tzinfo else moment.replace(tzinfo=binding.zone)
@@ -273,14 +283,14 @@ def _binary(value: Any, binding: Binding) -> bytes:
 
 
 def _json(value: Any, binding: Binding) -> str:
-    """Convert a value to JSON. A string from a database is JSON already."""
+    """Convert a value to JSON. A string that came from a database is assumed to be JSON already."""
     if isinstance(value, str) and (binding.is_event or binding.logical_type is not None):
         return value
     return _JSON.encode(_for_json(value)).decode()
 
 
 def _for_json(value: Any) -> Any:
-    """Replace NaN and infinity, which would become null, with strings."""
+    """Replace NaN and infinity with strings, since they would otherwise be encoded as null."""
     if isinstance(value, list):
         return list(map(_for_json, value))
     if isinstance(value, dict):
@@ -291,7 +301,7 @@ def _for_json(value: Any) -> Any:
 
 
 def _hstore(value: Any, binding: Binding) -> str:
-    """Convert and validate an hstore. PostgreSQL's error for invalid input would fail the task."""
+    """Convert an hstore, validating it here because PostgreSQL's own error would fail the task."""
     if isinstance(value, str) and _HSTORE.fullmatch(value):
         return value
     pairs = msgspec.json.decode(value, type=dict) if isinstance(value, str) else value
@@ -303,7 +313,7 @@ def _hstore(value: Any, binding: Binding) -> str:
 
 
 def _array(items: list[Any], binding: Binding) -> list[Any]:
-    """Convert the elements to strings, so that PostgreSQL reads them with the type of the column."""
+    """Convert an array, sending numbers as strings so that PostgreSQL parses them as the column's type."""
     parameters = [(binding if isinstance(item, list) else binding.element).parameter(item) for item in items]
     return [str(item) if isinstance(item, _NUMBERS) else item for item in parameters]
 
@@ -315,7 +325,7 @@ def _untyped(value: Any, binding: Binding) -> Any:
 
 
 def _other(value: Any, binding: Binding) -> str:
-    """Return the text format of a type. With `include.unknown.datatypes`, capture sends it as bytes."""
+    """Convert a value to text format. With `include.unknown.datatypes`, CDC sends that text as bytes."""
     if isinstance(value, Point):
         return f"({value['x']},{value['y']})"
     if isinstance(value, Bits):
@@ -346,7 +356,7 @@ ACCEPTED: Final[Mapping[Kind, tuple[Callable[[Any, Binding], Any], tuple[type, .
     "untyped": (_untyped, (*_PRINTABLE, bytes)),
     "other": (_other, (str, bytes, list, Point)),
 }
-"""For each kind of column: its conversion, and the classes of the decoded values that it takes.
+"""Maps each kind of column to its conversion function and the classes of decoded value that it accepts.
 
-In Python, a `bool` is an `int`, and a `datetime` is a `date`.
+Remember that in Python, a `bool` is an `int` and a `datetime` is a `date`.
 """

@@ -1,4 +1,4 @@
-"""The order in which the source reads rows, and its offsets."""
+"""The order in which the source reads rows, and the offsets that mark positions in that order."""
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -17,22 +17,22 @@ Condition = sa.ColumnElement[bool]
 
 
 class Order:
-    """Sorts the rows of one table by a timestamp, an id, or both.
+    """Sorts one table's rows by a timestamp, an id, or both.
 
-    A timestamp without a time zone is stored in the offset as if it were in UTC, so that the sort order is
-    kept.
+    A timestamp without a time zone is stored in the offset as if it were UTC, which preserves the sort order.
 
     Args:
-        columns: SQLAlchemy's type of each column, or None if it is unknown.
+        columns: Each column's SQLAlchemy type, or None if it is unknown.
     """
 
     def __init__(
         self, dialect: str, columns: Mapping[str, Any], timestamps: Sequence[str], id_name: str | None
     ) -> None:
         self._is_text = dialect == "sqlite"
-        self.timestamp_names = [_checked(name, columns, sa.DateTime, dialect) for name in timestamps]
-        self.id_name = id_name and _checked(id_name, columns, (sa.Integer, sa.Numeric), dialect)
+        self.timestamp_names = [_resolve_column(name, columns, sa.DateTime, dialect) for name in timestamps]
+        self.id_name = id_name and _resolve_column(id_name, columns, (sa.Integer, sa.Numeric), dialect)
         self._has_zone = any(getattr(columns[name], "timezone", False) for name in self.timestamp_names)
+
         self.terms: list[sa.ColumnElement[Any]] = []
         if timestamps:
             first, *others = map(_column, self.timestamp_names)
@@ -44,10 +44,11 @@ class Order:
             self.terms.append(_column(self.id_name))
 
     def after(self, offset: Position) -> list[Condition]:
-        """Return the conditions for the rows after an offset."""
+        """Return the SQL conditions that select the rows after an offset."""
         last_id = offset.get("incrementing") if self.id_name else None
         if not self.timestamp_names:
             return [self.terms[0].is_not(None) if last_id is None else self.terms[0] > last_id]
+
         last = self._parameter(_timestamp_of(offset))
         if last_id is None:
             return [self.terms[0] > last]
@@ -61,13 +62,13 @@ class Order:
         return self.terms[0] <= sa.literal(position, sa.types.NullType())
 
     def unreadable(self) -> Condition | None:
-        """Return the condition for rows with a malformed timestamp. SQLite does not enforce column types."""
+        """Return the condition for rows with a malformed timestamp, which SQLite's loose typing allows."""
         if not (self._is_text and self.timestamp_names):
             return None
         return sa.and_(self._stored.is_not(None), self.terms[0].is_(None))
 
     def offset(self, values: Sequence[Any]) -> Position:
-        """Return the offset for the values of `terms` in a row."""
+        """Build the offset from a row's values for `terms`."""
         offset = {"incrementing": self._id(values[-1])} if self.id_name and values[-1] is not None else {}
         if self.timestamp_names:
             moment = parse_iso_timestamp(values[0]) if self._is_text else values[0]
@@ -108,17 +109,18 @@ def _column(name: str) -> sa.ColumnClause[Any]:
     return sa.column(sa.quoted_name(name, quote=True))
 
 
-def _checked(name: str, columns: Mapping[str, Any], kinds: Any, dialect: str) -> str:
-    found = find_column(name, columns)
+def _resolve_column(name: str, columns: Mapping[str, Any], kinds: Any, dialect: str) -> str:
+    actual_name = find_column(name, columns)
     is_timestamp = kinds is sa.DateTime
     key = "timestamp.column.name" if is_timestamp else "incrementing.column.name"
-    if found is None:
+    if actual_name is None:
         raise ConnectError(f"There is no column {name}. Check {key}.")
-    column = columns[found]
+
+    column = columns[actual_name]
     if column is None or (is_timestamp and dialect == "sqlite"):
-        return found
+        return actual_name
     if not isinstance(column, kinds) or getattr(column, "scale", None):
         raise ConnectError(
             f"The column {name} must have {'timestamps' if is_timestamp else 'integers'}. Check {key}."
         )
-    return found
+    return actual_name

@@ -1,4 +1,4 @@
-"""Prepares psycopg's connections for the source and the sink."""
+"""Configures psycopg connections for the source and the sink."""
 
 import logging
 from typing import Any, Final
@@ -21,12 +21,12 @@ _TEMPORAL: Final = ("date", "time", "timestamp", "timestamptz")
 
 
 class _TemporalLoader(Loader):
-    """Leaves a value such as `infinity` as text, so that only its record fails, and not the query."""
+    """Leaves values such as `infinity` as text, so that one record fails instead of the whole query."""
 
     def __init__(self, oid: int, context: AdaptContext | None = None) -> None:
         super().__init__(oid, context)
         usual = psycopg.adapters.get_loader(oid, Format.TEXT)
-        assert usual is not None, "psycopg knows these types"
+        assert usual is not None, "psycopg has loaders for these types"
         self._load = usual(oid, context).load
 
     def load(self, data: Buffer) -> Any:
@@ -41,21 +41,25 @@ def prepare_source(connection: psycopg.Connection[Any]) -> None:
         connection.adapters.register_loader(name, TextLoader)
     for name in _TEMPORAL:
         connection.adapters.register_loader(name, _TemporalLoader)
+
     connection.prepare_threshold = None  # a prepared `SELECT *` fails when its table changes
     connection.execute("SET DateStyle = ISO; SET TimeZone = UTC; SET extra_float_digits = 3")
-    connection.execute("SET synchronize_seqscans = off")  # `bulk` resumes only if rows keep their order
+    connection.execute("SET synchronize_seqscans = off")  # `bulk` can only resume if the row order is stable
     connection.commit()
     connection.read_only = True
     connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
 
 
 def prepare_sink(connection: psycopg.Connection[Any]) -> None:
-    # psycopg warns of each batch that the server refuses. The sink reports the row itself.
+    # psycopg warns about every batch that the server rejects, but the sink already reports the row.
     logging.getLogger("psycopg").setLevel(logging.ERROR)
-    # Behind PgBouncer, another client can have a prepared statement of the same name, for another table.
+
+    # Behind PgBouncer, another client may have prepared a statement with the same name for a different table.
     connection.prepare_threshold = None
-    # The locks of a task whose machine has vanished must not stop the next task for hours.
+
+    # If a task's machine disappears, its locks must not block the next task for hours.
     connection.execute("SET idle_in_transaction_session_timeout = '60s'")
+
     # Offsets are committed after the rows, so the rows must survive a server crash.
     if connection.execute("SHOW synchronous_commit").fetchone() == ("off",):
         connection.execute("SET synchronous_commit = on")

@@ -1,4 +1,4 @@
-"""The connector `JdbcSinkConnector`."""
+"""A SQL sink that is compatible with Confluent's `JdbcSinkConnector`."""
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -39,9 +39,9 @@ Result = TypeVar("Result")
 
 
 class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
-    """Inserts, updates and deletes the rows of tables, in the order of the records.
+    """Inserts, updates and deletes table rows, in record order.
 
-    A value is a struct, a JSON object without a schema, or a change data capture event.
+    A record value can be a struct, a schemaless JSON object, or a change data capture event.
     """
 
     class_name = "io.confluent.connect.jdbc.JdbcSinkConnector"
@@ -51,51 +51,57 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     refused_keys = unsupported_settings.SINK_REFUSED
 
     table_name_format: str = setting(default="${topic}", check=not_empty)
-    """The table, or `SCHEMA.TABLE`.
+    """The table to write to, as `TABLE` or `SCHEMA.TABLE`.
 
-    `${topic}` stands for the topic. A dot in the topic is part of the table name, and does not separate a
-    schema.
+    `${topic}` is replaced by the topic name. Any dots in the topic name become part of the table name, rather
+    than introducing a schema.
     """
     insert_mode: Literal["insert", "upsert", "update"] = setting(default="insert", importance="HIGH")
-    """`upsert` updates the row with the same primary key, or inserts one. `update` never inserts."""
+    """How to write rows. `upsert` updates the row with the same primary key, or inserts one if there is none.
+    `update` never inserts."""
     pk_mode: Literal["none", "kafka", "record_key", "record_value"] = setting(
         default="none", importance="HIGH"
     )
-    """Where the primary key comes from. `kafka`: topic, partition and offset.
+    """Where the primary key comes from. With `kafka`, it is the topic, partition and offset.
 
-    On a cluster that was restored from a backup, `kafka` needs `insert.mode=insert`.
+    On a cluster that was restored from a backup, `kafka` requires `insert.mode=insert`.
     """
     pk_fields: list[str] = setting(default=[])
-    """The fields of the primary key.
+    """The fields that make up the primary key.
 
-    Default: all. With `pk.mode=kafka` or a primitive record key, this setting names the key columns instead.
+    By default, all fields are used. With `pk.mode=kafka` or a primitive record key, this setting names the
+    key columns instead.
     """
     delete_enabled: bool = False
-    """Whether a record without a value deletes the row of its key, and a truncate event all rows.
+    """Whether a tombstone deletes the row with its key, and a truncate event deletes all rows.
 
-    Needs `pk.mode=record_key`.
+    Requires `pk.mode=record_key`.
     """
     delete_cascade_tables: list[str] = setting(default=[], importance="LOW")
     """The tables that a delete may change through `ON DELETE CASCADE`, `SET NULL` or `SET DEFAULT`.
 
-    List only tables that get no deletes from Kafka. A delete waits for its children in all other tables.
+    Only list tables that don't receive deletes from Kafka. For any other table, a delete waits until its
+    child rows are gone.
     """
     fields_whitelist: list[str] = setting(default=[])
-    """The fields of the value to write. Default: all."""
+    """The fields of the record value to write. By default, all are written."""
     auto_create: bool = False
-    """Whether a missing table is created."""
+    """Whether to create a table if it is missing."""
     auto_evolve: bool = False
-    """Whether missing columns are added."""
+    """Whether to add missing columns to a table."""
     quote_sql_identifiers: Literal["always", "never"] = setting(default="always", importance="LOW")
-    """With `never`, the names of tables and of new columns are in lower case."""
+    """Whether to preserve the case of names. With `never`, table names and new column names are
+    lowercased."""
     batch_size: int = setting(default=3000, type="INT", at_least=1)
     """The maximum number of rows per batch. `consumer.override.max.poll.records` also limits a batch."""
     offsets_table: str | None = setting(default=None, check=not_empty)
-    """A table for the offsets, which the sink creates. Each record is then written exactly once."""
+    """A table in which to store offsets, so that each record is written exactly once. The sink creates the
+    table."""
     unavailable_value_placeholder: str = setting(
         default=debezium.PLACEHOLDER, check=not_empty, importance="LOW"
     )
-    """The placeholder that CDC sends for an unchanged large value. The column is not updated."""
+    """The placeholder that CDC sends for an unchanged large value. A column with this value is left as it
+    is."""
 
     has_one_topic: bool = field(init=False, default=False)
 
@@ -140,9 +146,11 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
             deletes=self.delete_enabled,
             placeholders=debezium.placeholders(self.unavailable_value_placeholder),
         )
+
         self._offsets = None
         if self.offsets_table:
             self._offsets = OffsetTable(self._database, self._table(self.offsets_table), self.task)
+
         with self._database.transaction():
             pass  # report invalid credentials before the first record
 
@@ -164,7 +172,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
                 )
 
     def write(self, records: Sequence[SinkRecord]) -> None:
-        """Write the records in one transaction, except those that must wait for another row."""
+        """Write the records in one transaction, postponing any that must wait for another row."""
         changes = [(record, self._planner.change(record)) for record in records]
         try:
             self._write(records, list(self._writes(changes)))
@@ -192,6 +200,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
             columns = self._tables.columns_for(table, _with_all_values(members))
             if columns is None:
                 continue
+
             bindings = self._bindings(first, columns)
             names = tuple(binding.column for binding in bindings.values())
             if first.action == "truncate":
@@ -200,6 +209,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
                 raise DataError(f"The record has no field for the table {table}, or two for one column.")
             elif first.action == "upsert":
                 self._tables.check_upsert_key(table, names[: len(first.key)])
+
             identities = frozenset(name for name in names if columns[name].get("identity", {}).get("always"))
             cascades = cascades_of(table) if first.action in ("delete", "truncate") else ()
             statement = Statement(table, first.action, names, len(first.key), identities, cascades)
@@ -212,7 +222,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
             return find_cascades(connection, table, self.delete_cascade_tables)
 
     def _bindings(self, change: RowChange, columns: Columns) -> dict[str, Binding]:
-        """Return the binding of each field, except for columns that the database computes."""
+        """Return each field's binding, skipping the columns that the database computes."""
         return {
             field: self._binding(
                 column=name,
@@ -233,6 +243,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
                 f"The truncate event could delete newer rows of {table}, because it is replayed or its topic "
                 f"has several partitions. {remedy}"
             )
+
         is_own_table = "${topic}" in self.table_name_format and record.topic == record.original_topic
         if not is_own_table and not self.has_one_topic:
             raise DataError(f"The truncate event could delete rows of other topics from {table}. {remedy}")
@@ -245,13 +256,16 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     def _write(self, records: Sequence[SinkRecord], writes: list[Write]) -> None:
         """Commit the writes that no other row blocks, and postpone the rest.
 
-        The records after a postponed record repeat after a restart. Unless that is harmless, they wait too.
+        The records that follow a postponed record are redelivered after a restart, so they are postponed too,
+        unless writing them twice is harmless.
         """
         is_copy = self.insert_mode == "upsert" and self.delete_enabled
         conflicts = (ForeignKeyViolation, UniqueViolation) if is_copy else (ForeignKeyViolation,)
+
         with suppress(*conflicts):
             self._commit(records, writes, partial(execute, batch_size=self.batch_size))
             return
+
         may_overtake = self.insert_mode == "upsert" and self._offsets is None
         reordered = partial(execute_reordered, conflicts=conflicts, may_overtake=may_overtake)
         reasons: dict[int, str] = {}
@@ -267,10 +281,12 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
                     self.task.postpone(record, reason)
                 break
             except Blocked as blocked:
-                # Leaving out records can block others. The second cut is generous, so that few cuts follow.
+                # Postponing some records can block others, so cut more generously the second time to keep the
+                # number of rounds low.
                 for record in blocked.moved if reasons else [record for record, _ in blocked.reasons]:
                     ends[_partition(record)] = min(ends[_partition(record)], record.offset)
                 reasons = reasons or {id(record): reason for record, reason in blocked.reasons}
+
         for record in filterfalse(is_ready, records):
             self.task.postpone(record, reasons.get(id(record)))
 
@@ -282,6 +298,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     ) -> Result:
         offsets = None if records and records[0].is_replay else self._offsets
         ends = {_partition(record): record.offset + 1 for record in records} if offsets else {}
+
         with self._database.transaction() as connection:
             written = offsets.advance(connection, ends) if offsets else {}
             if written:
@@ -293,6 +310,7 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
             result = run(connection, writes)
             for table in {write.statement.table for write in writes}:
                 self._tables.check_unchanged(connection, table)
+
         if offsets:
             offsets.confirm(ends, written)
         return result

@@ -1,4 +1,4 @@
-"""The connector `JdbcSourceConnector`."""
+"""A SQL source that is compatible with Confluent's `JdbcSourceConnector`."""
 
 from collections.abc import Generator, Iterator, Mapping, Sequence
 from typing import Self
@@ -23,7 +23,7 @@ from ottla.connect.connectors.typed_fields.type_header import type_headers
 
 
 class SqlSource(Source, SelfReconnecting, SourceConfig):
-    """Polls tables or a query for new and changed rows. It waits for rows that are committed out of order."""
+    """Polls tables or a query for new and changed rows, without missing rows that commit out of order."""
 
     class_name = "io.confluent.connect.jdbc.JdbcSourceConnector"
     plugin_version = __version__
@@ -45,6 +45,7 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
     def __post_init__(self) -> None:
         if self.catalog_pattern not in ("", self.address().database):
             raise invalid("catalog.pattern", self.catalog_pattern, "Name this database in connection.url")
+
         patterns = self.table_include_list + self.table_exclude_list
         if sum(map(bool, (self.query, self.table_whitelist, self.table_blacklist, patterns))) > 1:
             raise ConfigException(
@@ -78,12 +79,13 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
             numeric_mapping=self.numeric_mapping,
             timestamp_granularity=self.timestamp_granularity,
         )
+
         self._readers: dict[TableName | None, TableReader] = {}
         self._listing_due_s = 0.0
         self._round: Generator[list[SourceRecord], None, None] | None = None
 
     def poll(self) -> list[SourceRecord]:
-        """Return the next rows. The query stays open between calls, so a large table needs little memory."""
+        """Return the next rows. The query stays open between calls, so large tables need little memory."""
         batches = self._round or self._read_due_tables()
         self._round = None
         records = next(batches, [])
@@ -97,19 +99,20 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
             if self._round is not None:
                 self._round.close()
         except Retry:
-            pass  # the connection was broken already
+            pass  # the connection was already broken
         finally:
             self._database.close()
 
     def _read_due_tables(self) -> Generator[list[SourceRecord], None, None]:
         now_s = current_ports().wall_s
         if now_s() >= self._listing_due_s:
-            known = self._readers
+            previous = self._readers
             self._readers = {
-                table: known.get(table) or TableReader(table, self, self._fields)
+                table: previous.get(table) or TableReader(table, self, self._fields)
                 for table in self._own_tables()
             }
             self._listing_due_s = now_s() + self.table_poll_interval_ms / 1000
+
         for table, reader in sorted(self._readers.items(), key=lambda entry: self._completed_ms(entry[1])):
             if now_s() >= reader.due_s:
                 try:
@@ -123,9 +126,10 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
                 reader.due_s = 0 if reader.barrier else now_s() + self.query_interval_ms / 1000
 
     def _completed_ms(self, reader: TableReader) -> int:
-        """Return when `bulk` has last read a whole table.
+        """Return when `bulk` mode last finished reading a table.
 
-        The oldest table is read first, so that restarts for a table that fails do not repeat the others.
+        We read the least recently completed table first, so that restarts caused by one failing table don't
+        keep repeating the others.
         """
         return int((self.task.offset(reader.partition) or {}).get("completed", 0))
 
@@ -138,16 +142,18 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
             yield from reader.read(connection, offset or {}, now_s)
 
     def _own_tables(self) -> Sequence[TableName | None]:
-        """Return the tables of this task. A table's task does not depend on which other tables exist."""
+        """Return this task's tables. A table's assignment doesn't depend on which other tables exist."""
         if self.query:
             return [None]
         if self.table_whitelist:
-            tables = list(dict.fromkeys(map(self._named, self.table_whitelist)))
+            tables = list(dict.fromkeys(map(self._parse_table_name, self.table_whitelist)))
             return tables[self.task.id :: self.task.count]
+
         with self._database.transaction() as connection:
             tables = sorted(self._listed_tables(sa.inspect(connection)), key=str)
             default_schema = connection.dialect.default_schema_name
-        unwanted = set(map(self._named, self.table_blacklist))
+
+        unwanted = set(map(self._parse_table_name, self.table_blacklist))
         return [
             table
             for table in tables
@@ -164,6 +170,7 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
                 inspector.default_schema_name,
                 "information_schema",
             }
+
         types = {table_type.upper() for table_type in self.table_types}
         for schema in schemas:
             # Without a schema, PostgreSQL lists its whole search path, which would repeat the other schemas.
@@ -172,6 +179,6 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
             names += inspector.get_view_names(listed) if "VIEW" in types else []
             yield from (TableName(schema, name) for name in names)
 
-    def _named(self, text: str) -> TableName:
+    def _parse_table_name(self, text: str) -> TableName:
         *schemas, name = text.split(".")
         return TableName(schemas[-1] if schemas else self.schema_pattern or None, name)

@@ -1,4 +1,4 @@
-"""The settings of `JdbcSourceConnector`."""
+"""Settings for `JdbcSourceConnector`."""
 
 from typing import Literal
 
@@ -19,7 +19,7 @@ def _check_types(types: list[str]) -> None:
 
 
 def _parse_mapping(entries: list[str]) -> dict[str, list[str]]:
-    """Return the columns for each regular expression. Raises ValueError."""
+    """Parse `REGEX:COLUMN` entries into the columns for each pattern. May raise ValueError."""
     mapping = {}
     for pattern, _, columns in (entry.rpartition(":") for entry in entries):
         names = [name.strip() for name in columns.strip(" []").split("|")]
@@ -31,69 +31,74 @@ def _parse_mapping(entries: list[str]) -> dict[str, list[str]]:
 
 
 class SourceConfig(DatabaseConfig):
-    """What the source reads, and how."""
+    """Settings that control what the source reads, and how."""
 
     mode: Literal["bulk", "incrementing", "timestamp", "timestamp+incrementing"] = setting(importance="HIGH")
-    """How new rows are found: by a growing id, by the time of their last change, or by both. `bulk` reads
-    all rows each time."""
+    """How to find new rows: by an incrementing id, by the time of their last change, or by both. `bulk` reads
+    all rows every time."""
     topic_prefix: str = setting(default="", importance="HIGH")
-    """The prefix before the table name in each topic. With `query`, it is the whole topic name."""
+    """The prefix to put before each table name to form its topic name. With `query`, this is the whole topic
+    name."""
     table_whitelist: list[str] = setting(default=[])
-    """The tables to read, as `TABLE` or `SCHEMA.TABLE`. Default: all in the schema."""
+    """The tables to read, as `TABLE` or `SCHEMA.TABLE`. By default, all tables in the schema are read."""
     table_blacklist: list[str] = setting(default=[])
-    """The tables to leave out."""
+    """The tables to exclude."""
     table_include_list: list[str] = setting(default=[], check=are_regexes)
-    """Regular expressions for the `SCHEMA.TABLE` to read, instead of `table.whitelist`.
+    """Regular expressions for the tables (`SCHEMA.TABLE`) to read, as an alternative to `table.whitelist`.
 
-    In PostgreSQL, they search all schemas, unless you set `schema.pattern`.
+    In PostgreSQL, they are matched against all schemas unless you set `schema.pattern`.
     """
     table_exclude_list: list[str] = setting(default=[], check=are_regexes)
-    """Regular expressions for the `SCHEMA.TABLE` to leave out."""
+    """Regular expressions for the tables (`SCHEMA.TABLE`) to exclude."""
     table_types: list[str] = setting(default=["TABLE"], check=_check_types, importance="LOW")
-    """`TABLE`, `VIEW`, or both. It does not limit `table.whitelist`."""
+    """The kinds of table to read: `TABLE`, `VIEW`, or both. This doesn't apply to the tables in
+    `table.whitelist`."""
     catalog_pattern: str = setting(default="", importance="LOW")
     """The name of the database. If set, it must match `connection.url`."""
     schema_pattern: str = ""
-    """The name of the schema. Default: the connection's default schema."""
+    """The schema to read from. Defaults to the connection's default schema."""
     query: str = ""
-    """A `SELECT` to read instead of tables. It may have its own `WHERE`."""
+    """A `SELECT` statement to read from instead of tables. It may have its own `WHERE` clause."""
     incrementing_column_name: str = ""
-    """The column with the growing id. Default: the primary key, if that is one column."""
+    """The column that holds the incrementing id. Defaults to the primary key, if that is a single column."""
     timestamp_column_name: list[str] = setting(default=[])
-    """The column with the time of the last change.
+    """The column that holds the time at which a row was last changed.
 
     If you list several columns, the first non-null value is used.
     """
     incrementing_column_mapping: list[str] = setting(default=[], check=_parse_mapping)
-    """`incrementing.column.name` for the tables that match, as `REGEX:COLUMN`. The first match applies."""
+    """Per-table overrides for `incrementing.column.name`, as `REGEX:COLUMN`. The first match applies."""
     timestamp_columns_mapping: list[str] = setting(default=[], check=_parse_mapping)
-    """`timestamp.column.name` for the tables that match, as `REGEX:[COLUMN|COLUMN]`."""
+    """Per-table overrides for `timestamp.column.name`, as `REGEX:[COLUMN|COLUMN]`."""
     timestamp_initial: int | None = setting(default=None, at_least=-1, at_most=253_402_214_400_000)
-    """Where to start without an offset, in milliseconds since 1970. -1: now. Default: at the oldest row."""
+    """Where to start if there is no offset, in milliseconds since 1970, or -1 for the current time. By
+    default, the source starts at the oldest row."""
     timestamp_delay_interval_ms: int | None = setting(default=None, at_least=0, at_most=2**40)
     """How long to wait before reading a new row, so that earlier rows can still be committed.
 
-    The default is 0 if the database lists its open transactions, and 30,000 otherwise.
+    The default is 0 if the database can list its open transactions, and 30,000 otherwise.
     """
     validate_non_null: bool = True
-    """Whether the task fails if the id or all timestamps of a table may be null. Such rows are never read."""
+    """Whether to fail the task if a table's id column, or all of its timestamp columns, are nullable. Rows
+    with nulls there would never be read."""
     query_interval_ms: int = setting(default=5000, key="poll.interval.ms", type="INT", at_least=0)
-    """The pause after a table has been read."""
+    """How long to wait after reading a table before polling it again."""
     table_poll_interval_ms: int = setting(default=60_000, at_least=0, importance="LOW")
     """How often the task looks for new tables."""
     batch_max_rows: int = setting(default=100, type="INT", at_least=1, importance="LOW")
     """The maximum number of rows per fetch."""
     numeric_mapping: Literal["none", "precision_only", "best_fit", "best_fit_eager_double"] = "none"
-    """How `NUMERIC` columns are mapped.
+    """How to map `NUMERIC` columns.
 
-    `none`: always to a Decimal. `precision_only`: to an integer if the column has up to 18 digits and no
-    fraction. `best_fit`: also to a float if it has up to 18 digits and a fraction. `best_fit_eager_double`:
-    every column with a fraction is mapped to a float.
+    `none` always uses a Decimal. `precision_only` uses an integer if the column has up to 18 digits and no
+    fractional part. `best_fit` does the same, and also uses a float for up to 18 digits with a fractional
+    part. `best_fit_eager_double` uses a float for every column with a fractional part.
     """
     timestamp_granularity: Literal["connect_logical", "micros_long", "nanos_long"] = "connect_logical"
-    """How timestamps appear.
+    """How to represent timestamps.
 
-    `connect_logical` keeps only milliseconds. The other options give the time since 1970 as a number.
+    `connect_logical` only keeps millisecond precision. The other options represent the time since 1970 as a
+    number.
     """
 
     def matches(self, patterns: list[str], table: TableName, default_schema: str | None) -> bool:
@@ -106,7 +111,7 @@ class SourceConfig(DatabaseConfig):
     def mapped_columns(
         self, mapping: list[str], table: TableName | None, default_schema: str | None
     ) -> list[str]:
-        """Return the columns of the first entry of a mapping that matches a table, if any."""
+        """Return the columns from the first mapping entry that matches a table, if any."""
         for pattern, columns in _parse_mapping(mapping).items():
             if table and self.matches([pattern], table, default_schema):
                 return columns

@@ -1,4 +1,4 @@
-"""The statements of the sink. Their parameters have no types, because a cast could shorten a value."""
+"""Builds and runs the sink's SQL statements. Parameters are untyped, as a cast could truncate a value."""
 
 from collections.abc import Sequence
 from itertools import chain, groupby
@@ -15,7 +15,7 @@ Row = tuple[Any, ...]
 
 
 class Statement(NamedTuple):
-    """What is done to which columns. The first `key_size` columns are the key."""
+    """An action to perform on a set of columns, of which the first `key_size` are the key."""
 
     table: TableName
     action: Action
@@ -28,7 +28,7 @@ class Statement(NamedTuple):
 
 
 class Write(NamedTuple):
-    """A record as a statement, with one parameter for each column."""
+    """A record, converted to a statement and one parameter for each column."""
 
     record: SinkRecord
     statement: Statement
@@ -36,7 +36,7 @@ class Write(NamedTuple):
 
 
 def execute(connection: sa.Connection, writes: Sequence[Write], batch_size: int) -> None:
-    """Execute writes in their order. Consecutive writes with the same statement are sent together."""
+    """Execute writes in order, sending consecutive writes with the same statement together."""
     for statement, group in groupby(writes, lambda write: write.statement):
         rows = [write.row for write in group]
         run = getattr(_Executor(connection, statement), statement.action)
@@ -45,7 +45,7 @@ def execute(connection: sa.Connection, writes: Sequence[Write], batch_size: int)
 
 
 class _Executor:
-    """Runs one statement. Has a method for each `Action`."""
+    """Runs one statement, using the method that is named after its `Action`."""
 
     def __init__(self, connection: sa.Connection, statement: Statement) -> None:
         table, _, columns, key_size, identities, self._cascades = statement
@@ -57,7 +57,9 @@ class _Executor:
         self._names = list(map(connection.dialect.identifier_preparer.quote_identifier, columns))
         self._key = self._names[:key_size]
         self._updated = {
-            at: self._names[at] for at in range(key_size, len(columns)) if columns[at] not in identities
+            index: self._names[index]
+            for index in range(key_size, len(columns))
+            if columns[index] not in identities
         }
         self._overriding = " OVERRIDING SYSTEM VALUE" if identities else ""
         self._row = f"({', '.join([self._mark] * len(columns))})"
@@ -69,8 +71,9 @@ class _Executor:
 
     def upsert(self, rows: list[Row]) -> None:
         if self._dialect == "mysql":
-            # A match in any unique index counts as a duplicate, so the row may be that of another key.
-            # An expression can't raise an error, but a subquery with two rows fails when it is evaluated.
+            # MySQL treats a match in any unique index as a duplicate, so the row might belong to another key,
+            # and we must fail instead of updating it. An expression can't raise an error directly, but a
+            # subquery that returns two rows fails when it is evaluated.
             is_same = " AND ".join(f"{name} = VALUES({name})" for name in self._key)
             check = f"{self._key[0]} = IF({is_same}, {self._key[0]}, (SELECT NULL UNION ALL SELECT NULL))"
             changes = "".join(f", {name} = VALUES({name})" for name in self._updated.values())
@@ -82,23 +85,26 @@ class _Executor:
 
     def update(self, rows: list[Row]) -> None:
         if changes := ", ".join(f"{name} = {self._mark}" for name in self._updated.values()):
-            parameters = [(*(row[at] for at in self._updated), *row[: len(self._key)]) for row in rows]
+            parameters = [(*(row[index] for index in self._updated), *row[: len(self._key)]) for row in rows]
             self._run(f"UPDATE {self._table} SET {changes} WHERE {self._has_key}", parameters)
 
     def patch(self, rows: list[Row]) -> None:
         for row in rows:
-            found = self._run(f"SELECT 1 FROM {self._table} WHERE {self._has_key}", [row[: len(self._key)]])
-            (self.update if found.first() else self.insert)([row])
+            existing = self._run(
+                f"SELECT 1 FROM {self._table} WHERE {self._has_key}", [row[: len(self._key)]]
+            )
+            (self.update if existing.first() else self.insert)([row])
 
     def delete(self, rows: list[Row]) -> None:
         keys = [key for key, _ in groupby(rows)]  # a tombstone repeats the key of its delete event
-        if self._cascades or self._dialect == "mysql":  # PyMySQL would wait for a response to each key
+        if self._cascades or self._dialect == "mysql":  # PyMySQL would make a round trip per key
             self._delete_where(" OR ".join([self._has_key] * len(keys)), tuple(chain(*keys)))
         else:
             self._run(f"DELETE FROM {self._table} WHERE {self._has_key}", keys)
 
     def truncate(self, _: list[Row]) -> None:
-        # TRUNCATE would refuse a table with foreign keys to it, and end a transaction of MariaDB.
+        # Use DELETE, because TRUNCATE rejects tables that foreign keys refer to, and ends the transaction in
+        # MariaDB.
         self._delete_where("1 = 1", ())
 
     def _delete_where(self, condition: str, parameters: Row) -> None:

@@ -1,4 +1,4 @@
-"""Reads the new rows of one table, or of the query."""
+"""Reads new rows from one table, or from the configured query."""
 
 import logging
 from collections.abc import Callable, Iterator, Sequence
@@ -30,9 +30,9 @@ from ottla.connect.connectors.sql.tables import TableName, reflect, result_types
 _log: Final = logging.getLogger("ottla.connect")
 _BLIND_DELAY_MS: Final = 30_000
 _ROUNDING: Final = timedelta(seconds=1)
-"""A margin for rounding. If a column keeps only whole seconds, a new row's timestamp can be this old."""
+"""A margin for rounding: if a column only stores whole seconds, a new row's timestamp can look this old."""
 _WARNING_S: Final = 60
-"""Rows that wait for longer cause a warning."""
+"""How long rows may be held back before we warn about it."""
 _EVERYTHING: Final[sa.ColumnClause[Any]] = sa.literal_column("*")
 _UNKNOWN_ELEMENTS: Final = (
     sa.Enum,
@@ -53,7 +53,7 @@ _CLOCKS: Final = {
 
 
 class TableReader:
-    """Reads one table or query. Methods run in the caller's transaction."""
+    """Reads one table or query. All methods run in the caller's transaction."""
 
     def __init__(self, table: TableName | None, config: SourceConfig, fields: Fields) -> None:
         self._table = table
@@ -63,15 +63,17 @@ class TableReader:
         self.partition: Position = (
             {"query": "query"} if table is None else {"protocol": "1", "table": str(table)}
         )
+
         self.due_s = 0.0
         self.barrier: Barrier | None = None
         self._waiting_since_s = 0.0
         self._transaction_warning: str | None = None
         self._future_warning: str | None = None
         self._below: tuple[int, Any] | None = None
-        """The offset and the table's highest id, noted when the highest id was found to be below the offset.
-        """
+        """The offset and the table's highest id, as of the last time that the id was found to be below the
+        offset."""
         self._order: Order | None = None
+
         self._topic = config.topic_prefix + ("" if table is None else table.name)
         self._from: Any
         if table is None:
@@ -82,18 +84,19 @@ class TableReader:
 
     @property
     def warning(self) -> str | None:
-        """Why new rows wait for long, if they do."""
+        """Why new rows have been held back for a long time, or None if they haven't."""
         return self._transaction_warning or self._future_warning
 
     def read(self, connection: sa.Connection, offset: Position, now_s: float) -> Iterator[list[SourceRecord]]:
         """Yield the rows after the offset that are safe to read.
 
-        Afterwards, `barrier` shows whether more rows are waiting.
+        Afterwards, `barrier` is set if more rows are still waiting.
         """
         if self._config.mode == "bulk":
             remaining = partial(bulk.remaining_rows, offset=offset, now_ms=int(now_s * 1000))
             yield from self._batches(connection, [], [], remaining)
             return
+
         order = self._order = self._order or self._find_order(connection)
         if self.barrier is None:
             self.barrier = self._new_barrier(connection, order, offset, now_s)
@@ -120,10 +123,12 @@ class TableReader:
         mapped = partial(
             config.mapped_columns, table=self._table, default_schema=connection.dialect.default_schema_name
         )
+
         id_name = None
         if "incrementing" in config.mode:
             ids = mapped(config.incrementing_column_mapping) or [config.incrementing_column_name]
             id_name = ids[0] or self._primary_key(connection)
+
         timestamps = []
         if "timestamp" in config.mode:
             timestamps = mapped(config.timestamp_columns_mapping) or config.timestamp_column_name
@@ -131,9 +136,11 @@ class TableReader:
                 raise ConnectError(
                     "No entry of timestamp.columns.mapping matches. Set timestamp.column.name."
                 )
+
         order = Order(
             self._fields.dialect, {column["name"]: column["type"] for column in columns}, timestamps, id_name
         )
+
         required = {
             column["name"] for column in columns if not column["nullable"] or column.get("primary_key")
         }
@@ -158,22 +165,25 @@ class TableReader:
         delay_ms = self._config.timestamp_delay_interval_ms
         if delay_ms is None:
             delay_ms = 0 if shows_open_transactions(connection) else _BLIND_DELAY_MS
+
         conditions = order.after(offset)
         if order.timestamp_names:
             self._check_timestamps(connection, order)
             now = _clock(connection)
-            self._future_warning = self._warning_of_future_rows(connection, order, now)
+            self._future_warning = self._future_rows_warning(connection, order, now)
             latest = now - max(_ROUNDING, timedelta(milliseconds=delay_ms))
             conditions.append(order.not_later_than(latest, self._fields.zone))
             delay_ms = 0
+
         position = connection.scalar(self._select(sa.func.max(order.terms[0])).where(*conditions))
         if position is None:
             self._check_lower_ids(connection, order, offset)
             return None
+
         self._waiting_since_s = now_s + delay_ms / 1000
         return Barrier(position, now_s + delay_ms / 1000, self._open_transactions(connection, order))
 
-    def _warning_of_future_rows(self, connection: sa.Connection, order: Order, now: datetime) -> str | None:
+    def _future_rows_warning(self, connection: sa.Connection, order: Order, now: datetime) -> str | None:
         is_ahead = ~order.not_later_than(now + timedelta(seconds=_WARNING_S), self._fields.zone)
         if connection.scalar(self._select(sa.func.max(order.terms[0]).is_(None)).where(is_ahead)):
             return None
@@ -184,19 +194,22 @@ class TableReader:
         )
 
     def _check_lower_ids(self, connection: sa.Connection, order: Order, offset: Position) -> None:
-        """Detect ids that have restarted below the offset.
+        """Detect whether the ids have restarted from below the offset.
 
-        If the newest rows were only deleted, the highest id does not grow and the sequence does not go back.
-        A query or a view may also hide rows that were already read.
+        Low ids alone aren't proof: the newest rows may just have been deleted, in which case the highest id
+        doesn't grow and the sequence doesn't go back. A query or view may also hide rows that were already
+        read.
         """
         last_id = offset.get("incrementing")
         if self._table is None or order.timestamp_names or last_id is None:
             return
+
         highest = connection.scalar(self._select(sa.func.max(order.terms[0])))
         highest = -inf if highest is None else highest
         if not isinstance(highest, int | float | Decimal) or highest >= last_id:
             self._below = None
             return
+
         earlier = self._below[1] if self._below and self._below[0] == last_id else None
         self._below = (last_id, highest)
         advice = "Stop the connector, and delete the offset of that table."
@@ -219,6 +232,7 @@ class TableReader:
             return now_s >= barrier.earliest_s
         if barrier.is_passed(self._open_transactions(connection, order), now_s):
             return True
+
         if now_s >= self._waiting_since_s + _WARNING_S:
             names = ", ".join(sorted(barrier.waiting_for.running | barrier.waiting_for.prepared))
             self._transaction_warning = (
@@ -231,7 +245,7 @@ class TableReader:
         return open_transactions(connection, name, None if order.timestamp_names else order.id_name)
 
     def _columns(self, connection: sa.Connection) -> list[Any]:
-        """Lock the table against changes of its columns, and describe them."""
+        """Lock the table against schema changes, and return descriptions of its columns."""
         with connection.execute(self._select(_EVERYTHING).where(sa.false())) as result:
             if self._table is not None and (columns := reflect(connection, self._table)):
                 return columns
@@ -245,14 +259,15 @@ class TableReader:
         conditions: list[Condition],
         with_offsets: Callable[[Callable[[], Rows]], Rows],
     ) -> Iterator[list[SourceRecord]]:
-        """Yield records, sorted by `terms`. `with_offsets` runs the query, and gives each row its offset."""
+        """Yield batches of records, sorted by `terms`. `with_offsets` runs the query and adds the offsets."""
         columns = self._columns(connection)
         names = [column["name"] for column in columns]
         if len(set(names)) < len(names):
             raise ConnectError("Two columns have the same name. Rename one with AS.")
+
         schema, conversions = self._describe(columns)
         selected = [_selected(column["name"], column["type"], self._fields.dialect) for column in columns]
-        labels = [term.label(f"ottla_{at}") for at, term in enumerate(terms)]
+        labels = [term.label(f"ottla_{index}") for index, term in enumerate(terms)]
         query = self._select(*selected, *labels).where(*conditions).order_by(*terms)
         size = self._config.batch_max_rows
 
@@ -278,6 +293,7 @@ class TableReader:
     def _describe(self, columns: list[Any]) -> tuple[Schema | None, list[tuple[str, Any]]]:
         if any(column["type"] is None for column in columns):
             return None, []
+
         schemas = {}
         conversions = []
         for column in columns:
@@ -291,7 +307,8 @@ class TableReader:
 def _with_offsets(order: Order, query: Callable[[], Rows]) -> Rows:
     """Yield each row with its offset, which comes from the sort terms at the end of the row.
 
-    Of several rows with the same position, only the last has an offset. Otherwise a restart could skip rows.
+    If several rows share a position, only the last one gets an offset, so that a restart can't skip the
+    others.
     """
     start = -len(order.terms)
     with closing(query()) as rows:
@@ -302,7 +319,7 @@ def _with_offsets(order: Order, query: Callable[[], Rows]) -> Rows:
 def _value(
     names: list[str], row: Sequence[Any], conversions: list[tuple[str, Any]]
 ) -> tuple[Any, str | None]:
-    """Return the value of a record and None, or the row as JSON and the reason why it is invalid."""
+    """Return `(value, None)` for a valid row, or the row as JSON and the reason for an invalid one."""
     value = dict(zip(names, row, strict=False))
     for name, convert in conversions:
         try:
@@ -338,7 +355,7 @@ def _clock(connection: sa.Connection) -> datetime:
 def _selected(name: str, kind: Any, dialect: str) -> Any:
     """Return the expression that selects a column.
 
-    PostgreSQL casts a type to text unless both psycopg and SQLAlchemy support it.
+    In PostgreSQL, the column is cast to text unless both psycopg and SQLAlchemy support its type.
     """
     column: Any = sa.column(sa.quoted_name(name, quote=True))
     if isinstance(kind, sa.types.NullType) and dialect == "postgresql":

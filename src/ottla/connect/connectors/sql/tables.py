@@ -1,4 +1,4 @@
-"""Finds, creates and extends the tables of the sink."""
+"""Looks up, creates and extends the tables that the sink writes to."""
 
 import json
 import warnings
@@ -38,11 +38,11 @@ _UNIQUE_INDEXES_MYSQL: Final = """
     GROUP BY index_name
 """
 Columns = dict[str, Any]
-"""SQLAlchemy's descriptions of the columns of a table, by name."""
+"""SQLAlchemy's descriptions of a table's columns, by name."""
 
 
 class TableName(NamedTuple):
-    """The name of a table with an optional schema. Without a schema, the connection's default applies."""
+    """A table name with an optional schema. If the schema is None, the connection's default applies."""
 
     schema: str | None
     name: str
@@ -51,18 +51,18 @@ class TableName(NamedTuple):
         return f"{self.schema}.{self.name}" if self.schema else self.name
 
     def quoted(self) -> str:
-        """Return the name as PostgreSQL's functions take it."""
+        """Return the name, quoted in the form that PostgreSQL's functions expect."""
         return ".".join('"' + part.replace('"', '""') + '"' for part in self if part)
 
     def in_statement(self, connection: sa.Connection) -> str:
-        """Return the name for a statement that goes directly to the driver."""
+        """Return the name, quoted for a statement that is passed directly to the driver."""
         return ".".join(map(connection.dialect.identifier_preparer.quote_identifier, filter(None, self)))
 
 
 def reflect(connection: sa.Connection, table: TableName) -> list[Any] | None:
     """Return SQLAlchemy's descriptions of the columns, or None if the table does not exist."""
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore", exc.SAWarning)  # about types that it does not know
+        warnings.simplefilter("ignore", exc.SAWarning)  # warnings about unknown types
         try:
             columns = sa.inspect(connection).get_columns(table.name, table.schema)
         except exc.NoSuchTableError:
@@ -102,7 +102,7 @@ def _postgres_type(connection: sa.Connection, described: Any) -> Any:
 
 
 def find_column(field: str, columns: Mapping[str, Any]) -> str | None:
-    """Return the column with the name of a field, or else one whose name differs only in its case."""
+    """Return the column that matches a field's name, falling back to a case-insensitive match."""
     if field in columns:
         return field
     return next((column for column in columns if column.lower() == str(field).lower()), None)
@@ -114,7 +114,7 @@ def _type_ids(connection: sa.Connection, table: TableName) -> set[Any]:
 
 
 class Tables:
-    """Caches the columns of tables. Each CREATE or ALTER runs in its own transaction."""
+    """Caches each table's columns, and creates or alters tables, each time in a separate transaction."""
 
     def __init__(self, database: Database, *, creates: bool, evolves: bool, folds_names: bool) -> None:
         self._database = database
@@ -129,16 +129,19 @@ class Tables:
         self._known.clear()
 
     def check_unchanged(self, connection: sa.Connection, table: TableName) -> None:
-        """Check before a commit that no column has changed.
+        """Check that none of a table's columns has changed. Call this before committing.
 
-        The database would silently cast values that were prepared for the old type.
+        Otherwise the database would silently cast values that were prepared for the old type.
         """
         if not self._type_ids[table] <= _type_ids(connection, table):
             self.forget()
             raise Retry(f"The columns of the table {table} have changed.")
 
     def check_upsert_key(self, table: TableName, key: tuple[str, ...]) -> None:
-        """Refuse a key that is not unique. MariaDB would add a row for each upsert; the others refuse it."""
+        """Reject an upsert key that has no unique index.
+
+        MariaDB would silently add a new row for each upsert. The other databases report the error themselves.
+        """
         if self._database.dialect == "mysql" and not any(
             map(set(key).issuperset, self._unique_indexes[table])
         ):
@@ -155,6 +158,7 @@ class Tables:
         columns = self._known.get(table)
         if columns is not None and not self._missing(change, columns):
             return columns
+
         columns = self._read(table)
         if self._database.dialect == "postgresql" and len(table.name.encode()) > _NAME_BYTES_MAX:
             raise WriteRefused(
@@ -164,6 +168,7 @@ class Tables:
             raise WriteRefused(f"The table {table} does not exist. Create it, or set auto.create=true.")
         if columns is None and change.action in ("delete", "truncate"):
             return None
+
         if columns is None or self._missing(change, columns):
             self._define(table, change, columns)
         return self._known[table]
@@ -171,17 +176,18 @@ class Tables:
     def _read(self, table: TableName) -> Columns | None:
         with self._database.transaction() as connection:
             self._type_ids[table] = _type_ids(connection, table)
-            found = reflect(connection, table)
+            columns = reflect(connection, table)
             if self._database.dialect == "mysql":
                 indexes = connection.scalars(sa.text(_UNIQUE_INDEXES_MYSQL), table._asdict())
                 self._unique_indexes[table] = [set(json.loads(names)) for names in indexes]
-        if found is None:
+
+        if columns is None:
             return None
-        self._known[table] = {column["name"]: column for column in found}
+        self._known[table] = {column["name"]: column for column in columns}
         return self._known[table]
 
     def _missing(self, change: RowChange, columns: Columns) -> list[str]:
-        """Return the fields that need a column. A schemaless null has no type, so it gets no column yet."""
+        """Return the fields that lack a column. Schemaless nulls are skipped, as their type is unknown."""
         return [
             name
             for name, value in change.values.items()
@@ -199,13 +205,14 @@ class Tables:
             raise DataError(f"The table {table} must have 1 to {_COLUMNS_MAX} columns.")
         if len({str(name).lower() for name in missing}) < len(missing):
             raise DataError("The names of two fields differ only in their case. Rename one of them.")
+
         names = {field: self._column_name(field) for field in missing}
         try:
             self._execute(table, change, names, is_new=columns is None)
         except ConnectError:
             if self._read(table) is None or self._known[table].keys() == (columns or {}).keys():
                 raise
-            self.columns_for(table, change)  # another task has changed the table at the same time
+            self.columns_for(table, change)  # another task changed the table at the same time
         else:
             self._read(table)
 
@@ -216,6 +223,7 @@ class Tables:
             raise DataError(
                 "MySQL or its driver can't use the name of a field for a column. Rename the field."
             )
+
         name = name.lower() if self._folds_names else name
         is_system = self._database.dialect == "postgresql" and name in _SYSTEM_COLUMNS
         if is_system or _MARKER_OF_SQLALCHEMY in name:
@@ -235,6 +243,7 @@ class Tables:
                 parts.append(f"{quote(name)} {sql_type}{' NOT NULL' if field in key else ''}")
             if key:
                 parts.append(f"PRIMARY KEY ({', '.join(quote(names[field]) for field in key)})")
+
             target = table.in_statement(connection)
             if is_new:
                 connection.exec_driver_sql(f"CREATE TABLE {target} ({', '.join(parts)})")

@@ -1,4 +1,4 @@
-"""Parses JDBC and SQLAlchemy URLs. Accepts only supported drivers and options."""
+"""Parses JDBC and SQLAlchemy URLs, accepting only the drivers and options that we support."""
 
 import re
 from pathlib import Path
@@ -37,7 +37,7 @@ _RULES: Final[KeyRules] = {
     **applied(["user", "password"]),
     **ignored(["*timeout", "*cache*", "*prep*", "*fetchsize", "*reconnect*", "tcp*", "logger*", "loglevel"]),
 }
-"""The rules for the options of all drivers. Unknown options are refused: many of them change values."""
+"""The option rules for all drivers. Unknown options are rejected, because many of them change values."""
 _POSTGRES_RULES: Final[KeyRules] = {
     **applied([*_LIBPQ_OPTIONS, "ssl", "currentschema", "sockettimeout"]),
     **ignored(["stringtype", "rewritebatchedinserts", "binarytransfer", "assumeminserverversion"]),
@@ -46,15 +46,15 @@ _POSTGRES_RULES: Final[KeyRules] = {
 
 
 class Address(NamedTuple):
-    """The connection details of a database. Contains a password, so it must not be logged."""
+    """The details needed to connect to a database. They include a password, so never log them."""
 
     driver: str
-    """SQLAlchemy's name of the dialect with its driver."""
+    """SQLAlchemy's name for the dialect and driver."""
     database: str
     options: dict[str, str]
     """The driver's connection arguments, including host, port, user and password."""
     unused_options: list[str]
-    """The harmless options of the URL that have no effect."""
+    """The options in the URL that are harmless, but have no effect."""
 
     @property
     def dialect(self) -> str:
@@ -70,52 +70,55 @@ class Address(NamedTuple):
 
 
 def parse_url(url: str) -> Address:
-    """Parse a database URL. Raises ValueError with a message that quotes no value of the URL."""
-    if found := re.fullmatch(r"(?:jdbc:sqlite:|sqlite:///)(.*)", url):
-        if not found[1] or found[1].startswith((":", "file:")) or "?" in found[1]:
+    """Parse a database URL. If it is invalid, raise ValueError without quoting any of its values."""
+    if match := re.fullmatch(r"(?:jdbc:sqlite:|sqlite:///)(.*)", url):
+        if not match[1] or match[1].startswith((":", "file:")) or "?" in match[1]:
             raise ValueError("Give the path of a file without options, as in jdbc:sqlite:/data/lab.db")
-        return Address("sqlite", found[1], {}, [])
-    found = _SERVER.fullmatch(url.removeprefix("jdbc:"))
-    driver = found and _DRIVERS.get(found["scheme"].removesuffix("+psycopg").removesuffix("+pymysql"))
-    if not found or not driver:
+        return Address("sqlite", match[1], {}, [])
+
+    match = _SERVER.fullmatch(url.removeprefix("jdbc:"))
+    driver = match and _DRIVERS.get(match["scheme"].removesuffix("+psycopg").removesuffix("+pymysql"))
+    if not match or not driver:
         raise ValueError(
             "Use jdbc:postgresql://HOST:PORT/DATABASE, jdbc:mysql://HOST:PORT/DATABASE or jdbc:sqlite:FILE. "
             f"Other databases need a JDBC driver. {USE_JAVA}"
         )
+
     is_postgres = driver.startswith("postgresql")
-    options = _hosts(found["hosts"], default_port="5432" if is_postgres else "3306")
+    options = _hosts(match["hosts"], default_port="5432" if is_postgres else "3306")
     if not is_postgres and "," in options["host"]:
         raise ValueError("Give only one host")
-    options |= {key: unquote(found[key]) for key in ("user", "password") if found[key]}
-    given, unused = _parse_query(found["query"] or "", _POSTGRES_RULES if is_postgres else MYSQL_RULES)
-    _check_separators(found["database"] or "", found["query"] or "")
+    options |= {key: unquote(match[key]) for key in ("user", "password") if match[key]}
+
+    given, unused = _parse_query(match["query"] or "", _POSTGRES_RULES if is_postgres else MYSQL_RULES)
+    _check_separators(match["database"] or "", match["query"] or "")
     options |= {name: given.pop(name) for name in ("user", "password") if name in given}
     if is_postgres:
         for name, value in given.items():
             options = _with_postgres_option(options, name, value)
     else:
-        options |= mysql_tls_options(given, is_mariadb=found["scheme"].startswith("mariadb"))
-    return Address(driver, unquote(found["database"] or ""), options, unused)
+        options |= mysql_tls_options(given, is_mariadb=match["scheme"].startswith("mariadb"))
+    return Address(driver, unquote(match["database"] or ""), options, unused)
 
 
 def _parse_query(query: str, rules: KeyRules) -> tuple[dict[str, str], list[str]]:
-    """Return the applied options by lower-case name, and the ignored options. Raises ValueError."""
-    given = {}
+    """Return the options to apply, by lowercase name, and the ignored ones. May raise ValueError."""
+    applied_options = {}
     unused = []
     for name, value in parse_qsl(re.sub(r"(?<![^&])ssl(?![^&])", "ssl=true", query)):  # `?ssl` turns TLS on
         shown = name if re.fullmatch(r"[A-Za-z1_.]{1,40}", name) else HIDDEN  # it may be part of a password
         match rule_for(name.lower(), value, _RULES | rules):
             case Accepted.APPLIED:
-                given[name.lower()] = value
+                applied_options[name.lower()] = value
             case Accepted.IGNORED:
                 unused.append(f"{shown} in connection.url")
             case reason:
                 raise ValueError(f"The option {shown} of the URL is not supported. {reason}")
-    return given, unused
+    return applied_options, unused
 
 
 def _check_separators(database: str, query: str) -> None:
-    """Raise ValueError for a form such as `lab;password=…`, whose password would be shown as a name."""
+    """Reject a form such as `lab;password=…`, in which the password would be displayed as part of a name."""
     options = (option.partition("=") for option in query.split("&"))
     names = [database, *(value for name, _, value in options if name.lower() not in _FREE_TEXT_OPTIONS)]
     if any("=" in name for name in names):

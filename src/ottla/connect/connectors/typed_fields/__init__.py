@@ -1,1 +1,1 @@
-"""What the numbers and strings in fields mean, for all sinks and database sources."""
+"""Logical types, which tell sinks and database sources what a field's number or string means."""

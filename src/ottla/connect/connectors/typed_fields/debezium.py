@@ -1,4 +1,4 @@
-"""What sinks know about Debezium's events: the envelope, the placeholder, and special values."""
+"""What sinks need to know about Debezium's events: the envelope, the placeholder and special values."""
 
 import re
 from base64 import b64encode
@@ -24,21 +24,21 @@ def is_event(value: Mapping[Any, Any]) -> bool:
 
 
 def is_rerouted(event: Mapping[Any, Any], topic: str) -> bool:
-    """Return whether an event names a table of another topic. A mirror's prefix does not count."""
+    """Return whether an event is for a table that belongs to another topic, ignoring any mirror prefix."""
     source = event["source"]
     own_topic = f".{source.get('name')}.{source.get('schema') or source.get('db')}.{source.get('table')}"
     return "table" in source and not f".{topic}".endswith(re.sub(r"[^a-zA-Z0-9._-]", "_", own_topic))
 
 
 def placeholders(text: str) -> tuple[Any, ...]:
-    """Return the placeholder for an unchanged large value in each field type, with and without a schema."""
+    """Return every form that the unchanged-value placeholder can take, with and without a schema."""
     data = text.encode()
     encoded = b64encode(data).decode()
     return text, data, encoded, [text], [data], [encoded], list(data), {text: text}
 
 
 def time_of_day(since_midnight: timedelta) -> time:
-    """Convert a duration since midnight to a time of day. Raises ValueError."""
+    """Convert a duration since midnight to a time of day, raising ValueError if it is out of range."""
     if since_midnight.days:
         raise ValueError("It is not a time of a day.")
     return (EPOCH + since_midnight).time()

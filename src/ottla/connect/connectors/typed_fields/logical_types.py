@@ -1,7 +1,8 @@
-"""The logical types of fields, and their values in Python.
+"""The logical types of fields, and how their values are decoded in Python.
 
-A logical type says what a number or a string means. Its name is a string, such as `int32`, `timestamp-us`,
-`decimal:2` (with the scale) or `date[]`. It comes from the field's schema, or from `type_header.py`.
+A logical type says what a number or string means. It is identified by a name such as `int32`, `timestamp-us`,
+`decimal:2` (which includes the scale) or `date[]`, and comes either from the field's schema or from a header
+(see `type_header.py`).
 """
 
 from base64 import b64decode
@@ -79,7 +80,7 @@ _NANOSECONDS: Final = {"ms": 1_000_000, "us": 1000, "ns": 1}
 
 
 class Bits(bytes):
-    """A bit string, with its lowest byte first."""
+    """A bit string, with the least significant byte first."""
 
 
 class Point(dict[str, Any]):
@@ -101,10 +102,10 @@ def family(logical: str) -> str:
 
 
 def decoders(logical: str) -> Mapping[type, Convert]:
-    """Return the functions that decode a logical type, by the class in which a value arrives.
+    """Return the functions that decode a logical type, keyed by the class of the incoming value.
 
-    For example, a `date` can arrive as an `int` of days. A value of a class that is not listed needs no
-    decoding, because a converter or a transformation has decoded it.
+    For example, a `date` can arrive as an `int` that counts days. Values of any other class don't need
+    decoding, because a converter or transformation has already done it.
     """
     name = family(logical)
     if name == "array":
@@ -121,7 +122,7 @@ def decoders(logical: str) -> Mapping[type, Convert]:
 
 
 def wall_ms_of(number: int, logical: str) -> int:
-    """Return the time that a number means, in milliseconds since 1970. That is the unit of a plain number.
+    """Convert a number to milliseconds since 1970. A plain number is assumed to be in that unit already.
 
     Raises ValueError for a time of day, a duration or a year.
     """

@@ -1,7 +1,8 @@
-"""The header that keeps the logical types of a row when JSON without schemas drops them.
+"""A record header that preserves a row's logical types when schemaless JSON would lose them.
 
-In such JSON, 1772323200000 could count milliseconds or microseconds, and "1234" could be a number or Base64.
-So the database sources add a header such as `id=int32&seen=timestamp-ms`, which sinks read.
+In schemaless JSON, 1772323200000 could be milliseconds or microseconds, and "1234" could be a number or
+Base64. To remove the ambiguity, the database sources add a header such as `id=int32&seen=timestamp-ms` for
+sinks to read.
 """
 
 import re
@@ -17,7 +18,7 @@ from ottla.connect.connectors.typed_fields.logical_types import logical_type
 from ottla.connect.converters.values.schema_cache import SchemaCache
 
 Types = Mapping[str, str]
-"""Logical types by field name. A key that is no struct has the name `WHOLE`."""
+"""Logical types by field name. A key that isn't a struct is listed under the name `WHOLE`."""
 WHOLE: Final = ""
 KEY_HEADER: Final = "__ottla.key.types"
 VALUE_HEADER: Final = "__ottla.value.types"
@@ -26,13 +27,13 @@ _CACHE_SIZE: Final = 1000
 
 
 def type_headers(record: Record) -> tuple[Header, ...]:
-    """Return the headers that describe the key and the row of a record."""
+    """Return the headers that describe the types in a record's key and row."""
     key = () if record.key_schema is None else _KEY_HEADERS.get(record.key_schema)
     return key if record.value_schema is None else key + _VALUE_HEADERS.get(record.value_schema)
 
 
 def field_types(record: Record, schema: Schema | None, header_name: str) -> Types:
-    """Return the types of a record's key or row: from its schema, or else from its header."""
+    """Return the types in a record's key or row, from its schema if it has one, or else its header."""
     if schema is not None:
         return _TYPES.get(schema)
     for name, text, _ in record.headers:
@@ -42,7 +43,7 @@ def field_types(record: Record, schema: Schema | None, header_name: str) -> Type
 
 
 def type_of_field(record: Record, path: str) -> str:
-    """Return the type of a field of the value, such as `after.seen`. It is empty if nothing names it."""
+    """Return the logical type of a value field such as `after.seen`, or an empty string if it is unknown."""
     schema = record.value_schema
     if schema is None:
         return field_types(record, None, VALUE_HEADER).get(re.sub(r"^(before|after)\.", "", path), "")
