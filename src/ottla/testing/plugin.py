@@ -37,7 +37,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         type=int,
         default=3,
         metavar="COUNT",
-        help="how often tests with `streams_driver` run in the simulator, each time with other faults (3)",
+        help="how many times `streams_driver` tests run in the simulator, with new faults each time (3)",
     )
 
 

@@ -700,7 +700,7 @@ def test_a_snapshot_that_waits_for_a_transaction_is_not_taken_for_a_hang(
         slow.execute("insert into beds values (1, 0)")
         thread.submit(slow.execute, "select pg_sleep(0.5); commit")
         assert summary(source.read(1)) == [("r", 1, 0)]
-    assert "does not respond" not in caplog.text
+    assert "is not responding" not in caplog.text
 
 
 def test_a_query_does_not_wait_for_a_process_that_hangs(

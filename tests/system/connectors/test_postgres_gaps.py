@@ -252,4 +252,4 @@ def test_a_locked_table_delays_no_other(database: Database) -> None:
         slow.execute("lock table t")
         request(source, "snapshot", "public.t")
         assert summary(drain(source, database)) == [("c", 3, "x")]
-        wait_for_warning(source, "The snapshot of public.t waits. Another transaction has locked")
+        wait_for_warning(source, "The snapshot of public.t is waiting. Another transaction has locked")

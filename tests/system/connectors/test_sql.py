@@ -336,7 +336,7 @@ def test_a_sequence_that_has_begun_again_fails_the_source(database: Database) ->
         assert ids(source) == []
         source.restart()
         database.execute(f"truncate results restart identity; {OLD}")
-        with pytest.raises(ConnectError, match="have begun again"):
+        with pytest.raises(ConnectError, match="have restarted"):
             source.read()
 
 
@@ -376,7 +376,7 @@ def test_the_status_names_the_transaction_that_new_rows_wait_for(
     with SourceDriver(SqlSource, keys, timeout_ms=60_000) as source, database.connect() as slow:
         slow.execute(OLD)
         database.execute(OLD)
-        wait_until(lambda: source.read() == [] and "results wait for the end" in (source.warning or ""))
+        wait_until(lambda: source.read() == [] and "results are waiting for" in (source.warning or ""))
         slow.commit()
         assert (len(source.read(2)), source.warning) == (2, None)
 

@@ -58,7 +58,7 @@ class FileStreamSink(Sink, SelfReconnecting):
                 return
 
         if not self.task.allows(self.file):
-            raise ConnectError(f"{self.file} now leads out of the worker's allowed.paths.")
+            raise ConnectError(f"{self.file} now points outside the worker's allowed.paths.")
 
         self.flush()
         old = self._descriptor

@@ -108,7 +108,7 @@ class FileStreamSource(Source):
         now_s = current_ports().wall_s()
         if self._descriptor < 0 and not self._open_file():
             if now_s - self._last_seen_s >= _MISSING_S_MAX:
-                self.task.warn(f"The source waits for the file {self._path}, which does not exist.")
+                self.task.warn(f"The source is waiting for the file {self._path}, which does not exist.")
             return []
 
         self._last_seen_s = now_s
@@ -133,7 +133,7 @@ class FileStreamSource(Source):
                 break
         else:
             raise ConnectError(
-                f"The line at byte {self._position} of {self._path} has more than {size} bytes."
+                f"The line at byte {self._position} of {self._path} is longer than {size} bytes."
             )
 
         if is_replaced:
@@ -174,7 +174,7 @@ class FileStreamSource(Source):
         return [path for changed_ns, path in sorted(rotated) if changed_ns > open_status.st_mtime_ns]
 
     def _start_over(self) -> None:
-        _log.warning("%s was replaced or truncated. It is read from its beginning.", self._path)
+        _log.warning("%s was replaced or truncated. Reading it from the start.", self._path)
         self.close()
         self._position = 0
         self._tail = b""

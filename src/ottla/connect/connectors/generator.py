@@ -76,7 +76,7 @@ class GeneratorSource(Source):
 
     def check_offset(self, partition: Position | None, offset: Position) -> None:
         if type(offset.get("next")) is not int:
-            raise ConnectError("An offset has the field next, with the number of the next record.")
+            raise ConnectError("An offset needs the field next, which holds the number of the next record.")
 
     def _generate_record(self, number: int, now_ms: int) -> SourceRecord:
         random = Random(self.seed * 2**64 + number)  # noqa: S311

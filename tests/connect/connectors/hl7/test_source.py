@@ -91,7 +91,7 @@ def test_an_invalid_message_affects_only_itself(
         sender = adt.send(data + frame(admission(2)))
         assert len(adt.source.read(1)) == 1
         assert [answer(sender), answer(sender)] == [expected, "AA 2"]
-    assert "has refused a message" in caplog.text
+    assert "rejected a message" in caplog.text
     assert "private" not in caplog.text
 
 
@@ -265,4 +265,4 @@ def test_shutdown_reports_each_sender_with_unstored_messages(caplog: pytest.LogC
     with feed() as adt:
         adt.send(frame(admission(acks="NE|NE")))
         assert answer(adt.send(frame(b"x"))) == "AR"
-    assert caplog.text.count("before Kafka had all messages from 127.0.0.1") == 1
+    assert caplog.text.count("before Kafka had stored all messages from 127.0.0.1") == 1

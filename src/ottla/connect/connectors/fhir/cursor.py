@@ -38,7 +38,7 @@ def parse_instant(text: object) -> datetime:
     except ValueError:
         instant = None
     if instant is None or instant.tzinfo is None:
-        raise ValueError("Give a time with its zone, such as 2026-01-31T00:00:00Z")
+        raise ValueError("Specify a time with a time zone, such as 2026-01-31T00:00:00Z")
     return instant
 
 

@@ -23,7 +23,9 @@ def check_write(method: object, url: str) -> None:
     path, _, query = url.partition("?")
     segments = without_version(path).strip("/").split("/")
     if method not in ("POST", "PUT", "DELETE") or segments[-1].startswith(("$", "%24", "_")):
-        raise DataError("Only creates, updates and deletions can be passed on: no read, patch or operation.")
+        raise DataError(
+            "Only creates, updates and deletions can be forwarded, not reads, patches or operations."
+        )
 
     if method == "POST" or is_reference("/".join(segments[-2:])):
         return

@@ -68,7 +68,7 @@ class Server:
             value = read_json(response.body, Decimal)
 
         if response.status < HTTPStatus.MULTIPLE_CHOICES and response.body.strip() and value is None:
-            raise Retry("The response is not JSON. It may be a page of a proxy. Check fhir.url.")
+            raise Retry("The response is not JSON. It may have come from a proxy. Check fhir.url.")
         return FhirResponse(
             response.status, value if isinstance(value, dict) else {}, server_time_s(response)
         )

@@ -31,7 +31,7 @@ def _check_types(types: list[str]) -> None:
 
 def _check_query(query: str) -> None:
     if any(name.partition(":")[0] in _OWN_PARAMETERS for name, _ in parse_qsl(query)):
-        raise ValueError(f"It can't have {', '.join(_OWN_PARAMETERS)}")
+        raise ValueError(f"It can't contain {', '.join(_OWN_PARAMETERS)}")
 
 
 class FhirSource(Source, SelfReconnecting, ServerConfig):
@@ -70,7 +70,7 @@ class FhirSource(Source, SelfReconnecting, ServerConfig):
             parse_instant(offset.get("deletions_since", offset["last_updated"]))
         except ValueError as error:
             raise ConnectError(
-                f"An offset has the field last_updated, and may have deletions_since. {error}."
+                f"An offset needs the field last_updated, and may have deletions_since. {error}."
             ) from None
         if not isinstance(offset.get("seen", ""), str):
             raise ConnectError("The field seen of an offset is a string. You can omit it.")

@@ -140,7 +140,9 @@ class FolderSource(Source, PatientKey):
     def check_offset(self, partition: Position | None, offset: Position) -> None:
         types = {"filename": str, "position": int, "checksum": int}
         if partition is None or any(type(offset.get(key)) is not expected for key, expected in types.items()):
-            raise ConnectError(f"An offset has {', '.join(types)}. To read a file again, delete its offset.")
+            raise ConnectError(
+                f"An offset needs the fields {', '.join(types)}. To read a file again, delete its offset."
+            )
 
     def _scan(self, now_s: float) -> None:
         self._unread += self._tracker.scan(self._is_wanted, now_s)

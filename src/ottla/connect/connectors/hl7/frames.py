@@ -16,7 +16,7 @@ _MARK_WITHOUT_CR: Final = re.compile(b"\x0b(?=MSH)|\x1c")
 _PART_OF_MARK: Final = re.compile(rb"(\x1c|\x0bM?|\x0bMS|)\Z")
 _BETWEEN: Final = re.compile(b"[\r\n \t\0\xef\xbb\xbf]*")
 """Matches the filler allowed between frames: whitespace, NULs and the bytes of a byte order mark."""
-_NO_START: Final = "The bytes are no frame of MLLP, which begins with 0x0B."
+_NO_START: Final = "The bytes are not an MLLP frame, which starts with 0x0B."
 _NO_END: Final = "The frame does not end with 0x1C 0x0D."
 
 
@@ -33,7 +33,7 @@ class Frame(NamedTuple):
 def framed(data: bytes) -> bytes:
     """Wrap a message in a frame. Raises Hl7Error if the message contains a framing byte."""
     if _START in data or _MARK.search(data):
-        raise Hl7Error("The message contains a byte that begins or ends a frame of MLLP.")
+        raise Hl7Error("The message contains a byte that starts or ends an MLLP frame.")
     return b"\x0b%b\x1c\r" % data
 
 

@@ -13,7 +13,7 @@ from ottla.schemas.hl7.errors import Hl7Error
 _IDS_MAX: Final = 100_000
 _UNDECIDED_BYTES_MAX: Final = 2**24
 _LAST_RESPONSES_S: Final = 1
-_ADVICE: Final = "If the receiver always behaves so, change ack.mode"
+_ADVICE: Final = "If the receiver always behaves this way, change ack.mode"
 _log = logging.getLogger("ottla.connect")
 
 
@@ -100,7 +100,7 @@ class Session:
 
                 self.problem = f"has responded, but without the message's MSH-10 in MSA-2. {_ADVICE}"
                 if ack is not None and not ack.is_positive:
-                    text = "The receiver %s returned %s, and its MSA-2 names no message that is still known."
+                    text = "The receiver %s returned %s, but its MSA-2 doesn't match any known message."
                     _log.warning(text, self._connection.peer, ack.code)
                     if not ack.control_id:
                         return  # on a new connection, the rejection can't be for an earlier message

@@ -39,7 +39,7 @@ _LARGE_BYTES: Final = 2**14
 """Messages of this size or larger are parsed in a thread, so that they don't block other senders."""
 _LOG_INTERVAL_MS: Final = 10_000
 _NOT_STORED: Final = (
-    "%s has stopped before Kafka had all messages from %s. If this sender does not repeat unacknowledged "
+    "%s stopped before Kafka had stored all messages from %s. If this sender does not resend unacknowledged "
     "messages, they are lost: ask it for all messages after its last one in the topic."
 )
 _log = logging.getLogger("ottla.connect")
@@ -337,7 +337,7 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
         self._refused_count += 1
         if abs(now_ms - self._logged_ms) >= _LOG_INTERVAL_MS:
             self._logged_ms = now_ms
-            text = "%s has refused a message from %s (%d so far): %s"
+            text = "%s rejected a message from %s (%d so far): %s"
             _log.warning(text, self._name, connection.peer, self._refused_count, error)
 
 

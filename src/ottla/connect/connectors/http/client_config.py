@@ -116,7 +116,8 @@ class ClientConfig(TlsClientConfig):
         ]
         if len(proofs) != (self.auth_type == "OAUTH2"):
             raise ConfigException(
-                "auth.type=OAUTH2 needs either oauth2.client.secret or oauth2.client.key, and they need it."
+                "auth.type=OAUTH2 needs either oauth2.client.secret or oauth2.client.key, and neither works "
+                "with any other auth.type."
             )
 
         # Parse the remaining settings now, so that mistakes are reported during validation.

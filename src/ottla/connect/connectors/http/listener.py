@@ -168,7 +168,7 @@ class ListeningSource(Source, TlsServerConfig):
             if request.headers.get(name, plain).lower() != plain:
                 raise HttpError(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, f"{name} can only be {plain}.")
         if self._waiting_bytes >= _WAITING_BYTES_MAX:
-            raise unavailable("Too many records wait for Kafka.")
+            raise unavailable("Too many records are waiting for Kafka.")
 
         try:
             records, response = self.receive(request)
@@ -187,7 +187,7 @@ class ListeningSource(Source, TlsServerConfig):
                 raise failure
 
         if errors:
-            share = f"{len(errors)} of {len(outcomes)} records are refused, and the others are stored. "
+            share = f"{len(errors)} of {len(outcomes)} records were rejected, and the others were stored. "
             text = f"{share * (len(outcomes) > 1)}{errors[0]}"
             if isinstance(errors[0].__cause__, RecordTooLarge):
                 raise self._rejection_error(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"{text} {_SIZE_ADVICE}")
@@ -218,6 +218,6 @@ class ListeningSource(Source, TlsServerConfig):
         self._refused_count += 1
         if abs(wall_ms() - self._logged_ms) >= _LOG_INTERVAL_MS:
             self._logged_ms = wall_ms()
-            line = "The connector %s has refused a request (%d so far): %s"
+            line = "The connector %s rejected a request (%d so far): %s"
             _log.warning(line, self.task.connector, self._refused_count, text)
         return HttpError(status, text)

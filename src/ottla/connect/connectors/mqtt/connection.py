@@ -289,7 +289,7 @@ class Connection:
         self, _client: Client, _data: None, flags: ConnectFlags, reason: ReasonCode, limits: Properties | None
     ) -> None:
         if reason.is_failure:
-            text = f"{self.name} refuses the connection: {reason}."
+            text = f"{self.name} refused the connection: {reason}."
             advice = _ADVICE_BY_REFUSAL.get(reason.value)
             self.fail(ConnectError(f"{text} {advice}") if advice else Retry(text))
             return
@@ -308,7 +308,7 @@ class Connection:
         if flags.is_disconnect_packet_from_server:
             cause = f"Its reason: {reason}."
         elif self.has_session is None:
-            cause = "Check whether it expects TLS, or a certificate of the client."
+            cause = "Check whether it expects TLS or a client certificate."
         else:
             cause = "If this repeats, see its log: another client may have the same mqtt.client.id."
 

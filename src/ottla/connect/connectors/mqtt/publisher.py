@@ -163,7 +163,7 @@ class Publisher:
         if not reason.is_failure:
             return
 
-        text = f"{self.connection.name} refuses a message: {reason}."
+        text = f"{self.connection.name} rejected a message: {reason}."
         if reason.value in self._per_message_reasons:
             self._refused[index] = text
         elif reason.value == _NOT_AUTHORIZED:

@@ -148,7 +148,7 @@ class CommitLog:
         try:
             commit = msgspec.json.decode(content, type=Commit)
         except msgspec.DecodeError:
-            raise ConnectError(f"{path} is damaged. Restore it, or choose another topics.dir.") from None
+            raise ConnectError(f"{path} is corrupt. Restore it, or choose another topics.dir.") from None
         return commit
 
     async def _publish(self, number: int, commit: Commit, names: list[str]) -> None:

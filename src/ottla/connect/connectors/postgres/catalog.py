@@ -115,7 +115,7 @@ class Catalog:
 
         problem = f"The column {names[0]} has the unknown type {column.type.name}"
         if is_key:
-            raise ConnectError(f"{problem}, and is a part of the key. Set include.unknown.datatypes=true.")
+            raise ConnectError(f"{problem}, and is part of the key. Set include.unknown.datatypes=true.")
         if problem not in self._reported:
             self._reported.add(problem)
             _log.warning("%s. It is left out, unless you set include.unknown.datatypes=true.", problem)

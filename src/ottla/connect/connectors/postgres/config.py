@@ -40,7 +40,7 @@ def _check_plugin(name: str) -> None:
 
 def _check_slot(text: str) -> None:
     if not re.fullmatch(r"[a-z0-9_]{1,63}", text):
-        raise ValueError("Use up to 63 small letters, digits and underscores")
+        raise ValueError("Use up to 63 lowercase letters, digits and underscores")
 
 
 def _check_operations(names: list[str]) -> None:

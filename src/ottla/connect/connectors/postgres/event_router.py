@@ -178,7 +178,9 @@ class EventRouter(Transformation):
                 return to_ms(parse_iso_timestamp(value) if isinstance(value, str) else value)
             return int(value) // _PER_MS.get((schema.name if schema else None) or "", 1)
         except (ValueError, TypeError, OverflowError):
-            raise DataError(f"The column {column} has no time. Check table.field.event.timestamp.") from None
+            raise DataError(
+                f"The column {column} does not hold a time. Check table.field.event.timestamp."
+            ) from None
 
 
 class _Row:
@@ -197,7 +199,7 @@ class _Row:
 def _partition(row: _Row, column: str) -> int | None:
     value, _ = row[column]
     if value is not None and not re.fullmatch(r"[0-9]{1,9}", str(value)):
-        raise DataError(f"The column {column} has no number of a partition.")
+        raise DataError(f"The column {column} does not hold a partition number.")
     return None if value is None else int(value)
 
 

@@ -32,7 +32,7 @@ def warning_of(connector: str, gaps: Sequence[Gap], problems: Sequence[str] = ()
     """Build the warning for the task's status. Unlike gaps, `problems` clear once their cause is gone."""
     sentences = list(problems[:_SHOWN_MAX])
     if len(problems) > _SHOWN_MAX:
-        sentences.append(f"The log of the worker has {len(problems) - _SHOWN_MAX} more problems.")
+        sentences.append(f"The worker's log lists {len(problems) - _SHOWN_MAX} more problems.")
 
     if gaps:
         shown = "; ".join(f"{gap.table} ({gap.reason})" for gap in gaps[:_SHOWN_MAX])

@@ -46,12 +46,12 @@ async def plan_snapshot(
         if table is None or table.is_dropped or not (table.is_unread or oid in requested):
             continue
         if problem := await _why_unreadable(session, config, oid, table):
-            problems.append(f"The snapshot of {table.name} waits. {problem}")
+            problems.append(f"The snapshot of {table.name} is waiting. {problem}")
             progress = progress._replace(requested=(*progress.requested, oid))
             continue
         tables[oid] = replace(table, is_unread=False)
         if not is_first:
-            _log.info("A snapshot reads the table %s.", table.name)
+            _log.info("Taking a snapshot of the table %s.", table.name)
             progress = progress.with_table(oid, is_repeat=not table.is_unread)
 
     if progress.table_oid is not None:

@@ -76,7 +76,7 @@ class CaptureProgress(NamedTuple):
 
         if any(type(number) is not int or number < 0 for number in numbers) or last_key is None:
             raise ConnectError(
-                "An offset has the number position, which is an LSN. To start anew, delete it."
+                "An offset needs the numeric field position, which is an LSN. To start again, delete it."
             )
 
         return cls(

@@ -192,7 +192,7 @@ class Session:
         if await asyncio.to_thread(self._backend.is_working) or self._connection.closed:
             return
         if not hang_detector.has_input(self._pq.socket):
-            _log.warning("Process %d of PostgreSQL does not respond, so its connection is closed.", self.pid)
+            _log.warning("PostgreSQL process %d is not responding, so its connection is closed.", self.pid)
             hang_detector.disconnect(self._pq.socket)
 
 

@@ -162,7 +162,7 @@ class Snapshot:
             try:
                 async with aclosing(await Session.connect(self._config.libpq_options())) as session:
                     if await session.query(_END_IF_BLOCKING, pid, pid):
-                        _log.info("The snapshot pauses for a statement that needs one of its tables.")
+                        _log.info("The snapshot is pausing for a statement that needs one of its tables.")
             except ConnectError as error:
                 _log.warning("The snapshot can't check whether it delays a migration: %s", error)
                 return

@@ -56,9 +56,9 @@ _DELAY_MS_MAX: Final = 60_000
 """How long a later snapshot may delay streaming before we warn about it."""
 _INVALID: Final = "some of its changes were left out; the last error or their dead letters say why"
 _USED_SLOT: Final = (
-    "The connector had no offset, but its slot {slot} existed. So it may repeat events that were sent "
-    "before. When you rename or move a connector, carry its offsets over. A restart of the task ends this "
-    "warning."
+    "The connector had no offset, but its slot {slot} already existed, so it may repeat events that were "
+    "sent before. When you rename or move a connector, carry its offsets over. Restarting the task clears "
+    "this warning."
 )
 _BLOCKERS: Final = """
     SELECT DISTINCT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity
@@ -343,7 +343,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                         reported_ms = wall_ms()
                         self.task.report(snapshot.activity)
                         if snapshot.progress.only and reported_ms - started_ms >= _DELAY_MS_MAX:
-                            self._delay = ["The changes of all tables wait for the end of a long snapshot."]
+                            self._delay = ["Changes to all tables are waiting for a long snapshot to finish."]
                     yield batch
         finally:
             watching.cancel()

@@ -66,7 +66,9 @@ class SqlSource(Source, SelfReconnecting, SourceConfig):
     def check_offset(self, partition: Position | None, offset: Position) -> None:
         names = {"incrementing", "timestamp", "timestamp_nanos", "rows", "_checksum", "completed"}
         if not offset.keys() <= names or any(type(value) is not int for value in offset.values()):
-            raise ConnectError("An offset has the numbers incrementing, timestamp and timestamp_nanos.")
+            raise ConnectError(
+                "An offset consists of the numeric fields incrementing, timestamp and timestamp_nanos."
+            )
 
     def unused_settings(self) -> list[str]:
         return self.address().unused_options

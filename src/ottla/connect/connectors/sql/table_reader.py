@@ -215,9 +215,9 @@ class TableReader:
         advice = "Stop the connector, and delete the offset of that table."
         has_grown = earlier is not None and highest > earlier and not _is_view(connection, self._table)
         if has_grown or (highest > -inf and _last_issued_id(connection, self._table, order) < last_id):
-            raise ConnectError(f"Its ids have begun again below the offset, so rows are missed. {advice}")
+            raise ConnectError(f"Its ids have restarted below the offset, so rows are missed. {advice}")
         if highest > -inf and earlier is None:
-            text = "All ids of %s are below the offset. If they have begun again, rows are missed. Then: %s"
+            text = "All ids of %s are below the offset. If they have restarted, rows are missed. Then: %s"
             _log.warning(text, self.name, advice)
 
     def _check_timestamps(self, connection: sa.Connection, order: Order) -> None:
@@ -236,7 +236,7 @@ class TableReader:
         if now_s >= self._waiting_since_s + _WARNING_S:
             names = ", ".join(sorted(barrier.waiting_for.running | barrier.waiting_for.prepared))
             self._transaction_warning = (
-                f"New rows of {self.name} wait for the end of these transactions: {names}."
+                f"New rows of {self.name} are waiting for these transactions to finish: {names}."
             )
         return False
 
