@@ -116,7 +116,8 @@ def _request_to_forward(request: Request, resource: Resource | None) -> Forwarde
 def _key_of(request: ForwardedRequest) -> str:
     """Return the id or condition as the key. Other requests get a unique key, so they block nothing else."""
     if request.method != "POST":
-        return request.path if "/" not in (name := request.path.partition("?")[0]) else name
+        reference = request.path.partition("?")[0]
+        return reference if "/" in reference else request.path
     condition = request.conditions.get("If-None-Exist")
     return f"{request.path}?{condition.rpartition('?')[2]}" if condition else uuid4().urn
 

@@ -121,9 +121,8 @@ class Tracker:
             file.missing_since_s = None
 
         unread = [name for name, file in files_by_name.items() if listed[name].st_size > file.position]
-        return [
-            files_by_name[name] for name in sorted(unread, key=lambda name: (listed[name].st_mtime_ns, name))
-        ]
+        unread.sort(key=lambda name: (listed[name].st_mtime_ns, name))
+        return [files_by_name[name] for name in unread]
 
     def take_changes(self, now_s: float) -> list[tuple[Position, Position | None]]:
         """Return the offsets that changed without any data being read. An offset of None means delete it."""

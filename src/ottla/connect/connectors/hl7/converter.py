@@ -32,6 +32,6 @@ class Hl7Converter(Converter):
 
     def deserialize(self, topic: str, data: bytes | None) -> tuple[Schema | None, Any]:
         with as_data_error():
-            return None, None if data is None else to_json(
-                Message.parse(data, self.encoding, overrides=self.encoding_override)
-            )
+            if data is None:
+                return None, None
+            return None, to_json(Message.parse(data, self.encoding, overrides=self.encoding_override))

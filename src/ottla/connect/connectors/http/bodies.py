@@ -35,13 +35,9 @@ def as_json(value: object) -> bytes:
 def as_bytes(value: object) -> bytes:
     """Encode a value: bytes as they are, strings as UTF-8, and anything else as JSON. May raise DataError."""
     try:
-        return (
-            value
-            if isinstance(value, bytes)
-            else value.encode()
-            if isinstance(value, str)
-            else as_json(value)
-        )
+        if isinstance(value, bytes):
+            return value
+        return value.encode() if isinstance(value, str) else as_json(value)
     except UnicodeEncodeError:
         raise DataError("The string is not valid Unicode.") from None
 

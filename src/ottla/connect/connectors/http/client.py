@@ -45,11 +45,8 @@ class Client:
         self._config = config
         self.origin = origin
         self._headers = config.extra_headers()
-        context = (
-            config.tls_context()
-            if "https" in (origin[:5], (config.oauth2_token_url or "")[:5].lower())
-            else None
-        )
+        uses_tls = "https" in (origin[:5], (config.oauth2_token_url or "")[:5].lower())
+        context = config.tls_context() if uses_tls else None
         self._peers = HttpClient(
             None if context is None else lambda: context,
             response_bytes_max=_RESPONSE_BYTES_MAX,

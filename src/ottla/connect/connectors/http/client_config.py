@@ -22,9 +22,13 @@ def status_codes(ranges: list[str]) -> set[int]:
     """Expand ranges such as `429`, `502-504` and `500-` into status codes. May raise ValueError."""
     codes: set[int] = set()
     for text in ranges:
-        if (found := re.fullmatch(r"([45]\d\d)(-([45]\d\d)?)?", text)) is None:
+        match = re.fullmatch(r"([45]\d\d)(-([45]\d\d)?)?", text)
+        if match is None:
             raise ValueError("Give codes from 400 to 599, such as 429,502-504 or 500-")
-        codes.update(range(int(found[1]), int(found[3] or (599 if found[2] else found[1])) + 1))
+
+        first = int(match[1])
+        last = int(match[3] or 599) if match[2] else first
+        codes.update(range(first, last + 1))
     return codes
 
 

@@ -97,6 +97,5 @@ class MqttConfig(TlsClientConfig):
         """Return a task's MQTT client id, which stays the same across restarts and workers."""
         if self.mqtt_client_id:
             return f"{self.mqtt_client_id}-{task}" if task else self.mqtt_client_id
-        return (
-            f"ottla{task or ''}-{connector}"  # a number at the end could belong to another connector's name
-        )
+        # The task number goes first, because a suffix could clash with another connector's name.
+        return f"ottla{task or ''}-{connector}"

@@ -128,7 +128,12 @@ def _to_regex(pattern: str) -> str:
         return ".*"
     if pattern.endswith("/#"):  # `a/#` also matches the parent level `a`
         return _to_regex(pattern[:-2]) + "(?:/.*)?"
-    return "/".join(
-        "([^/]*)" if _NAME.fullmatch(level) else "[^/]*" if level == "+" else re.escape(level)
-        for level in pattern.split("/")
-    )
+    parts = []
+    for level in pattern.split("/"):
+        if _NAME.fullmatch(level):
+            parts.append("([^/]*)")
+        elif level == "+":
+            parts.append("[^/]*")
+        else:
+            parts.append(re.escape(level))
+    return "/".join(parts)

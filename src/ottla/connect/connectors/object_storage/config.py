@@ -224,16 +224,18 @@ class StorageConfig(Configurable):
         is_time_based = self._partitioner == "TimeBasedPartitioner"
         secret = self.aws_secret_access_key.value if self.aws_secret_access_key else ""
         refusals = {
-            "Set either s3.bucket.name or store.folder.": bool(self.s3_bucket_name)
-            == bool(self.store_folder),
+            "Set either s3.bucket.name or store.folder.": (
+                bool(self.s3_bucket_name) == bool(self.store_folder)
+            ),
             "store.folder needs no store.url and no keys.": self.store_folder and (self.store_url or secret),
             "store.url must have the form https://HOST:PORT, without credentials.": (
                 self.store_url and not _is_endpoint(self.store_url)
             ),
-            "Set both aws.access.key.id and aws.secret.access.key.": bool(self.aws_access_key_id)
-            != bool(secret),
-            "aws.access.key.id has characters that no key has.": not re.fullmatch(
-                "[!-~]*", self.aws_access_key_id
+            "Set both aws.access.key.id and aws.secret.access.key.": (
+                bool(self.aws_access_key_id) != bool(secret)
+            ),
+            "aws.access.key.id has characters that no key has.": (
+                not re.fullmatch("[!-~]*", self.aws_access_key_id)
             ),
             "TimeBasedPartitioner needs path.format and partition.duration.ms.": (
                 is_time_based and not (self.path_format and self.partition_duration_ms)
@@ -244,10 +246,12 @@ class StorageConfig(Configurable):
             "behavior.on.null.values=write needs store.kafka.keys=true.": (
                 self.behavior_on_null_values == "write" and not self.store_kafka_keys
             ),
-            "headers.format.class can't be ByteArrayFormat.": self._formats.get("headers")
-            == "ByteArrayFormat",
-            "s3.sse.kms.key.id needs s3.ssea.name=aws:kms.": self.s3_sse_kms_key_id
-            and self.s3_ssea_name != "aws:kms",
+            "headers.format.class can't be ByteArrayFormat.": (
+                self._formats.get("headers") == "ByteArrayFormat"
+            ),
+            "s3.sse.kms.key.id needs s3.ssea.name=aws:kms.": (
+                self.s3_sse_kms_key_id and self.s3_ssea_name != "aws:kms"
+            ),
             "s3.ssea.name can't encrypt the files in store.folder.": self.s3_ssea_name and self.store_folder,
             f"Parquet needs the package pyarrow. {install_advice('parquet')}": (
                 "ParquetFormat" in self._formats.values() and find_spec("pyarrow") is None
@@ -266,8 +270,9 @@ class StorageConfig(Configurable):
         return {
             "aws.sts.role.arn is missing.": wants_role and not self.aws_sts_role_arn,
             "aws.sts.role.arn needs a bucket.": self.aws_sts_role_arn and self.store_folder,
-            "aws.sts.config.endpoint must have the form https://HOST:PORT.": endpoint
-            and not _is_endpoint(endpoint),
+            "aws.sts.config.endpoint must have the form https://HOST:PORT.": (
+                endpoint and not _is_endpoint(endpoint)
+            ),
             f"A role needs the package botocore. {install_advice('aws')}": (
                 self.aws_sts_role_arn and find_spec("botocore") is None
             ),

@@ -48,14 +48,10 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
 
     @property
     def flush_interval_ms(self) -> int | None:
-        return next(
-            (
-                interval_ms
-                for interval_ms in (self.rotate_schedule_interval_ms, self.rotate_interval_ms)
-                if interval_ms > 0
-            ),
-            None,
-        )
+        for interval_ms in (self.rotate_schedule_interval_ms, self.rotate_interval_ms):
+            if interval_ms > 0:
+                return interval_ms
+        return None
 
     @property
     def accepts_replays(self) -> bool:

@@ -137,9 +137,8 @@ class Catalog:
             return self._built_in[oid, modifier]
 
         rows = await session.query(_TYPE, oid)
-        name, base, base_modifier, element, labels = (
-            rows[0] if rows else ("text", 0, -1, 0, None)
-        )  # the type was dropped
+        # A type that has been dropped is treated as text.
+        name, base, base_modifier, element, labels = rows[0] if rows else ("text", 0, -1, 0, None)
         if base:
             return await self._type(session, base, base_modifier)
 

@@ -224,7 +224,8 @@ class CaptureConfig(Configurable):
         if schema == _REPACK_SCHEMA and schema not in self.schema_include_list:
             return False
 
-        return _is_wanted(self.schema_include_list, self.schema_exclude_list, schema) and _is_wanted(
+        is_schema_wanted = _is_wanted(self.schema_include_list, self.schema_exclude_list, schema)
+        return is_schema_wanted and _is_wanted(
             self.table_include_list, self.table_exclude_list, f"{schema}.{table}"
         )
 

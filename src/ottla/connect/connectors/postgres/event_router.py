@@ -99,11 +99,9 @@ class EventRouter(Transformation):
             return None if event is None else record
         if not is_event(event):
             is_row = event.keys() >= {self.route_by_field, self.table_field_event_payload}
-            return (
-                self._route(record, _Row(event, record.value_schema), record.timestamp_ms)
-                if is_row
-                else record
-            )
+            if not is_row:
+                return record
+            return self._route(record, _Row(event, record.value_schema), record.timestamp_ms)
 
         if event["op"] == "u":
             self._report_update(record.topic)

@@ -125,12 +125,10 @@ class Events:
         return records
 
     def _envelope(self, table: Table, op: str, before: Any, after: Any, place: Place) -> dict[str, Any]:
-        lsn, committed_us, previous, origin = (
-            place.lsn,
-            place.committed_us,
-            place.previous_commit_lsn,
-            place.origin,
-        )
+        lsn = place.lsn
+        committed_us = place.committed_us
+        previous = place.previous_commit_lsn
+        origin = place.origin
 
         source = {
             "version": __version__,

@@ -259,9 +259,9 @@ class PostgresSource(SnapshotSource, CaptureConfig):
                 await self._standby_wait.check_if_due(stream.progress)
 
                 now_ms = wall_ms()
-                needs_review = (stream.progress.requested, stream.progress.inventory) != (
-                    before.requested,
-                    before.inventory,
+                needs_review = (
+                    stream.progress.requested != before.requested
+                    or stream.progress.inventory != before.inventory
                 )
                 if needs_review or abs(now_ms - reviewed_ms) >= pause_ms:
                     stream.progress = await self._review_catalog(stream.progress)

@@ -47,7 +47,12 @@ def _point(text: str) -> dict[str, Any]:
 
 
 def _or_infinite(decode: Callable[[str], int], highest: int, lowest: int) -> Callable[[str], int]:
-    return lambda text: decode(text) if text[-1] != "y" else lowest if text[0] == "-" else highest
+    def decode_or_infinite(text: str) -> int:
+        if text[-1] != "y":  # neither "infinity" nor "-infinity"
+            return decode(text)
+        return lowest if text[0] == "-" else highest
+
+    return decode_or_infinite
 
 
 _STRING = Schema(Type.STRING)
