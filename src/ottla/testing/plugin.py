@@ -42,7 +42,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Keep the state of applications under test, and their child processes, out of the home directory."""
+    """Keep the state of applications under test out of the home directory, even in child processes."""
     with suppress(OSError):  # unrelated tests must still run if there is no writable temporary directory
         directory = tempfile.mkdtemp(prefix="ottla-state-")
         config.add_cleanup(partial(_remove_state, directory, os.environ.get(_STATE_VARIABLE)))
@@ -124,7 +124,7 @@ def streams_driver(_ottla_seed: int | None) -> Iterator[Callable[[App], Driver]]
 
 @contextmanager
 def _fails_without(extra: str) -> Iterator[None]:
-    """Fail the test with a one-line message if the block needs a missing package or a Unix system."""
+    """Fail the test with one line and no traceback if the block needs a missing package, or Unix."""
     try:
         with needs_extra(extra):
             yield

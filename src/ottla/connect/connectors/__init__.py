@@ -1,7 +1,7 @@
 """The built-in connectors.
 
 `PLUGINS` lists the four that this module imports directly: Kafka's file source and file sink, `FolderSource`,
-and `GeneratorSource` for test data. Each subpackage holds the connectors for one protocol or kind of system,
+and `GeneratorSource` for test data. The rest live in subpackages, one for each protocol or kind of system,
 such as `sql`, `postgres`, `http`, `hl7` and `fhir`.
 
 To see how a connector is written, start with `generator.py` (a source) and `file_stream_sink.py` (a sink).

@@ -103,7 +103,7 @@ class MllpSink(Sink, SelfReconnecting, TlsClientConfig):
         self._tls = self.tls_context() if self.ssl_enabled else None
         self._session: Session | None = None
         self._attempts = Counter[tuple[str, int, int]]()
-        """How many times each pending message has drawn one of `retry.codes`, by topic, partition and
+        """How many times each pending message was answered with one of `retry.codes`, by topic, partition and
         offset."""
 
     async def write(self, records: Sequence[SinkRecord]) -> None:

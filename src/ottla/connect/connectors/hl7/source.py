@@ -289,9 +289,8 @@ class MllpSource(Source, PatientKey, TlsServerConfig):
                     message, record = await asyncio.to_thread(self._read, data)
             await self._write_once(record, digest_of(data))
         except Hl7Error as parse_error:
-            return await self._store(
-                data, parse_error.with_traceback(None)
-            )  # avoid a cycle that retains `data`
+            # Drop the traceback, to avoid a reference cycle that retains `data`.
+            return await self._store(data, parse_error.with_traceback(None))
         except DataError as rejection:
             return message, Hl7Error(str(rejection))
         return message, None

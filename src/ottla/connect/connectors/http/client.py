@@ -21,8 +21,8 @@ from ottla.web.users import Credentials
 _RESPONSE_BYTES_MAX: Final = 2**26
 _RETRY_AFTER_S_MAX: Final = 3_600
 _SLEEP_S_MAX: Final = 10
-"""The longest that the client sleeps. Longer back-offs are left to the task, so that a call doesn't look
-overdue."""
+"""The longest back-off that the client waits out itself. Longer ones are left to the task, so that a call
+doesn't look overdue."""
 _RENEWAL_SHARE: Final = 0.8
 """The fraction of a token's lifetime after which it is renewed."""
 _NO_ACCESS: Final = (401, 403, 407)

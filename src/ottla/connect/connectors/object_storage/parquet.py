@@ -51,7 +51,10 @@ _ERRORS: Final = (pa.ArrowException, OSError, ValueError, TypeError, OverflowErr
 
 
 class Parquet:
-    """The Parquet format. Each value must be a struct, whose fields become the columns of an Arrow array."""
+    """The Parquet format. Each value must be a struct, whose fields become the columns.
+
+    Rows are buffered in Arrow arrays.
+    """
 
     def __init__(self, codec: str) -> None:
         self._codec = codec

@@ -172,7 +172,7 @@ class S3SinkConnector(StorageConfig, Sink, SelfReconnecting):
         return times_ms
 
     def _folders(self, records: Sequence[SinkRecord], times_ms: Sequence[int]) -> list[str]:
-        """Return each record's folder within its topic's folder. The records must be of the same kind."""
+        """Return each record's folder within its topic's folder. The records must share a conversion key."""
         if records[0].value is None:
             return [self.tombstone_encoded_partition] * len(records)
         if self._partitioner == "FieldPartitioner":

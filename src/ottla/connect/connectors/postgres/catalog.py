@@ -50,8 +50,7 @@ class Catalog:
     async def table(self, session: Session, relation: Relation, known: Inventory) -> Table:
         current_columns = {name: rest for name, *rest in await session.query(_COLUMNS, relation.oid)}
         if state := known.get(relation.oid):
-            # A schema registry won't let a field become required, because earlier records lack a value for
-            # it.
+            # A schema registry won't let a field become required, as earlier records lack its value.
             required = {column.name for column in state.columns.values() if column.is_required}
             current_columns = {name: rest for name, rest in current_columns.items() if name in required}
 

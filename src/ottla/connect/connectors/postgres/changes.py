@@ -35,7 +35,7 @@ _ALL_OPERATIONS: Final = _REMOVALS | {"c", "u"}
 
 
 class ChangeHandler:
-    """Applies these rules to one change at a time. `snapshot` is the one that follows the stream, if any."""
+    """Handles one change at a time. `snapshot` is the snapshot that follows the stream, if any."""
 
     def __init__(
         self, config: CaptureConfig, events: Events, queries: BatchSession, *, snapshot: Snapshot | None

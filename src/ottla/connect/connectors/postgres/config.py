@@ -104,10 +104,11 @@ class CaptureConfig(Configurable):
     publication_name: str = setting(default="dbz_publication", check=not_empty)
     """The name of the publication, which determines the tables that the server sends changes for."""
     publication_autocreate_mode: Literal["all_tables", "filtered", "disabled"] | None = None
-    """How to create the publication if it is missing.
+    """How to create and maintain the publication.
 
-    `all_tables` publishes every table, and requires a superuser. `filtered` adds the captured tables as it
-    finds them (but never removes any), and requires a user who owns those tables.
+    `all_tables` creates the publication for all tables if it is missing, which requires a superuser.
+    `filtered` adds the captured tables as it finds them (but never removes any), and requires a user who owns
+    those tables.
 
     The default is `filtered` if you have listed tables or schemas, and `all_tables` otherwise. With the
     default, a publication that you created yourself is never altered.
@@ -239,7 +240,7 @@ class CaptureConfig(Configurable):
         return self.signal_data_collection == f"{schema}.{table}"
 
     def captures_column(self, *names: str) -> bool:
-        """Return whether change events include a column.
+        """Return whether record values include a column. This doesn't affect record keys.
 
         A column in a partition goes by several names: its own, and one for each parent table.
         """

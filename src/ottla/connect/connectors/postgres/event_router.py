@@ -207,9 +207,8 @@ def _expand_json(text: str, schema: Schema | None) -> tuple[Any, Schema | None]:
     Other strings stay unchanged, so that `null` does not become a tombstone.
     """
     try:
-        value = json.loads(
-            text, parse_float=_parse_fraction, parse_constant=int
-        )  # int rejects NaN and Infinity
+        # `int` rejects NaN and Infinity.
+        value = json.loads(text, parse_float=_parse_fraction, parse_constant=int)
     except (ValueError, ArithmeticError, RecursionError):
         return text, schema
     if not isinstance(value, dict | list):

@@ -141,7 +141,7 @@ async def ensure_publication(session: Session, config: CaptureConfig, *, has_off
 
 
 async def complete_publication(session: Session, config: CaptureConfig) -> list[str]:
-    """Add missing tables to a `filtered` publication, and return why any tables aren't captured.
+    """Add missing tables to a `filtered` publication, and explain any that remain uncaptured.
 
     Tables are never removed, because another connector may use the same publication.
     """
@@ -220,7 +220,7 @@ async def _unpublished_partitions(session: Session, published: list[Published]) 
 def _unmatched(
     kind: str, schema_patterns: list[str], table_patterns: list[str], tables: list[_Table]
 ) -> Iterator[str]:
-    """Yield a warning for the schema list and the table list, if it has patterns that match nothing."""
+    """Yield a warning for each of the two lists that contains patterns matching nothing."""
     schemas = {table.schema for table in tables}
     names = [f"{table.schema}.{table.name}" for table in tables]
     if patterns := ", ".join(pattern for pattern in schema_patterns if not matches([pattern], *schemas)):

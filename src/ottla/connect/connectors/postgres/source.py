@@ -95,7 +95,7 @@ class PostgresSource(SnapshotSource, CaptureConfig):
 
     async def check_request(self, request: SnapshotRequest) -> None:
         unknown = {name for name in request.tables if "." not in name}
-        # A table can still have a warning after capture ends.
+        # Only a snapshot needs captured tables. A table that is no longer captured can still have a warning.
         if request.action == "snapshot" and not unknown:
             async with aclosing(await Session.connect(self.libpq_options())) as session:
                 published = await published_tables(session, self)

@@ -41,10 +41,8 @@ def translated(error: exc.SQLAlchemyError, dialect: str) -> ConnectError:
         kind = DataError if isinstance(cause, ValueError | OverflowError | TypeError) else ConnectError
         return kind(f"The driver of the database reports {type(cause).__name__}.")
 
-    describe = {"postgresql": _describe_postgres, "sqlite": _describe_sqlite, "mysql": _describe_mysql}[
-        dialect
-    ]
-    reason, is_invalid_data, is_unavailable = describe(cause)
+    describers = {"postgresql": _describe_postgres, "sqlite": _describe_sqlite, "mysql": _describe_mysql}
+    reason, is_invalid_data, is_unavailable = describers[dialect](cause)
     code = getattr(cause, "sqlstate", None) if dialect == "postgresql" else next(iter(cause.args), None)
 
     if code in ("23503", "23001", *_FOREIGN_KEY_MYSQL):

@@ -66,7 +66,7 @@ def _is_permanent(error: BaseException) -> bool:
 
 
 def server_responds(error: BaseException) -> bool:
-    """Return whether the server that we failed to connect to responds to an anonymous client."""
+    """Return whether the server that we failed to connect to responds to a client without credentials."""
     options = _options_of(error)
     address: dict[str, str] = {
         name: options[name] for name in ("host", "hostaddr", "port", "user", "dbname") if name in options

@@ -105,7 +105,7 @@ class Binding:
 
     @cached_property
     def _is_too_large(self) -> Callable[[Any], bool] | None:
-        """A check for values too large for a PostgreSQL column, as the server's error wouldn't name it."""
+        """A size check for a PostgreSQL column, because the server's own error doesn't name the column."""
         column = self.sql_type
         name = type(column).__name__
         if self.dialect != "postgresql":

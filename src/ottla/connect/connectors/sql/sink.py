@@ -80,8 +80,8 @@ class SqlSink(Sink, SelfReconnecting, DatabaseConfig):
     delete_cascade_tables: list[str] = setting(default=[], importance="LOW")
     """The tables that a delete may change through `ON DELETE CASCADE`, `SET NULL` or `SET DEFAULT`.
 
-    Only list tables that don't receive deletes from Kafka. For any other table, a delete waits until its
-    child rows are gone.
+    Only list tables that don't receive deletes from Kafka. A delete waits until no row in any other table
+    refers to the row being deleted.
     """
     fields_whitelist: list[str] = setting(default=[])
     """The fields of the record value to write. By default, all are written."""

@@ -194,7 +194,7 @@ class TableReader:
         )
 
     def _check_lower_ids(self, connection: sa.Connection, order: Order, offset: Position) -> None:
-        """Detect whether the ids have restarted from below the offset.
+        """Detect whether the ids have restarted below the offset.
 
         Low ids alone aren't proof: the newest rows may just have been deleted, in which case the highest id
         doesn't grow and the sequence doesn't go back. A query or view may also hide rows that were already

@@ -114,7 +114,7 @@ def _type_ids(connection: sa.Connection, table: TableName) -> set[Any]:
 
 
 class Tables:
-    """Caches each table's columns, and creates or alters tables, each time in a separate transaction."""
+    """Caches each table's columns. Every CREATE or ALTER runs in its own transaction."""
 
     def __init__(self, database: Database, *, creates: bool, evolves: bool, folds_names: bool) -> None:
         self._database = database
