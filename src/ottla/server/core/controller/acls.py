@@ -35,26 +35,29 @@ _ONLY_IN_FILTERS: Final = ("ANY", "MATCH")
 
 
 class CreateAcls(NamedTuple):
-    """Add ACLs. Existing ACLs are kept."""
+    """Add ACLs, skipping any that already exist."""
 
     request: CreateAclsRequest
 
     def decide(self, context: ControllerContext) -> CreateAclsResponse:
-        known = {acl for _, acl in context.image.acls.sorted_items()}
+        existing = {acl for _, acl in context.image.acls.sorted_items()}
         records: list[MetadataRecord] = []
         results: list[AclCreationResult] = []
+
         for creation in self.request.creations:
-            acl = _acl(creation)
+            acl = _parse_acl(creation)
             try:
                 _check(acl, context.level)
             except ApiError as error:
                 results.append(_creation_result(error))
                 continue
-            if acl not in known:
-                known.add(acl)
+
+            if acl not in existing:
+                existing.add(acl)
                 record = AccessControlEntryRecord(id=context.entropy.uuid(), **acl._asdict())
                 records.append(MetadataRecord(record, 0))
             results.append(AclCreationResult())
+
         context.write(*bounded(records))
         return CreateAclsResponse(results=results)
 
@@ -71,21 +74,25 @@ class DeleteAcls(NamedTuple):
         acls = context.image.acls.sorted_items(order=lambda item: item[1])
         removed: dict[Uuid, Acl] = {}
         results: list[DeleteAclsFilterResult] = []
+
         for requested in self.request.filters:
             try:
-                filter_ = _filter(requested)
+                filter_ = _parse_filter(requested)
             except ApiError as error:
                 results.append(_deletion_result(error))
                 continue
+
             matching = {acl_id: acl for acl_id, acl in acls if filter_.matches(acl)}
             removed |= matching
             if len(removed) > RECORDS_MAX:
                 reason = f"Cannot remove more than {RECORDS_MAX} acls in a single delete operation."
                 raise ApiError(ErrorCode.INVALID_REQUEST, reason)
+
             deleted = [
                 DeleteAclsMatchingAcl(error_message=None, **acl._asdict()) for acl in matching.values()
             ]
             results.append(DeleteAclsFilterResult(error_message=None, matching_acls=deleted))
+
         context.write(*(MetadataRecord(RemoveAccessControlEntryRecord(id=acl_id), 0) for acl_id in removed))
         return DeleteAclsResponse(filter_results=results)
 
@@ -93,7 +100,7 @@ class DeleteAcls(NamedTuple):
         return DeleteAclsResponse(filter_results=[_deletion_result(error) for _ in self.request.filters])
 
 
-def _acl(creation: AclCreation) -> Acl:
+def _parse_acl(creation: AclCreation) -> Acl:
     return Acl(
         creation.resource_type,
         creation.resource_name,
@@ -111,7 +118,8 @@ def _check(acl: Acl, level: int) -> None:
         raise _invalid(f"The only valid name for the CLUSTER resource is {CLUSTER.name}")
     if not acl.resource_name:
         raise _invalid("Invalid empty resource name")
-    for field, name in _names(acl).items():
+
+    for field, name in _enum_names(acl).items():
         if name == _UNKNOWN or name in _ONLY_IN_FILTERS:
             raise _invalid(f"Invalid {field} {name}")
     if ":" not in acl.principal:
@@ -127,6 +135,7 @@ def _check_host(host: str, level: int) -> None:
         raise _invalid("Host pattern cannot be null or empty")
     if host == WILDCARD or "/" not in host:
         return
+
     if level < metadata_version.CIDR_ACLS:
         version = metadata_version.NAMES[metadata_version.CIDR_ACLS]
         raise ApiError(
@@ -139,8 +148,8 @@ def _check_host(host: str, level: int) -> None:
         raise _invalid(f"Invalid CIDR notation '{host}': {error}") from None
 
 
-def _filter(requested: DeleteAclsFilter) -> AclFilter:
-    """Return the filter. Raises ApiError if the filter has an enum value that Kafka does not define."""
+def _parse_filter(requested: DeleteAclsFilter) -> AclFilter:
+    """Parse a filter from a request. Raises ApiError if it uses an enum value unknown to Kafka."""
     filter_ = AclFilter(
         requested.resource_type_filter,
         requested.resource_name_filter,
@@ -150,7 +159,8 @@ def _filter(requested: DeleteAclsFilter) -> AclFilter:
         requested.operation,
         requested.permission_type,
     )
-    names = _names(filter_)
+
+    names = _enum_names(filter_)
     if _UNKNOWN in (names["resourceType"], names["patternType"]):
         raise _invalid("Unknown patternFilter.")
     if _UNKNOWN in names.values():
@@ -158,8 +168,8 @@ def _filter(requested: DeleteAclsFilter) -> AclFilter:
     return filter_
 
 
-def _names(acl: Acl | AclFilter) -> Mapping[str, str]:
-    """Return the name of each enum value in an ACL, by field."""
+def _enum_names(acl: Acl | AclFilter) -> Mapping[str, str]:
+    """Return the names of an ACL's enum values, keyed by field name."""
     return {
         "resourceType": RESOURCE_TYPE_NAMES.get(acl.resource_type, _UNKNOWN),
         "patternType": PATTERN_TYPE_NAMES.get(acl.pattern_type, _UNKNOWN),

@@ -1,4 +1,4 @@
-"""The first decision of a new active controller (`ActivationRecordsGenerator`)."""
+"""The first command that a newly elected controller runs (`ActivationRecordsGenerator`)."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -19,25 +19,31 @@ from ottla.server.core.metadata.record import MetadataRecord
 
 
 class Activate(NamedTuple):
-    """This node has become leader of the quorum, and has replayed everything before its own epoch."""
+    """Take over as the active controller, after winning the election and replaying earlier epochs."""
 
     bootstrap: Sequence[MetadataRecord]
-    """The first records of an empty log: those of bootstrap.checkpoint, metadata.version first."""
+    """The records from bootstrap.checkpoint that initialize an empty log, starting with metadata.version."""
 
     def decide(self, context: ControllerContext) -> None:
-        """Start a new session for every unfenced broker, because sessions are not in the log.
+        """Bootstrap the log if it is empty, and start a new session for every unfenced broker.
 
-        The broker in this process gets no session, so that its previous incarnation can't delay its
-        registration.
+        Sessions aren't stored in the log, so they have to be recreated. The broker in this process is
+        skipped, so that its previous incarnation can't delay its registration.
         """
         transaction = context.state.transaction
-        # An unfinished transaction is aborted, so its changes do not count.
+        # An unfinished transaction is about to be aborted, so ignore its changes.
         image = context.image if transaction is None else transaction.before.image
-        records = self._empty_log(context) if image.features.metadata_version is None else _abort(context)
+        records = (
+            self._bootstrap_records(context)
+            if image.features.metadata_version is None
+            else _abort_open_transaction(context)
+        )
         context.write(*records)
+
         context.soft = SoftState()
         start_periodic_timers(context)
         resume_failover(context)
+
         for broker in image.brokers.alive():
             if broker.id == context.config.node_id:
                 continue
@@ -45,24 +51,26 @@ class Activate(NamedTuple):
             context.soft = context.soft.with_session(broker.id, session)
             start_session_timer(context, broker)
 
-    def _empty_log(self, context: ControllerContext) -> list[MetadataRecord]:
+    def _bootstrap_records(self, context: ControllerContext) -> list[MetadataRecord]:
         levels = {
             record.name: record.feature_level
             for record, _ in self.bootstrap
             if isinstance(record, FeatureLevelRecord)
         }
         assert metadata_version.FEATURE in levels, "bootstrap records have a metadata.version"
+
         records = list(self.bootstrap)
         if levels.get(ELR_VERSION, 0) > 0:
             records += agree_on_min_insync_replicas(context)
+
         if levels[metadata_version.FEATURE] < metadata_version.TRANSACTIONS:
             assert context.state.transaction is None, "this metadata.version has no transactions"
             return records
         begin = MetadataRecord(BeginTransactionRecord(name="Bootstrap records"), 0)
-        return [*_abort(context), begin, *records, MetadataRecord(EndTransactionRecord(), 0)]
+        return [*_abort_open_transaction(context), begin, *records, MetadataRecord(EndTransactionRecord(), 0)]
 
 
-def _abort(context: ControllerContext) -> list[MetadataRecord]:
+def _abort_open_transaction(context: ControllerContext) -> list[MetadataRecord]:
     """Abort a transaction that the previous active controller did not finish."""
     if context.state.transaction is None:
         return []

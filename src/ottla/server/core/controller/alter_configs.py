@@ -1,4 +1,4 @@
-"""Changes of configurations: their checks and their records (`ConfigurationControlManager`)."""
+"""Validates configuration changes and turns them into records (`ConfigurationControlManager`)."""
 
 import re
 from collections.abc import Sequence
@@ -21,7 +21,7 @@ _DECIMAL: Final = re.compile(r"[+-]?[0-9]{1,10}")
 
 
 class Alteration(NamedTuple):
-    """One operation on one configuration."""
+    """A set, delete, append or subtract operation on a single configuration key."""
 
     name: str
     operation: AlterConfigOp
@@ -38,8 +38,8 @@ def altered_configs(
 ) -> list[MetadataRecord]:
     """Return the records for `alterations`. Raises ApiError if one of them is not allowed.
 
-    For brokers, unchanged values are written, too: brokers then load secrets from their files again
-    (KAFKA-14136).
+    Broker settings are written even if they haven't changed, because that makes the brokers reload secrets
+    from their files (KAFKA-14136).
     """
     overrides = context.image.configs.get(resource)
     changes: dict[str, str | None] = {}
@@ -47,6 +47,7 @@ def altered_configs(
         value = _new_value(context, resource, alteration)
         if value != overrides.get(alteration.name) or resource.type is ConfigResourceType.BROKER:
             changes[alteration.name] = value
+
     return _validate_changes(context, resource, changes, (), exists=exists, forwarded=forwarded)
 
 
@@ -61,6 +62,7 @@ def replaced_configs(
         if value != overrides.get(name) or resource.type is ConfigResourceType.BROKER
     }
     deleted = [name for name, _ in overrides.sorted_items() if name not in configs]
+
     return _validate_changes(context, resource, changes, deleted, exists=True, forwarded=forwarded)
 
 
@@ -70,12 +72,14 @@ def _new_value(context: ControllerContext, resource: ConfigResource, alteration:
         return value
     if operation is AlterConfigOp.DELETE:
         return None
+
     rules = context.config.rules
     if not rules.is_list(resource.type, name):
         raise ApiError(
             ErrorCode.INVALID_CONFIG,
             f"Can't {operation.name} to key {name} because its type is not LIST.",
         )
+
     current = context.image.configs.get(resource).get(name)
     text = rules.default(resource.type, name) if current is None else current
     parts = [part for part in (text or "").split(",") if part]
@@ -85,6 +89,7 @@ def _new_value(context: ControllerContext, resource: ConfigResource, alteration:
                 parts.remove(part)
         elif part not in parts:
             parts.append(part)
+
     return ",".join(parts)
 
 
@@ -99,6 +104,7 @@ def _validate_changes(
 ) -> list[MetadataRecord]:
     changed = changes | dict.fromkeys(deleted)
     existing = dict(context.image.configs.get(resource).sorted_items())
+
     for name, value in changed.items():
         if resource.type is ConfigResourceType.BROKER:
             _check_broker_config(context, resource, name, value, existing.get(name), forwarded)
@@ -108,12 +114,14 @@ def _validate_changes(
                 "The configuration value cannot be added because it exceeds the maximum value size of "
                 f"{VALUE_LENGTH_MAX} bytes.",
             )
+
     check_resource_name(resource)
     after = {name: value for name, value in (existing | changed).items() if value is not None}
     context.config.rules.validate(resource, after, existing)
     if exists:
         _check_exists(context, resource)
-    records = [_record(resource, name, value) for name, value in changed.items()]
+
+    records = [_config_record(resource, name, value) for name, value in changed.items()]
     return records + _clear_elr(context, resource, changed)
 
 
@@ -142,10 +150,10 @@ def _check_broker_config(
 def _check_cordoned(
     context: ControllerContext, value: str | None, current: str | None, forwarded: bool
 ) -> None:
-    """Validate a change of cordoned.log.dirs.
+    """Validate a change to cordoned.log.dirs.
 
-    Only the broker knows its paths. So a request that was sent directly to the controller may remove paths,
-    but not add any.
+    Only the broker knows which paths are valid, so a request sent directly to the controller may remove paths
+    but not add them.
     """
     if context.level < metadata_version.CORDONED_LOG_DIRS:
         name = metadata_version.NAMES[metadata_version.CORDONED_LOG_DIRS]
@@ -154,10 +162,12 @@ def _check_cordoned(
             f"The {CORDONED_LOG_DIRS} configuration value cannot be set because it requires "
             f"metadata.version >= {name}",
         )
+
     if forwarded or value is None or not value.strip():
         return
-    known = [part.strip() for part in (current or "").split(",")]
-    if not {part.strip() for part in value.split(",")} <= set(known):
+
+    cordoned = [part.strip() for part in (current or "").split(",")]
+    if not {part.strip() for part in value.split(",")} <= set(cordoned):
         raise ApiError(
             ErrorCode.INVALID_CONFIG,
             f"When updating {CORDONED_LOG_DIRS} via controllers,  the new value must be a subset of the "
@@ -186,7 +196,7 @@ def _is_node(context: ControllerContext, node_id: int) -> bool:
 
 
 def check_resource_name(resource: ConfigResource) -> None:
-    """Raise ApiError if the name is invalid, or if the metadata log stores no settings of this resource."""
+    """Raise ApiError if the name is invalid, or if the metadata log doesn't store this resource type."""
     match resource:
         case (ConfigResourceType.TOPIC, ""):
             raise ApiError(ErrorCode.INVALID_REQUEST, "Default topic resources are not allowed.")
@@ -203,7 +213,7 @@ def check_resource_name(resource: ConfigResource) -> None:
             raise ApiError(ErrorCode.INVALID_REQUEST, f"Unknown resource type {resource.type.name}")
 
 
-def _record(resource: ConfigResource, name: str, value: str | None) -> MetadataRecord:
+def _config_record(resource: ConfigResource, name: str, value: str | None) -> MetadataRecord:
     record = ConfigRecord(resource_type=resource.type, resource_name=resource.name, name=name, value=value)
     return MetadataRecord(record, 0)
 

@@ -1,4 +1,4 @@
-"""New partitions, with replicas placed by the controller or given by the request."""
+"""Creates partitions, with replicas that are either placed automatically or assigned manually."""
 
 from collections.abc import Iterable, Sequence
 from functools import cache, partial
@@ -17,16 +17,16 @@ def placed_partitions(
     placements = place_replicas(
         usable_brokers(context.image.brokers), partitions, replication_factor, context.entropy
     )
-    placed = cache(partial(_new_partition, context))  # many partitions of a topic have the same replicas
+    placed = cache(partial(_new_partition, context))  # many partitions share the same replica list
     return [placed(replicas) for replicas in placements]
 
 
 def manual_partition(
     context: ControllerContext, replicas: Sequence[int], partition_id: int, replication_factor: int | None
 ) -> PartitionRegistration:
-    """Return a new partition with the replicas of the request. Raises ApiError if they are not allowed."""
+    """Return a new partition with manually assigned replicas. Raises ApiError if they are invalid."""
     check_manual_assignment(context, replicas, replication_factor)
-    isr = _active(context, replicas)
+    isr = _active_replicas(context, replicas)
     if not isr:
         raise ApiError(
             ErrorCode.INVALID_REPLICA_ASSIGNMENT,
@@ -39,9 +39,10 @@ def manual_partition(
 def check_manual_assignment(
     context: ControllerContext, replicas: Sequence[int], replication_factor: int | None
 ) -> None:
-    """Raise ApiError unless all brokers exist, none is repeated, and their number is `replication_factor`."""
+    """Raise ApiError unless `replicas` lists exactly `replication_factor` distinct, usable brokers."""
     if not replicas:
         raise _invalid_assignment("includes an empty replica list.")
+
     previous = None
     for broker_id in sorted(replicas):
         broker = context.image.brokers.get(broker_id)
@@ -54,6 +55,7 @@ def check_manual_assignment(
         if broker_id == previous:
             raise _invalid_assignment(f"includes the broker {broker_id} more than once.")
         previous = broker_id
+
     if replication_factor is not None and len(replicas) != replication_factor:
         raise _invalid_assignment(
             f"includes a partition with {len(replicas)} replica(s), but this is not consistent with previous "
@@ -62,7 +64,7 @@ def check_manual_assignment(
 
 
 def _new_partition(context: ControllerContext, replicas: Sequence[int]) -> PartitionRegistration:
-    isr = _active(context, replicas)
+    isr = _active_replicas(context, replicas)
     if not isr:
         raise ApiError(
             ErrorCode.INVALID_REPLICATION_FACTOR,
@@ -71,7 +73,7 @@ def _new_partition(context: ControllerContext, replicas: Sequence[int]) -> Parti
     return _partition(context, replicas, isr)
 
 
-def _active(context: ControllerContext, replicas: Iterable[int]) -> tuple[int, ...]:
+def _active_replicas(context: ControllerContext, replicas: Iterable[int]) -> tuple[int, ...]:
     return tuple(broker_id for broker_id in replicas if context.image.brokers.is_active(broker_id))
 
 

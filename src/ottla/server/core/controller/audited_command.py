@@ -1,4 +1,4 @@
-"""A command that remembers which metadata it changes, for the audit log."""
+"""A command wrapper that captures metadata changes for the audit log."""
 
 from typing import Generic, TypeVar
 
@@ -21,6 +21,7 @@ class AuditedCommand(Generic[Response]):
 
     def decide(self, context: ControllerContext) -> Response | None:
         response = self.command.decide(context)
+
         loader = MetadataLoader(context.image)
         offset = context.state.next_offset
         loader.load_batch([record.message for record in context.records], offset, 0, context.now.wall_ms)

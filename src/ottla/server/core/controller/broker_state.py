@@ -1,4 +1,4 @@
-"""States of a broker from the controller's view, and the log lines when they change."""
+"""Broker states as the controller sees them, and the log lines for their transitions."""
 
 from enum import Enum, auto
 
@@ -15,7 +15,7 @@ class BrokerState(Enum):
 def transition_log_lines(
     broker_id: int, before: BrokerState, after: BrokerState, registered_at: int
 ) -> tuple[str, ...]:
-    """Return the log lines for a change of state. `registered_at` is the offset of the registration."""
+    """Return the log lines for a state transition. `registered_at` is the registration's offset."""
     who = f"broker {broker_id} has requested and been granted"
     match before, after:
         case BrokerState.FENCED, BrokerState.UNFENCED:

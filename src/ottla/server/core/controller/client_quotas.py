@@ -1,4 +1,4 @@
-"""AlterClientQuotas (49): set and remove quotas of clients (`ClientQuotaControlManager`)."""
+"""AlterClientQuotas (49): set and remove client quotas (`ClientQuotaControlManager`)."""
 
 import math
 from collections.abc import Mapping, Sequence
@@ -30,11 +30,12 @@ class AlterClientQuotas(NamedTuple):
             entity = tuple(sorted({part.entity_type: part.entity_name for part in entry.entity}.items()))
             try:
                 if entity in results or len({op.key for op in entry.ops}) < len(entry.ops):
-                    raise _invalid(f"Ignoring duplicate entity {_text(entity)}")
-                records += _changes(entity, entry.ops, context)
+                    raise _invalid(f"Ignoring duplicate entity {_format_entity(entity)}")
+                records += _quota_records(entity, entry.ops, context)
                 results[entity] = ErrorCode.NONE, None
             except ApiError as error:
                 results[entity] = error.code, error.message
+
         if not self.request.validate_only:
             context.write(*bounded(records))
         return response.AlterClientQuotasResponse(
@@ -51,10 +52,13 @@ class AlterClientQuotas(NamedTuple):
         )
 
 
-def _changes(entity: QuotaEntity, ops: Sequence[OpData], context: ControllerContext) -> list[MetadataRecord]:
+def _quota_records(
+    entity: QuotaEntity, ops: Sequence[OpData], context: ControllerContext
+) -> list[MetadataRecord]:
     """Return the records for changed quotas. Raises ApiError if a change is not valid."""
-    definitions = _definitions(entity)
+    definitions = _quota_definitions(entity)
     quotas = context.image.client_quotas.get(entity, NO_QUOTAS)
+
     changes = []
     for op in ops:
         if not op.remove:
@@ -67,8 +71,8 @@ def _changes(entity: QuotaEntity, ops: Sequence[OpData], context: ControllerCont
     return changes
 
 
-def _definitions(entity: QuotaEntity) -> Mapping[str, tuple[str, int] | None]:
-    """Return the quotas that the entity can have. Raises ApiError if there is no such entity."""
+def _quota_definitions(entity: QuotaEntity) -> Mapping[str, tuple[str, int] | None]:
+    """Return the quotas that apply to this kind of entity. Raises ApiError if the entity is invalid."""
     names = dict(entity)
     if not names:
         raise _invalid("Invalid empty client quota entity")
@@ -77,6 +81,7 @@ def _definitions(entity: QuotaEntity) -> Mapping[str, tuple[str, int] | None]:
             raise _invalid(f"Unhandled client quota entity type: {type_}")
         if name == "":
             raise _invalid(f"Empty {type_} not supported")
+
     if IP not in names:
         return CLIENT_QUOTAS
     if len(names) > 1:
@@ -89,7 +94,7 @@ def _definitions(entity: QuotaEntity) -> Mapping[str, tuple[str, int] | None]:
 
 
 def _is_address_or_host_name(text: str) -> bool:
-    """Check the syntax, without a look-up. The last label of a host name is never a number (RFC 1123)."""
+    """Check the syntax only, without a DNS lookup. A host name can't end in a numeric label (RFC 1123)."""
     from ipaddress import ip_address
 
     try:
@@ -107,6 +112,7 @@ def _check_value(key: str, value: float, definitions: Mapping[str, tuple[str, in
         raise _invalid(f"Quota {key} must be a finite number")
     if value <= 0:
         raise _invalid(f"Quota {key} must be greater than 0")
+
     definition = definitions[key]
     if definition is not None:
         type_, highest = definition
@@ -117,7 +123,7 @@ def _check_value(key: str, value: float, definitions: Mapping[str, tuple[str, in
             raise _invalid(f"{key} cannot be a fractional value.")
 
 
-def _text(entity: QuotaEntity) -> str:
+def _format_entity(entity: QuotaEntity) -> str:
     """Describe an entity like Kafka's `ClientQuotaEntity`."""
     names = dict(entity)
     parts = ", ".join(f"{type_}={names[type_] or 'null'}" for type_ in hash_order(names, capacity=len(names)))

@@ -1,4 +1,4 @@
-"""AlterConfigs (33) and IncrementalAlterConfigs (44): change the overrides of resources."""
+"""AlterConfigs (33) and IncrementalAlterConfigs (44): change configuration overrides."""
 
 from collections import Counter
 from collections.abc import Callable, Sequence
@@ -20,11 +20,11 @@ Wanted = TypeVar("Wanted", legacy_request.AlterConfigsResource, incremental_requ
 
 
 class AlterConfigs(NamedTuple):
-    """Replace all overrides of each resource. Overrides that the request does not have are removed."""
+    """Replace each resource's overrides, removing any that the request doesn't mention."""
 
     request: legacy_request.AlterConfigsRequest
     forwarded: bool = True
-    """Whether a broker has forwarded the request, after checks that only a broker can do."""
+    """Whether the request was forwarded by a broker, which has already run the broker-side checks."""
     authorize: PermissionCheck = allow_all
 
     def decide(self, context: ControllerContext) -> legacy_response.AlterConfigsResponse:
@@ -44,18 +44,18 @@ class AlterConfigs(NamedTuple):
 
 
 class IncrementalAlterConfigs(NamedTuple):
-    """Set, delete, append to and subtract from single overrides (KIP-339)."""
+    """Set, delete, append to or subtract from individual overrides (KIP-339)."""
 
     request: incremental_request.IncrementalAlterConfigsRequest
     forwarded: bool = True
-    """Whether a broker has forwarded the request, after checks that only a broker can do."""
+    """Whether the request was forwarded by a broker, which has already run the broker-side checks."""
     authorize: PermissionCheck = allow_all
 
     def decide(self, context: ControllerContext) -> incremental_response.IncrementalAlterConfigsResponse:
         def alter(
             resource: ConfigResource, requested: incremental_request.AlterConfigsResource
         ) -> list[MetadataRecord]:
-            alterations = [_alteration(config) for config in requested.configs]
+            alterations = [_parse_alteration(config) for config in requested.configs]
             return altered_configs(context, resource, alterations, exists=True, forwarded=self.forwarded)
 
         records, results = _alter_resources(self.request.resources, alter, self.authorize)
@@ -96,24 +96,26 @@ def _alter_resources(
     """Alter each resource. Return the records of all allowed changes, and a result per resource."""
     records: list[MetadataRecord] = []
     results: dict[tuple[int, str], _Result] = {}
-    times = Counter((requested.resource_type, requested.resource_name) for requested in resources)
+    occurrences = Counter((requested.resource_type, requested.resource_name) for requested in resources)
+
     for requested in resources:
-        named = (requested.resource_type, requested.resource_name)
+        key = (requested.resource_type, requested.resource_name)
         try:
-            resource = _resource(requested)
-            if times[named] > 1:
+            resource = _parse_resource(requested)
+            if occurrences[key] > 1:
                 raise ApiError(ErrorCode.INVALID_REQUEST, "Duplicate resource.")
             error = permission_error(resource, Operation.ALTER_CONFIGS, authorize)
             if error is ErrorCode.NONE:
                 records += alter(resource, requested)
         except ApiError as refusal:
-            results[named] = _result(requested, refusal)
+            results[key] = _result(requested, refusal)
         else:
-            results[named] = _Result(error, error.text if error else None, *named)
+            results[key] = _Result(error, error.text if error else None, *key)
+
     return bounded(records), list(results.values())
 
 
-def _resource(requested: Wanted) -> ConfigResource:
+def _parse_resource(requested: Wanted) -> ConfigResource:
     try:
         type_ = ConfigResourceType(requested.resource_type)
     except ValueError:
@@ -125,7 +127,7 @@ def _resource(requested: Wanted) -> ConfigResource:
     return ConfigResource(type_, requested.resource_name)
 
 
-def _alteration(config: incremental_request.AlterableConfig) -> Alteration:
+def _parse_alteration(config: incremental_request.AlterableConfig) -> Alteration:
     try:
         return Alteration(config.name, AlterConfigOp(config.config_operation), config.value)
     except ValueError:

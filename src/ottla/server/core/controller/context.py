@@ -1,4 +1,4 @@
-"""The context of the controller's decisions, and helpers that several commands share."""
+"""The context in which controller commands run, and helpers that several commands share."""
 
 from typing import Final
 
@@ -14,11 +14,11 @@ from ottla.server.core.state_machine.decision import Context
 from ottla.server.core.state_machine.now import Now
 
 RECORDS_MAX: Final = 10_000
-"""Limit for the records that one client request causes (`MAX_RECORDS_PER_USER_OP`)."""
+"""The maximum number of records that one client request may generate (`MAX_RECORDS_PER_USER_OP`)."""
 
 
 class ControllerContext(Context[MetadataRecord, SoftState]):
-    """The input of a decision (state, time, randomness and configuration), and its results."""
+    """Provides a command with state, time, randomness and configuration, and collects its output."""
 
     __slots__ = ("config", "entropy", "state")
 
@@ -47,14 +47,14 @@ class ControllerContext(Context[MetadataRecord, SoftState]):
 
 
 def bounded(records: list[MetadataRecord]) -> list[MetadataRecord]:
-    """Return `records`. Raises ApiError if there are more than one client request may cause."""
+    """Return `records`, or raise ApiError if they exceed the limit for a single client request."""
     if len(records) > RECORDS_MAX:
         raise excessive()
     return records
 
 
 def excessive() -> ApiError:
-    """Return the error for a client request that would cause too many records."""
+    """Return the error for a client request that would generate too many records."""
     return ApiError(ErrorCode.POLICY_VIOLATION, "Unable to perform excessively large batch operation.")
 
 

@@ -1,4 +1,4 @@
-"""ControllerRegistration (70) and UnregisterController (94): controllers join the cluster and leave it."""
+"""ControllerRegistration (70) and UnregisterController (94): track the cluster's controllers."""
 
 from typing import NamedTuple
 
@@ -20,7 +20,7 @@ from ottla.server.core.metadata.record import MetadataRecord
 class RegisterController(NamedTuple):
     """Register a controller with its features and endpoints (KIP-919).
 
-    The active controller registers, too.
+    This includes the active controller itself.
     """
 
     request: ControllerRegistrationRequest
@@ -31,6 +31,7 @@ class RegisterController(NamedTuple):
                 ErrorCode.UNSUPPORTED_VERSION,
                 "The current MetadataVersion is too old to support controller registrations.",
             )
+
         request = self.request
         record = RegisterControllerRecord(
             controller_id=request.controller_id,
@@ -38,9 +39,12 @@ class RegisterController(NamedTuple):
             zk_migration_ready=False,
             end_points=[
                 ControllerEndpoint(
-                    name=at.name, host=at.host, port=at.port, security_protocol=at.security_protocol
+                    name=listener.name,
+                    host=listener.host,
+                    port=listener.port,
+                    security_protocol=listener.security_protocol,
                 )
-                for at in request.listeners
+                for listener in request.listeners
             ],
             features=[
                 ControllerFeature(
@@ -51,6 +55,7 @@ class RegisterController(NamedTuple):
                 for feature in request.features
             ],
         )
+
         context.write(MetadataRecord(record, 0))
         return ControllerRegistrationResponse()
 
@@ -59,9 +64,9 @@ class RegisterController(NamedTuple):
 
 
 class UnregisterController(NamedTuple):
-    """Remove the registration of a controller that will not come back.
+    """Remove the registration of a controller that has been decommissioned.
 
-    If the controller still runs, it registers again immediately.
+    A controller that is still running will immediately register again.
     """
 
     controller_id: int
@@ -81,6 +86,7 @@ class UnregisterController(NamedTuple):
                 ErrorCode.CONTROLLER_ID_NOT_REGISTERED,
                 f"Controller ID {self.controller_id} is not currently registered.",
             )
+
         record = UnregisterControllerRecord(controller_id=self.controller_id)
         context.write(MetadataRecord(record, 0))
         return UnregisterControllerResponse()

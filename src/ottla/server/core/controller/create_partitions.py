@@ -21,24 +21,26 @@ from ottla.server.core.metadata.topics import Topic
 
 
 class CreatePartitions(NamedTuple):
-    """Add partitions to the topics of `request`, independently for each topic."""
+    """Add partitions to the requested topics. Each topic succeeds or fails independently."""
 
     request: CreatePartitionsRequest
     charge: MutationCounter = no_quota
 
     def decide(self, context: ControllerContext) -> CreatePartitionsResponse:
         records: list[MetadataRecord] = []
-        times = Counter(topic.name for topic in self.request.topics)
+        occurrences = Counter(topic.name for topic in self.request.topics)
         results = [
             _error_result(name, ApiError(ErrorCode.INVALID_REQUEST, "Duplicate topic name."))
-            for name, count in times.items()
+            for name, count in occurrences.items()
             if count > 1
         ]
-        extended = [requested for requested in self.request.topics if times[requested.name] == 1]
+
+        extended = [requested for requested in self.request.topics if occurrences[requested.name] == 1]
         if sum(_count_new_partitions(context, requested) for requested in extended) > RECORDS_MAX:
             raise ApiError(
                 ErrorCode.POLICY_VIOLATION, "Excessively large number of additional partitions per request."
             )
+
         for requested in extended:
             try:
                 added = _extend(context, requested)
@@ -48,6 +50,7 @@ class CreatePartitions(NamedTuple):
                 results.append(_error_result(requested.name, refusal))
             else:
                 results.append(CreatePartitionsTopicResult(name=requested.name))
+
         if not self.request.validate_only:
             context.write(*records)
         return CreatePartitionsResponse(results=results)
@@ -62,6 +65,7 @@ def _extend(context: ControllerContext, requested: CreatePartitionsTopic) -> lis
     topic = context.image.topics.by_name(requested.name)
     if topic is None:
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+
     first = len(topic.partitions)
     additional = requested.count - first
     _check_count(requested, first)
@@ -71,7 +75,8 @@ def _extend(context: ControllerContext, requested: CreatePartitionsTopic) -> lis
             f"Attempted to add {additional} additional partition(s), but only "
             f"{len(requested.assignments)} assignment(s) were specified.",
         )
-    partitions = _partitions(context, topic, requested, additional)
+
+    partitions = _new_partitions(context, topic, requested, additional)
     elr_enabled = context.image.features.elr_enabled
     return [
         record_of(partition, topic.id, partition_id, context.level, elr_enabled)
@@ -84,21 +89,21 @@ def _count_new_partitions(context: ControllerContext, requested: CreatePartition
     return 0 if topic is None else max(0, requested.count - len(topic.partitions))
 
 
-def _check_count(requested: CreatePartitionsTopic, present: int) -> None:
-    if requested.count == present:
-        raise ApiError(ErrorCode.INVALID_PARTITIONS, f"Topic already has {present} partition(s).")
-    if requested.count < present:
+def _check_count(requested: CreatePartitionsTopic, current_count: int) -> None:
+    if requested.count == current_count:
+        raise ApiError(ErrorCode.INVALID_PARTITIONS, f"Topic already has {current_count} partition(s).")
+    if requested.count < current_count:
         raise ApiError(
             ErrorCode.INVALID_PARTITIONS,
-            f"The topic {requested.name} currently has {present} partition(s); {requested.count} "
+            f"The topic {requested.name} currently has {current_count} partition(s); {requested.count} "
             "would not be an increase.",
         )
 
 
-def _partitions(
+def _new_partitions(
     context: ControllerContext, topic: Topic, requested: CreatePartitionsTopic, additional: int
 ) -> list[PartitionRegistration]:
-    """Return the new partitions, with as many replicas as the first partition of the topic has."""
+    """Return the new partitions, with the same replication factor as the topic's first partition."""
     first = len(topic.partitions)
     replication_factor = len(topic.partitions[0].replicas)
     if requested.assignments is None:

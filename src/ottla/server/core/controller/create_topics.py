@@ -26,38 +26,40 @@ from ottla.server.core.metadata.partitions import PartitionRegistration, record_
 from ottla.server.core.metadata.record import MetadataRecord
 
 PARTITIONS_MAX: Final = 10_000
-"""Limit for one request (`MAX_PARTITIONS_PER_BATCH`)."""
+"""The maximum number of partitions that one request may create (`MAX_PARTITIONS_PER_BATCH`)."""
 
 
 class CreateTopics(NamedTuple):
-    """Create the topics of `request`, independently of each other.
+    """Create the requested topics. Each topic succeeds or fails independently.
 
-    The caller has removed the topics that its client may not create.
+    The caller must already have removed any topics that the client isn't authorized to create.
     """
 
     request: CreateTopicsRequest
     describable: frozenset[str]
     """Topics whose configuration the client is authorized to see in the response."""
     forwarded: bool = True
-    """Whether a broker has forwarded the request, after checks that only a broker can do."""
+    """Whether the request was forwarded by a broker, which has already run the broker-side checks."""
     charge: MutationCounter = no_quota
 
     def decide(self, context: ControllerContext) -> CreateTopicsResponse:
         _check_size(self.request, context.config.num_partitions)
+
         records: list[MetadataRecord] = []
         results: dict[str, CreatableTopicResult] = {}
-        times = Counter(topic.name for topic in self.request.topics)
-        # Most topics of a request have the same configurations, or none.
+        occurrences = Counter(topic.name for topic in self.request.topics)
+        # Cached, because the topics in a request usually share the same overrides, if they have any.
         effective_configs = cache(partial(_effective_configs, context))
         for topic in self.request.topics:
             try:
-                _check_request(topic.name, times[topic.name])
+                _check_request(topic.name, occurrences[topic.name])
                 created = self._create(context, topic, effective_configs)
             except ApiError as refusal:
                 results[topic.name] = _error_result(topic, refusal)
             else:
                 records += created.records
                 results[topic.name] = created.result
+
         bounded(records)
         if not self.request.validate_only:
             context.write(*records)
@@ -73,13 +75,15 @@ class CreateTopics(NamedTuple):
         alterations = _alterations(topic)
         resource = ConfigResource(ConfigResourceType.TOPIC, topic.name)
         configs = altered_configs(context, resource, alterations, exists=False, forwarded=self.forwarded)
+
         partitions = _assign_manually(context, topic) if topic.assignments else _place(context, topic)
         self.charge(len(partitions))
+
         topic_id = context.entropy.uuid()
         records = [
             MetadataRecord(TopicRecord(name=topic.name, topic_id=topic_id), 0),
             *configs,
-            *(_record(context, topic_id, *numbered) for numbered in enumerate(partitions)),
+            *(_partition_record(context, topic_id, *numbered) for numbered in enumerate(partitions)),
         ]
         return _Created(records, self._result(topic, topic_id, partitions, effective_configs))
 
@@ -94,6 +98,7 @@ class CreateTopics(NamedTuple):
         if topic.name not in self.describable:
             result.topic_config_error_code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
             return result
+
         result.num_partitions = len(partitions)
         result.replication_factor = len(partitions[0].replicas)
         result.configs = effective_configs(
@@ -108,7 +113,7 @@ _EffectiveConfigs = Callable[[tuple[tuple[str, str], ...]], list[CreatableTopicC
 def _effective_configs(
     context: ControllerContext, configs: tuple[tuple[str, str], ...]
 ) -> list[CreatableTopicConfigs]:
-    """Return all configurations of a topic with the overrides `configs`."""
+    """Return the effective configuration for a topic whose overrides are `configs`."""
     effective = context.config.rules.effective_topic_configs(
         dict(configs),
         dict(broker_overrides(context).sorted_items()),
@@ -132,7 +137,7 @@ class _Created(NamedTuple):
 
 
 def _check_size(request: CreateTopicsRequest, num_partitions: int) -> None:
-    """Refuse a request for too many partitions, before replica placement allocates memory for them."""
+    """Reject a request for too many partitions, before replica placement allocates memory for them."""
     total = 0
     for topic in request.topics:
         if topic.assignments:
@@ -143,8 +148,8 @@ def _check_size(request: CreateTopicsRequest, num_partitions: int) -> None:
         raise ApiError(ErrorCode.POLICY_VIOLATION, "Excessively large number of partitions per request.")
 
 
-def _check_request(name: str, times: int) -> None:
-    if times > 1:
+def _check_request(name: str, occurrences: int) -> None:
+    if occurrences > 1:
         raise ApiError(ErrorCode.INVALID_REQUEST, "Duplicate topic name.")
     if name == METADATA_TOPIC:
         raise ApiError(ErrorCode.INVALID_REQUEST, f"Creation of internal topic {name} is prohibited.")
@@ -153,12 +158,14 @@ def _check_request(name: str, times: int) -> None:
 def _check_name(context: ControllerContext, name: str) -> None:
     if context.image.topics.by_name(name) is not None:
         raise ApiError(ErrorCode.TOPIC_ALREADY_EXISTS, f"Topic '{name}' already exists.")
+
     colliding = context.state.names.get(collision_key(name))
     if colliding is not None:
         raise ApiError(
             ErrorCode.INVALID_TOPIC_EXCEPTION,
             f"Topic '{name}' collides with existing topic: {colliding[0]}",
         )
+
     refusal = topic_name_error(name)
     if refusal is not None:
         raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, refusal)
@@ -184,6 +191,7 @@ def _assign_manually(context: ControllerContext, topic: CreatableTopic) -> list[
             ErrorCode.INVALID_REQUEST,
             "A manual partition assignment was specified, but numPartitions was not set to -1.",
         )
+
     partitions: dict[int, PartitionRegistration] = {}
     replication_factor = None
     for assignment in topic.assignments:
@@ -197,6 +205,7 @@ def _assign_manually(context: ControllerContext, topic: CreatableTopic) -> list[
             context, assignment.broker_ids, partition_id, replication_factor
         )
         replication_factor = len(assignment.broker_ids)
+
     if sorted(partitions) != list(range(len(partitions))):
         raise ApiError(
             ErrorCode.INVALID_REPLICA_ASSIGNMENT,
@@ -215,6 +224,7 @@ def _place(context: ControllerContext, topic: CreatableTopic) -> list[PartitionR
         raise ApiError(
             ErrorCode.INVALID_PARTITIONS, "Number of partitions was set to an invalid non-positive value."
         )
+
     config = context.config
     count = config.num_partitions if topic.num_partitions == -1 else topic.num_partitions
     factor = config.default_replication_factor if topic.replication_factor == -1 else topic.replication_factor
@@ -226,7 +236,7 @@ def _place(context: ControllerContext, topic: CreatableTopic) -> list[PartitionR
         ) from None
 
 
-def _record(
+def _partition_record(
     context: ControllerContext, topic_id: Uuid, partition_id: int, partition: PartitionRegistration
 ) -> MetadataRecord:
     return record_of(partition, topic_id, partition_id, context.level, context.image.features.elr_enabled)

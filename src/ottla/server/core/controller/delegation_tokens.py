@@ -1,4 +1,4 @@
-"""CreateDelegationToken (38), RenewDelegationToken (39) and ExpireDelegationToken (40), by KIP-48.
+"""CreateDelegationToken (38), RenewDelegationToken (39) and ExpireDelegationToken (40), from KIP-48.
 
 See `DelegationTokenControlManager`. `periodic.py` removes expired tokens.
 """
@@ -25,26 +25,27 @@ REQUESTER_SINCE_VERSION: Final = 3
 TOKENS_PER_REQUESTER_MAX: Final = 5_000
 _RENEWERS_MAX: Final = 20
 _RENEWER_CHARACTERS_MAX: Final = 2_000
-"""Limit for the total length of the renewers of one token."""
+"""The maximum combined length of a token's renewer names."""
 
 
 class CreateDelegationToken(NamedTuple):
-    """Create a token, with which its owner can authenticate."""
+    """Create a token that its owner can use to authenticate."""
 
     request: CreateDelegationTokenRequest
     owner: Principal
     requester: Principal
     version: int
-    """Version of the request, on which the fields of the response depend."""
+    """The request version, which determines the fields in the response."""
 
     def decide(self, context: ControllerContext) -> CreateDelegationTokenResponse:
         try:
-            secret = _secret(context)
+            secret = _require_secret(context)
         except ApiError as error:
-            return _created(error.code, self.owner, self.requester, self.version)
+            return _create_response(error.code, self.owner, self.requester, self.version)
+
         now_ms = context.now.wall_ms
         config = context.config
-        lifetime_ms = _limited(self.request.max_lifetime_ms, config.delegation_token_max_lifetime_ms)
+        lifetime_ms = _cap_duration(self.request.max_lifetime_ms, config.delegation_token_max_lifetime_ms)
         token = DelegationToken(
             token_id=uuid_text(context.entropy.uuid()),
             owner=str(self.owner),
@@ -58,8 +59,9 @@ class CreateDelegationToken(NamedTuple):
         )
         if _exceeds_limits(token, context):
             return no_token(ErrorCode.POLICY_VIOLATION, self.owner, self.requester, self.version)
+
         context.write(MetadataRecord(record_of(token), 0))
-        response = _created(ErrorCode.NONE, self.owner, self.requester, self.version)
+        response = _create_response(ErrorCode.NONE, self.owner, self.requester, self.version)
         response.issue_timestamp_ms = token.issue_ms
         response.max_timestamp_ms = token.max_ms
         response.expiry_timestamp_ms = token.expiry_ms
@@ -72,7 +74,7 @@ class CreateDelegationToken(NamedTuple):
 
 
 class RenewDelegationToken(NamedTuple):
-    """Extend the time in which a token can be used, up to its maximum lifetime."""
+    """Extend a token's validity, up to its maximum lifetime."""
 
     request: RenewDelegationTokenRequest
     requester: Principal
@@ -81,7 +83,10 @@ class RenewDelegationToken(NamedTuple):
         token = _find(self.request.hmac, context)
         _check_not_expired(token, context)
         _check_renewer(token, self.requester)
-        period_ms = _limited(self.request.renew_period_ms, context.config.delegation_token_expiry_time_ms)
+
+        period_ms = _cap_duration(
+            self.request.renew_period_ms, context.config.delegation_token_expiry_time_ms
+        )
         expiry_ms = min(token.max_ms, context.now.wall_ms + period_ms)
         context.write(MetadataRecord(record_of(token._replace(expiry_ms=expiry_ms)), 0))
         return RenewDelegationTokenResponse(expiry_timestamp_ms=expiry_ms)
@@ -91,7 +96,7 @@ class RenewDelegationToken(NamedTuple):
 
 
 class ExpireDelegationToken(NamedTuple):
-    """Change when a token expires. A negative time means now."""
+    """Change a token's expiry time. A negative period expires the token immediately."""
 
     request: ExpireDelegationTokenRequest
     requester: Principal
@@ -100,9 +105,11 @@ class ExpireDelegationToken(NamedTuple):
         token = _find(self.request.hmac, context)
         now_ms = context.now.wall_ms
         _check_renewer(token, self.requester)
+
         if self.request.expiry_time_period_ms < 0:
             context.write(MetadataRecord(RemoveDelegationTokenRecord(token_id=token.token_id), 0))
             return ExpireDelegationTokenResponse(expiry_timestamp_ms=now_ms)
+
         _check_not_expired(token, context)
         expiry_ms = min(token.max_ms, now_ms + self.request.expiry_time_period_ms)
         context.write(MetadataRecord(record_of(token._replace(expiry_ms=expiry_ms)), 0))
@@ -115,13 +122,13 @@ class ExpireDelegationToken(NamedTuple):
 def no_token(
     code: ErrorCode, owner: Principal, requester: Principal, version: int
 ) -> CreateDelegationTokenResponse:
-    """Return the response to a request for a token that was refused before the controller decided."""
-    response = _created(code, owner, requester, version)
+    """Return the response for a token request that was rejected."""
+    response = _create_response(code, owner, requester, version)
     response.issue_timestamp_ms = response.expiry_timestamp_ms = response.max_timestamp_ms = -1
     return response
 
 
-def _created(
+def _create_response(
     code: ErrorCode, owner: Principal, requester: Principal, version: int
 ) -> CreateDelegationTokenResponse:
     response = CreateDelegationTokenResponse(
@@ -136,10 +143,12 @@ def _created(
 def _exceeds_limits(new: DelegationToken, context: ControllerContext) -> bool:
     """Return whether a new token would exceed a limit.
 
-    Limits are necessary because creating a token needs no ACL, and all nodes keep all tokens in memory.
+    The limits are needed because creating a token doesn't require an ACL, and every node keeps all tokens in
+    memory.
     """
     if len(new.renewers) > _RENEWERS_MAX or sum(map(len, new.renewers)) > _RENEWER_CHARACTERS_MAX:
         return True
+
     tokens = context.image.delegation_tokens
     return len(tokens) >= TOKENS_PER_REQUESTER_MAX and (
         sum(token.requester == new.requester for _, token in tokens.sorted_items())
@@ -147,7 +156,7 @@ def _exceeds_limits(new: DelegationToken, context: ControllerContext) -> bool:
     )
 
 
-def _secret(context: ControllerContext) -> TokenSecret:
+def _require_secret(context: ControllerContext) -> TokenSecret:
     """Return the cluster's token secret. Raises ApiError if delegation tokens are disabled."""
     if context.config.token_secret is None:
         raise ApiError(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED)
@@ -157,7 +166,7 @@ def _secret(context: ControllerContext) -> TokenSecret:
 
 
 def _find(token_hmac: bytes, context: ControllerContext) -> DelegationToken:
-    token = _secret(context).find(token_hmac, context.image.delegation_tokens)
+    token = _require_secret(context).find(token_hmac, context.image.delegation_tokens)
     if token is None:
         raise ApiError(ErrorCode.DELEGATION_TOKEN_NOT_FOUND)
     return token
@@ -173,6 +182,6 @@ def _check_renewer(token: DelegationToken, requester: Principal) -> None:
         raise ApiError(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH)
 
 
-def _limited(requested_ms: int, limit_ms: int) -> int:
-    """Return the requested duration, capped at `limit_ms`. Default: `limit_ms`."""
+def _cap_duration(requested_ms: int, limit_ms: int) -> int:
+    """Return the requested duration capped at `limit_ms`, or `limit_ms` if none was requested."""
     return min(requested_ms, limit_ms) if requested_ms > 0 else limit_ms

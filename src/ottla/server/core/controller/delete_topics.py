@@ -18,7 +18,7 @@ from ottla.server.core.metadata.topics import Topic
 
 
 class DeleteTopics(NamedTuple):
-    """Delete the topics of `request`, independently of each other."""
+    """Delete the requested topics. Each topic succeeds or fails independently."""
 
     request: DeleteTopicsRequest
     version: int
@@ -27,14 +27,16 @@ class DeleteTopics(NamedTuple):
 
     def decide(self, context: ControllerContext) -> DeleteTopicsResponse:
         if not context.config.delete_topic_enable:
-            raise self._disabled()
-        found: dict[Uuid, Topic] = {}
-        results = list(self._resolve(context, found))
+            raise self._disabled_error()
+
+        deletable: dict[Uuid, Topic] = {}
+        results = list(self._resolve(context, deletable))
+
         records = []
-        for topic in found.values():
+        for topic in deletable.values():
             if topic.name == REMOTE_LOG_METADATA_TOPIC and _has_tiered_topic(context):
                 results.append(
-                    _refused(
+                    _invalid_result(
                         topic.name,
                         topic.id,
                         "This topic lists the history of the tiered topics. Delete those first.",
@@ -44,10 +46,11 @@ class DeleteTopics(NamedTuple):
             try:
                 self.charge(len(topic.partitions))
             except ApiError as refusal:
-                results.append(_failed(topic.name, topic.id, refusal.code))
+                results.append(_error_result(topic.name, topic.id, refusal.code))
             else:
                 records.append(MetadataRecord(RemoveTopicRecord(topic_id=topic.id), 0))
                 results.append(DeletableTopicResult(name=topic.name, topic_id=topic.id))
+
         context.write(*bounded(records))
         return DeleteTopicsResponse(responses=results)
 
@@ -61,22 +64,22 @@ class DeleteTopics(NamedTuple):
             ]
         )
 
-    def _disabled(self) -> ApiError:
+    def _disabled_error(self) -> ApiError:
         if self.version < 3:
             return ApiError(ErrorCode.INVALID_REQUEST, "This version does not support topic deletion.")
         return ApiError(ErrorCode.TOPIC_DELETION_DISABLED)
 
     def _resolve(
-        self, context: ControllerContext, found: dict[Uuid, Topic]
+        self, context: ControllerContext, deletable: dict[Uuid, Topic]
     ) -> Iterator[DeletableTopicResult]:
-        """Put topics that can be deleted into `found`, and yield error results for the other topics."""
+        """Add the topics that may be deleted to `deletable`, and yield an error result for the rest."""
         names = Counter(self.request.topic_names)
         ids = Counter[Uuid]()
         for requested in self.request.topics:
             if requested.name is None and requested.topic_id == ZERO:
-                yield _refused(None, ZERO, "Neither topic name nor id were specified.")
+                yield _invalid_result(None, ZERO, "Neither topic name nor id were specified.")
             elif requested.name is not None and requested.topic_id != ZERO:
-                yield _refused(
+                yield _invalid_result(
                     requested.name,
                     Uuid(requested.topic_id),
                     "You may not specify both topic name and topic id.",
@@ -85,46 +88,53 @@ class DeleteTopics(NamedTuple):
                 names[requested.name] += 1
             else:
                 ids[Uuid(requested.topic_id)] += 1
-        yield from self._resolve_ids(context, ids, found)
-        yield from self._resolve_names(context, names, ids, found)
+
+        yield from self._resolve_ids(context, ids, deletable)
+        yield from self._resolve_names(context, names, ids, deletable)
 
     def _resolve_ids(
-        self, context: ControllerContext, ids: Counter[Uuid], found: dict[Uuid, Topic]
+        self, context: ControllerContext, ids: Counter[Uuid], deletable: dict[Uuid, Topic]
     ) -> Iterator[DeletableTopicResult]:
-        for topic_id, times in ids.items():
-            if times > 1:
-                yield _refused(None, topic_id, "Duplicate topic id.")
+        for topic_id, count in ids.items():
+            if count > 1:
+                yield _invalid_result(None, topic_id, "Duplicate topic id.")
                 continue
             topic = context.image.topics.by_id(topic_id)
             if topic is None:
-                yield _failed(None, topic_id, ErrorCode.UNKNOWN_TOPIC_ID)
+                yield _error_result(None, topic_id, ErrorCode.UNKNOWN_TOPIC_ID)
                 continue
+
             may_describe, may_delete = self._permissions(topic.name)
             if may_delete:
-                found[topic_id] = topic
+                deletable[topic_id] = topic
             else:
                 name = topic.name if may_describe else None
-                yield _failed(name, topic_id, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+                yield _error_result(name, topic_id, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 
     def _resolve_names(
-        self, context: ControllerContext, names: Counter[str], ids: Counter[Uuid], found: dict[Uuid, Topic]
+        self,
+        context: ControllerContext,
+        names: Counter[str],
+        ids: Counter[Uuid],
+        deletable: dict[Uuid, Topic],
     ) -> Iterator[DeletableTopicResult]:
-        for name, times in names.items():
-            if times > 1:
-                yield _refused(name, ZERO, "Duplicate topic name.")
+        for name, count in names.items():
+            if count > 1:
+                yield _invalid_result(name, ZERO, "Duplicate topic name.")
                 continue
+
             topic = context.image.topics.by_name(name)
             may_describe, may_delete = self._permissions(name)
             if may_describe and topic is None:
-                yield _failed(name, ZERO, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+                yield _error_result(name, ZERO, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
             elif topic is None or not (may_describe and may_delete):
-                yield _failed(name, ZERO, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+                yield _error_result(name, ZERO, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
             elif topic.id in ids:
-                found.pop(topic.id, None)
+                deletable.pop(topic.id, None)
                 message = "The provided topic name maps to an ID that was already supplied."
-                yield _refused(name, topic.id, message)
+                yield _invalid_result(name, topic.id, message)
             else:
-                found[topic.id] = topic
+                deletable[topic.id] = topic
 
     def _permissions(self, name: str) -> tuple[bool, bool]:
         """Return whether the client may describe the topic, and whether it may delete it."""
@@ -137,11 +147,11 @@ def _has_tiered_topic(context: ControllerContext) -> bool:
     return any(image.configs.is_tiered(topic.name) for topic in image.topics.sorted_by_name())
 
 
-def _failed(name: str | None, topic_id: Uuid, code: ErrorCode) -> DeletableTopicResult:
+def _error_result(name: str | None, topic_id: Uuid, code: ErrorCode) -> DeletableTopicResult:
     return DeletableTopicResult(name=name, topic_id=topic_id, error_code=code, error_message=code.text)
 
 
-def _refused(name: str | None, topic_id: Uuid, message: str) -> DeletableTopicResult:
+def _invalid_result(name: str | None, topic_id: Uuid, message: str) -> DeletableTopicResult:
     return DeletableTopicResult(
         name=name, topic_id=topic_id, error_code=ErrorCode.INVALID_REQUEST, error_message=message
     )

@@ -17,7 +17,7 @@ from ottla.server.core.metadata.record import MetadataRecord
 
 
 class AssignReplicasToDirs(NamedTuple):
-    """Store the directories of replicas. The broker retries partitions that the response does not contain."""
+    """Record each replica's directory. The broker retries any partition missing from the response."""
 
     request: AssignReplicasToDirsRequest
 
@@ -25,6 +25,7 @@ class AssignReplicasToDirs(NamedTuple):
         if context.level < metadata_version.DIRECTORY_ASSIGNMENT:
             raise ApiError(ErrorCode.UNSUPPORTED_VERSION, "Directory assignment is not supported yet.")
         broker = registered(context, self.request.broker_id, self.request.broker_epoch)
+
         records: list[MetadataRecord] = []
         offline: dict[PartitionKey, None] = {}
         directories = []
@@ -40,6 +41,7 @@ class AssignReplicasToDirs(NamedTuple):
                     results.append(response.PartitionData(partition_index=key.partition_id, error_code=code))
                 placed.topics.append(response.TopicData(topic_id=topic.topic_id, partitions=results))
             directories.append(placed)
+
         records += leader_and_isr_updates(context, offline, remove=broker.id)
         context.write(*records)
         return response.AssignReplicasToDirsResponse(directories=directories)
@@ -59,12 +61,14 @@ class AssignReplicasToDirs(NamedTuple):
         broker_id = self.request.broker_id
         if broker_id not in partition.replicas:
             return ErrorCode.NOT_LEADER_OR_FOLLOWER
+
         change = change_of(context, topic, key.partition_id)
         change.directories[broker_id] = directory
         broker = context.image.brokers.get(broker_id)
         old = partition.directory(broker_id)
         if broker is not None and old is not None and not broker.has_online_directory(old):
             change.lost_disk = (broker_id,)
+
         record = change.build()
         if record is not None:
             records.append(record)

@@ -1,4 +1,4 @@
-"""ElectLeaders (43): elect preferred leaders, or any live replica where there is no leader (KIP-460)."""
+"""ElectLeaders (43): run preferred or unclean leader elections (KIP-460)."""
 
 from typing import NamedTuple
 
@@ -22,7 +22,7 @@ class ElectLeaders(NamedTuple):
 
     request: ElectLeadersRequest
     version: int = 1
-    """Version of the request. Responses of version 0 have no error for the whole request."""
+    """The request version. A version 0 response has no top-level error code."""
 
     def decide(self, context: ControllerContext) -> ElectLeadersResponse:
         try:
@@ -31,9 +31,10 @@ class ElectLeaders(NamedTuple):
             raise ApiError(
                 ErrorCode.INVALID_REQUEST, f"Unknown election type {self.request.election_type}"
             ) from None
+
         records: list[MetadataRecord] = []
         results = []
-        for name, partition_ids in self._requested(context):
+        for name, partition_ids in self._requested_partitions(context):
             outcomes = [
                 _try_to_elect(context, name, partition_id, type_, records) for partition_id in partition_ids
             ]
@@ -42,6 +43,7 @@ class ElectLeaders(NamedTuple):
                     outcome for outcome in outcomes if outcome.error_code != ErrorCode.ELECTION_NOT_NEEDED
                 ]
             results.append(ReplicaElectionResult(topic=name, partition_result=outcomes))
+
         context.write(*bounded(records))
         return ElectLeadersResponse(replica_election_results=results)
 
@@ -62,7 +64,7 @@ class ElectLeaders(NamedTuple):
             ],
         )
 
-    def _requested(self, context: ControllerContext) -> list[tuple[str, list[int]]]:
+    def _requested_partitions(self, context: ControllerContext) -> list[tuple[str, list[int]]]:
         if self.request.topic_partitions is not None:
             return [(topic.topic, topic.partitions) for topic in self.request.topic_partitions]
         return [
@@ -92,9 +94,11 @@ def _elect(context: ControllerContext, name: str, partition_id: int, type_: Elec
     partition = topic.partitions.get(partition_id)
     if partition is None:
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"No such partition as {name}-{partition_id}")
+
     preferred = type_ is ElectionType.PREFERRED
     if partition.leader == partition.preferred_leader if preferred else partition.leader != NO_LEADER:
         raise ApiError(ErrorCode.ELECTION_NOT_NEEDED)
+
     change = change_of(context, topic, partition_id)
     change.election = Election.PREFERRED if preferred else Election.UNCLEAN
     record = change.build()

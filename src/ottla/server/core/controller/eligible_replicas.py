@@ -1,7 +1,7 @@
-"""Preparation for eligible leader replicas (KIP-966, `maybeGenerateElrSafetyRecords`).
+"""Prepares a cluster for eligible leader replicas (KIP-966, `maybeGenerateElrSafetyRecords`).
 
-The ELR depends on `min.insync.replicas`, so all nodes must use the same value. The value is copied from the
-configuration file of the active controller into the log, and overrides of single brokers are removed.
+The ELR depends on `min.insync.replicas`, so all nodes must use the same value. The active controller copies
+the value from its configuration file into the log, and removes any per-broker overrides.
 """
 
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
@@ -13,14 +13,15 @@ from ottla.server.core.metadata.record import MetadataRecord
 
 
 def agree_on_min_insync_replicas(context: ControllerContext) -> list[MetadataRecord]:
-    """Return the missing records that give all nodes the same `min.insync.replicas`."""
+    """Return the records needed to make all nodes use the same `min.insync.replicas`."""
     configs = context.image.configs
     records = list[MetadataRecord]()
     if configs.get(ALL_BROKERS).get(MIN_INSYNC_REPLICAS) is None:
         records.append(_value(ALL_BROKERS.name, str(context.config.min_insync_replicas)))
+
     for broker in context.image.brokers.sorted():
-        own = configs.get(ConfigResource(ConfigResourceType.BROKER, str(broker.id)))
-        if own.get(MIN_INSYNC_REPLICAS) is not None:
+        overrides = configs.get(ConfigResource(ConfigResourceType.BROKER, str(broker.id)))
+        if overrides.get(MIN_INSYNC_REPLICAS) is not None:
             records.append(_value(str(broker.id), None))
     return records
 

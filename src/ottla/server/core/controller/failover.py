@@ -1,10 +1,10 @@
-"""Moves partitions away from replicas that are offline, and gives leaders to partitions when brokers return.
+"""Moves partitions off offline replicas, and elects leaders when brokers return.
 
-A replica is offline if its broker is fenced, shuts down or is unregistered, or if its directory has failed.
+A replica is offline if its broker is fenced, shutting down or unregistered, or if its directory has failed.
 
-One decision changes only a hundred partitions, and `ContinueFailover` changes the rest in further passes.
-A decision on tens of thousands would take so long that the quorum elects another controller before the
-records are committed, and the next controller would fail in the same way.
+Each decision changes at most a hundred partitions, and `ContinueFailover` handles the rest in further passes.
+Changing tens of thousands at once would take so long that the quorum would elect another controller before
+the records were committed, and that controller would then fail in the same way.
 """
 
 from collections.abc import Collection, Iterator
@@ -31,15 +31,18 @@ NEXT_PASS_MS: Final = 10
 
 
 class ContinueFailover(NamedTuple):
-    """Run the next pass of a failover. A pass reads only the image, so a new controller can continue."""
+    """Run the next pass of a failover.
+
+    A pass depends only on the metadata image, so a new controller can pick up where the old one stopped.
+    """
 
     first_topic: bytes = ZERO
-    """Id of the topic in which the last pass ended. The search resumes there, to skip finished topics."""
+    """The topic id at which the last pass stopped. Resuming there skips the topics that are already done."""
     is_electing: bool = False
     """Whether the last pass elected leaders.
 
-    If so, this pass tries elections first: to learn that no partition must move, it would have to search all
-    partitions. A replica that goes offline schedules a pass that starts with the moves again.
+    If so, this pass tries elections first, because it would take a scan of all partitions to confirm that
+    none has to move. Whenever a replica goes offline, the next pass starts with moves again.
     """
 
     def decide(self, context: ControllerContext) -> None:
@@ -70,7 +73,7 @@ def moves_from(
 ) -> list[MetadataRecord]:
     """Return the next batch of partition changes that remove a broker from ISRs and leadership.
 
-    With `directories`, only the replicas in these log directories are removed.
+    If `directories` is given, only the replicas in those log directories are removed.
     """
     condition = in_isr(broker_id) if directories is None else in_isr_on(broker_id, directories)
     keys = partitions_where(context.image, condition, first_topic)
@@ -88,7 +91,7 @@ def elections(
 
 
 def resume_failover(context: ControllerContext) -> None:
-    """Schedule a pass if the previous controller has left changes undone."""
+    """Schedule a pass if the previous controller left a failover unfinished."""
     _, records = _next_moves(context)
     if records or elections(context):
         schedule_pass(context)
@@ -106,9 +109,10 @@ def _next_moves(context: ControllerContext, first_topic: bytes = ZERO) -> tuple[
 
 
 def _offline_replicas(image: MetadataImage) -> Iterator[tuple[int, list[Uuid] | None]]:
-    """Yield brokers with their failed directories, or with None if all their replicas are offline."""
-    # Inactive brokers come first, because they are the usual case, and finding them needs no search.
+    """Yield each affected broker with its failed directories, or None if the whole broker is offline."""
+    # Start with inactive brokers: they are the usual case, and can be found without a partition scan.
     yield from ((broker.id, None) for broker in image.brokers.sorted() if not broker.active)
+
     for broker_id, directories in sorted(replica_directories(image).items()):
         broker = image.brokers.get(broker_id)
         if broker is None:
@@ -122,7 +126,8 @@ def schedule_pass(
 ) -> None:
     """Schedule pass n + 1 to run when pass n - 1 is committed, where n is the current pass.
 
-    The response to a heartbeat waits for all earlier records, so passes must not run far ahead of the quorum.
+    Passes must not run far ahead of the quorum, because a heartbeat response has to wait for all earlier
+    records to be committed.
     """
     event = ContinueFailover(first_topic, is_electing)
     context.set_timer(ContinueFailover.__name__, NEXT_PASS_MS, event, awaits_commit=True)

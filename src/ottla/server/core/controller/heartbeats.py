@@ -19,7 +19,7 @@ _FENCED_STATES = (BrokerState.FENCED, BrokerState.SHUTDOWN_NOW)
 
 
 class BrokerHeartbeat(NamedTuple):
-    """Renew the broker's session, and move it to the state that it asks for, if possible."""
+    """Renew the broker's session and, if possible, move the broker to the state it requested."""
 
     request: BrokerHeartbeatRequest
 
@@ -28,33 +28,40 @@ class BrokerHeartbeat(NamedTuple):
         broker = registered(context, request.broker_id, request.broker_epoch)
         session = context.soft.session(broker.id, broker.epoch)
         current = _state_of(broker, session)
-        after_failure = offline_directories(context, broker, request.offline_log_dirs)
-        # Unfencing would elect the broker at once, based on an image that lacks the failed directories.
-        may_lead = not after_failure and not broker.in_controlled_shutdown
-        following = self._next(context, current, session, may_lead=may_lead)
-        records = [] if following is current else _transition(context, broker, following)
-        records += after_failure
+
+        failure_records = offline_directories(context, broker, request.offline_log_dirs)
+        # Don't unfence the broker yet if a directory has just failed: it would be elected right away, based
+        # on an image that doesn't reflect the failure.
+        may_lead = not failure_records and not broker.in_controlled_shutdown
+        next_state = self._next(context, current, session, may_lead=may_lead)
+
+        records = [] if next_state is current else _transition(context, broker, next_state)
+        records += failure_records
         records += cordoned_directories(context, broker, request.cordoned_log_dirs)
+
         response = BrokerHeartbeatResponse(
             is_caught_up=self._has_read_its_registration(context),
-            is_fenced=following in _FENCED_STATES,
-            should_shut_down=following is BrokerState.SHUTDOWN_NOW,
+            is_fenced=next_state in _FENCED_STATES,
+            should_shut_down=next_state is BrokerState.SHUTDOWN_NOW,
         )
+
         registered_at = context.state.registered_at[broker.id]
-        for line in transition_log_lines(broker.id, current, following, registered_at):
+        for line in transition_log_lines(broker.id, current, next_state, registered_at):
             context.log(line)
-        leaves = following is BrokerState.SHUTDOWN_NOW
+
+        is_leaving = next_state is BrokerState.SHUTDOWN_NOW
         renewed = session._replace(
-            # The next incarnation may register without waiting for the end of this session.
-            contact_ms=None if leaves else context.now.mono_ms,
+            # Let the next incarnation register without waiting for this session to expire.
+            contact_ms=None if is_leaving else context.now.mono_ms,
             metadata_offset=request.current_metadata_offset,
-            shutdown_offset=_shutdown_offset(context, session, following, len(records)),
+            shutdown_offset=_shutdown_offset(context, session, next_state, len(records)),
         )
         context.soft = context.soft.with_session(broker.id, renewed)
-        if leaves:
+        if is_leaving:
             context.cancel_timer(session_timer(broker.id))
         else:
             start_session_timer(context, broker)
+
         context.write(*records)
         return response
 
@@ -82,9 +89,9 @@ class BrokerHeartbeat(NamedTuple):
                 return BrokerState.UNFENCED
             case _:
                 lowest = context.soft.lowest_active_offset(context.image.brokers)
-                all_know = lowest is None or session.shutdown_offset <= lowest
-                may_go = all_know and not self._leads(context)
-                return BrokerState.SHUTDOWN_NOW if may_go else BrokerState.CONTROLLED_SHUTDOWN
+                others_caught_up = lowest is None or session.shutdown_offset <= lowest
+                may_shut_down = others_caught_up and not self._leads(context)
+                return BrokerState.SHUTDOWN_NOW if may_shut_down else BrokerState.CONTROLLED_SHUTDOWN
 
     def _leads(self, context: ControllerContext) -> bool:
         return is_any(context.image, led_by(self.request.broker_id))
@@ -94,7 +101,7 @@ class BrokerHeartbeat(NamedTuple):
 
 
 class ExpireBrokerSession(NamedTuple):
-    """Fence a broker that has sent no heartbeat for `broker.session.timeout.ms`."""
+    """Fence a broker that hasn't sent a heartbeat within `broker.session.timeout.ms`."""
 
     broker_id: int
     epoch: int
@@ -104,6 +111,7 @@ class ExpireBrokerSession(NamedTuple):
         broker = context.image.brokers.get(self.broker_id)
         if broker is None or broker.epoch != self.epoch or session.contact_ms is None:
             return
+
         assert not session.is_valid(
             self.epoch, context.now.mono_ms, context.config.broker_session_timeout_ms
         ), "each heartbeat restarts the timer"
@@ -111,12 +119,12 @@ class ExpireBrokerSession(NamedTuple):
 
 
 class FenceDeadBroker(NamedTuple):
-    """Fence a broker whose process has exited: nothing accepts connections at its address."""
+    """Fence a broker whose process has exited, so that its address no longer accepts connections."""
 
     broker_id: int
     epoch: int
     since_ms: int
-    """Time at which the broker's connection was found closed. A later heartbeat proves that it is alive."""
+    """When the broker's connection was found to be closed. Any later heartbeat proves that it is alive."""
 
     def decide(self, context: ControllerContext) -> None:
         session = context.soft.session(self.broker_id, self.epoch)
@@ -125,6 +133,7 @@ class FenceDeadBroker(NamedTuple):
             return
         if session.contact_ms is not None and session.contact_ms > self.since_ms:
             return
+
         _expire(context, broker, session, "its connection is closed and it accepts no other")
 
 
@@ -139,18 +148,18 @@ def _expire(
 
 
 def session_timer(broker_id: int) -> tuple[str, int]:
-    """Return the key of the timer that ends the broker's session."""
+    """Return the key for the broker's session expiry timer."""
     return "session", broker_id
 
 
 def start_session_timer(context: ControllerContext, broker: BrokerRegistration) -> None:
-    """Start a new session of the broker, which ends one millisecond after its timeout."""
+    """Start the timer that expires the broker's session, one millisecond after the session timeout."""
     delay_ms = context.config.broker_session_timeout_ms + 1
     context.set_timer(session_timer(broker.id), delay_ms, ExpireBrokerSession(broker.id, broker.epoch))
 
 
 def registered(context: ControllerContext, broker_id: int, epoch: int) -> BrokerRegistration:
-    """Return the broker that has sent a request. Raises ApiError if its epoch is not the current one."""
+    """Return the requesting broker's registration. Raises ApiError if its epoch is stale."""
     broker = context.image.brokers.get(broker_id)
     if broker is None:
         raise ApiError(
@@ -171,20 +180,20 @@ def _state_of(broker: BrokerRegistration, session: BrokerSession) -> BrokerState
 
 
 def _shutdown_offset(
-    context: ControllerContext, session: BrokerSession, following: BrokerState, records: int
+    context: ControllerContext, session: BrokerSession, next_state: BrokerState, record_count: int
 ) -> int:
     """Return the metadata offset that all other brokers must read before this broker may shut down."""
-    if following is not BrokerState.CONTROLLED_SHUTDOWN:
-        return NOT_SHUTTING_DOWN if following in _FENCED_STATES else session.shutdown_offset
+    if next_state is not BrokerState.CONTROLLED_SHUTDOWN:
+        return NOT_SHUTTING_DOWN if next_state in _FENCED_STATES else session.shutdown_offset
     if session.shutdown_offset != NOT_SHUTTING_DOWN:
         return session.shutdown_offset
-    return context.state.next_offset + records - 1
+    return context.state.next_offset + record_count - 1
 
 
 def _transition(
-    context: ControllerContext, broker: BrokerRegistration, following: BrokerState
+    context: ControllerContext, broker: BrokerRegistration, next_state: BrokerState
 ) -> list[MetadataRecord]:
-    match following:
+    match next_state:
         case BrokerState.UNFENCED:
             return _unfence(context, broker)
         case BrokerState.CONTROLLED_SHUTDOWN:
@@ -199,7 +208,7 @@ def _fence(context: ControllerContext, broker: BrokerRegistration) -> list[Metad
 
 
 def _unfence(context: ControllerContext, broker: BrokerRegistration) -> list[MetadataRecord]:
-    """Return records that unfence the broker, and elect it for leaderless partitions."""
+    """Return records that unfence the broker and elect it to lead any leaderless partitions."""
     return [registration_change(broker, fenced=False), *elections(context, broker.id)]
 
 

@@ -1,4 +1,4 @@
-"""AlterPartition (56): leaders change the ISR of their partitions (KIP-497, KIP-841, KIP-903)."""
+"""AlterPartition (56): apply the ISR changes that leaders propose (KIP-497, KIP-841, KIP-903)."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -29,7 +29,7 @@ _ANY_EPOCH = -1
 
 
 class AlterPartition(NamedTuple):
-    """Change the ISR of partitions as their leader proposes. `version` is the request's API version."""
+    """Apply a leader's proposed ISR changes. `version` is the request's API version."""
 
     request: AlterPartitionRequest
     version: int
@@ -37,6 +37,7 @@ class AlterPartition(NamedTuple):
     def decide(self, context: ControllerContext) -> response.AlterPartitionResponse:
         if self.request.topics:
             registered(context, self.request.broker_id, self.request.broker_epoch)
+
         records: list[MetadataRecord] = []
         topics = [
             response.TopicData(
@@ -64,12 +65,14 @@ class AlterPartition(NamedTuple):
         partition_id = proposal.partition_index
         if topic is None:
             return _error_result(partition_id, ErrorCode.UNKNOWN_TOPIC_ID)
+
         isr = self._proposed_isr(proposal)
         refusal = _find_error(
             context, self.request.broker_id, topic.partitions.get(partition_id), proposal, isr
         )
         if refusal is not None:
             return _error_result(partition_id, refusal)
+
         partition = topic.partitions[partition_id]
         record = _change(context, topic, proposal, isr)
         if record is not None:
@@ -78,8 +81,9 @@ class AlterPartition(NamedTuple):
             assert isinstance(change, PartitionChangeRecord), "the builder returns no other records"
             partition = merged(partition, change)
             if change.leader not in (NO_LEADER_CHANGE, self.request.broker_id):
-                # The new ISR has completed a reassignment, and another broker leads now.
+                # The new ISR completed a reassignment, and leadership has moved to another broker.
                 return _error_result(partition_id, ErrorCode.NEW_LEADER_ELECTED)
+
         return response.PartitionData(
             partition_index=partition_id,
             leader_id=partition.leader,
@@ -113,12 +117,13 @@ def _find_error(
     proposal: PartitionData,
     isr: Sequence[BrokerState],
 ) -> ErrorCode | None:
-    """Return the error of a proposal that is not allowed, or None."""
+    """Validate a proposal, and return the error code, or None if it is acceptable."""
     if partition is None:
         return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     refusal = _find_stale_error(sender, partition, proposal)
     if refusal is not None:
         return refusal
+
     members = [member.broker_id for member in isr]
     recovering = proposal.leader_recovery_state == LeaderRecoveryState.RECOVERING
     if (
@@ -130,6 +135,7 @@ def _find_error(
         or (recovering and partition.leader_recovery_state == LeaderRecoveryState.RECOVERED)
     ):
         return ErrorCode.INVALID_REQUEST
+
     if not all(_is_eligible(context, partition, member) for member in isr):
         return ErrorCode.INELIGIBLE_REPLICA
     return None

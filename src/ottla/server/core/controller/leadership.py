@@ -1,4 +1,4 @@
-"""Changes of leaders and ISRs when a broker joins or leaves (`generateLeaderAndIsrUpdates`)."""
+"""Updates leaders and ISRs when a broker joins or leaves (`generateLeaderAndIsrUpdates`)."""
 
 from collections.abc import Callable, Iterable
 from itertools import groupby
@@ -17,7 +17,7 @@ from ottla.server.core.metadata.topics import Topic
 
 
 def change_of(context: ControllerContext, topic: Topic, partition_id: int) -> PartitionChangeBuilder:
-    """Return a builder for a change of a partition."""
+    """Return a change builder for a partition."""
     return _change_of(context, topic, partition_id, context.image.brokers.is_active, _min_isr(context, topic))
 
 
@@ -36,7 +36,7 @@ def _change_of(
     partition = topic.partitions[partition_id]
 
     def acceptable(broker_id: int) -> bool:
-        # `is_eligible`, for brokers whose state changes in the same step.
+        # Like `is_eligible`, but allows for brokers whose state is changing in this same step.
         return is_active(broker_id) and image.brokers.has_online_replica(broker_id, partition)
 
     return PartitionChangeBuilder(
@@ -51,7 +51,7 @@ def _change_of(
 
 
 def default_directory(context: ControllerContext, broker_id: int) -> Uuid:
-    """Return the directory for a new replica: the broker's only one, or UNASSIGNED if it must choose."""
+    """Return the directory for a new replica, or UNASSIGNED if the broker has several to choose from."""
     broker = context.image.brokers.get(broker_id)
     if context.level < metadata_version.DIRECTORY_ASSIGNMENT:
         return MIGRATING
@@ -70,13 +70,15 @@ def leader_and_isr_updates(
     has_new_disk: bool = False,
     limit: int | None = None,
 ) -> list[MetadataRecord]:
-    """Return the changes of the partitions `keys` when a broker leaves, joins, or has stopped uncleanly.
+    """Return the partition changes needed when a broker leaves, joins or has shut down uncleanly.
 
-    The image still has the broker's old state. So the joining broker (`add`) is treated as active, and a
-    broker that leaves or has stopped is treated as inactive. At most `limit` changes are returned.
+    Only the partitions in `keys` are considered, and at most `limit` changes are returned. Because the image
+    still reflects the broker's old state, a joining broker (`add`) is treated as active, and a broker that is
+    leaving or has stopped is treated as inactive.
 
-    Until a restored partition gets its first leader, its replicas are equal and on disk. So a replica stays
-    eligible, unless its broker `has_new_disk`, and only an operator can elect another replica.
+    Until a restored partition has its first leader, its replicas are identical and safely on disk. A replica
+    therefore stays eligible unless its broker `has_new_disk`, and only an operator can elect a different
+    replica.
     """
     removed = tuple(broker_id for broker_id in (remove, unclean_shutdown) if broker_id != NO_LEADER)
 
@@ -85,11 +87,12 @@ def leader_and_isr_updates(
 
     records = []
     has_elr = context.image.features.elr_enabled
-    for topic_id, of_topic in groupby(keys, attrgetter("topic_id")):
+    for topic_id, topic_keys in groupby(keys, attrgetter("topic_id")):
         topic = context.image.topics.topics[topic_id]
         election = Election.UNCLEAN if unclean_election_enabled(context, topic.name) else Election.ONLINE
         min_isr = _min_isr(context, topic)
-        for _, partition_id in of_topic:
+
+        for _, partition_id in topic_keys:
             partition = topic.partitions[partition_id]
             if removed and not has_new_disk and partition.awaits_first_leader:
                 continue
@@ -97,11 +100,13 @@ def leader_and_isr_updates(
                 partition, election, is_active, has_elr=has_elr
             ):
                 continue
+
             change = _change_of(context, topic, partition_id, is_active, min_isr)
             change.election = Election.ONLINE if partition.awaits_first_leader else election
             if unclean_shutdown != NO_LEADER:
                 change.unclean_shutdown = (unclean_shutdown,)
             change.isr = without(change.partition.isr, removed)
+
             record = change.build()
             if record is not None:
                 records.append(record)
@@ -115,10 +120,12 @@ def _stays_offline(
 ) -> bool:
     """Return True only if a partition is leaderless, and neither its leader nor its ISR can change.
 
-    Each pass of a failover meets these partitions again, and building their empty changes would take long.
+    This is a shortcut: every failover pass visits these partitions again, and building an empty change for
+    each would be slow.
     """
     if partition.leader != NO_LEADER or partition.is_reassigning:
         return False
+
     # Without eligible leader replicas, the last replica stays in the ISR.
     is_final = not partition.isr if has_elr else len(partition.isr) == 1 and not partition.elr
     candidates = (

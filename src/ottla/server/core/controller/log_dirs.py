@@ -13,18 +13,18 @@ from ottla.server.core.metadata.record import MetadataRecord
 def offline_directories(
     context: ControllerContext, broker: BrokerRegistration, offline: Sequence[bytes]
 ) -> list[MetadataRecord]:
-    """Return the records for failed directories. The first partition changes precede the broker's record."""
+    """Return the records for failed directories: one pass of partition moves, then the broker update."""
     failed = [directory for directory in broker.directories if directory in offline]
     if not failed or context.level < metadata_version.DIRECTORY_ASSIGNMENT:
         return []
-    left = [directory for directory in broker.directories if directory not in offline]
-    return [*moves_from(context, broker.id, failed), registration_change(broker, log_dirs=left)]
+    online = [directory for directory in broker.directories if directory not in offline]
+    return [*moves_from(context, broker.id, failed), registration_change(broker, log_dirs=online)]
 
 
 def cordoned_directories(
     context: ControllerContext, broker: BrokerRegistration, cordoned: Sequence[bytes] | None
 ) -> list[MetadataRecord]:
-    """Return the record if the cordoned directories have changed.
+    """Return a registration change record if the set of cordoned directories has changed.
 
     `cordoned` is None if the broker does not know its cordoned directories yet.
     """

@@ -1,4 +1,4 @@
-"""The controller as a replicated state machine. Each command is in the file of its subject."""
+"""The controller as a replicated state machine. The commands live in separate modules, by subject."""
 
 from collections.abc import Sequence
 from typing import Any, NamedTuple
@@ -17,13 +17,13 @@ from ottla.server.core.state_machine.now import Now
 
 
 class RefusalLine(str):
-    """A log line about a refused command. Clients can cause an unlimited number of such lines."""
+    """A log line about a rejected command. Clients can trigger these without limit."""
 
     __slots__ = ()
 
 
 class ControllerMachine(NamedTuple):
-    """The controller's commands, with their configuration and source of random numbers."""
+    """Runs controller commands, supplying them with configuration and a source of randomness."""
 
     entropy: Entropy
     config: ControllerConfig
@@ -36,7 +36,7 @@ class ControllerMachine(NamedTuple):
         ticket: Ticket,
         now: Now,
     ) -> ControllerContext:
-        """Run `command`, and return the context with its results."""
+        """Run `command`, and return the context that holds its results."""
         context = ControllerContext(state, soft, ticket, now, self.entropy, self.config)
         refusal = context.run(command)
         if refusal is not None:
@@ -51,7 +51,7 @@ class ControllerMachine(NamedTuple):
 
 
 def _failure(command: Command[ControllerContext, Any] | Event[ControllerContext], refusal: ApiError) -> str:
-    """Return Kafka's log line with the reason of the error. The response has only the error code."""
+    """Return Kafka's log line explaining the error, since the response carries only the error code."""
     event = type(command.command if isinstance(command, AuditedCommand) else command).__name__
     words = refusal.code.name.removesuffix("_EXCEPTION").split("_")
     exception = "".join(word.capitalize() for word in words) + "Exception"

@@ -1,4 +1,4 @@
-"""The quota for partitions that a client creates and deletes (KIP-599)."""
+"""The quota that limits how fast a client can create and delete partitions (KIP-599)."""
 
 from collections.abc import Callable
 
@@ -7,4 +7,4 @@ MutationCounter = Callable[[int], None]
 
 
 def no_quota(partitions: int) -> None:
-    """Count nothing, for clients without a quota."""
+    """Do nothing. This is the counter for clients that have no quota."""

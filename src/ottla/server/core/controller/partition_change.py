@@ -1,4 +1,4 @@
-"""Builds all records that change the leader or the ISR of a partition.
+"""Builds every record that changes a partition's leader or ISR.
 
 This is Kafka's `PartitionChangeBuilder`, with eligible leader replicas (KIP-966).
 """
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class Election(Enum):
-    """Rules for the choice of a leader."""
+    """The strategy for choosing a leader."""
 
     ONLINE = auto()
     """Keep the current leader if possible. Otherwise elect any in-sync replica."""
@@ -36,7 +36,7 @@ class Election(Enum):
 
 
 class PartitionChangeBuilder:
-    """Builds one change. Set the attributes that change, then call `build` once."""
+    """Builds a partition change record. Set the attributes you want to change, then call `build` once."""
 
     def __init__(
         self,
@@ -49,16 +49,17 @@ class PartitionChangeBuilder:
         min_isr: int | None,
         default_directory: Callable[[int], Uuid],
     ) -> None:
-        """Start with the current state.
+        """Initialize the builder from the partition's current state.
 
         Args:
-            partition: the current state.
-            topic_id: the topic of the partition.
-            partition_id: the index of the partition.
-            acceptable: returns whether a broker may lead: it is active, and its directory is online.
-            level: the metadata.version.
-            min_isr: the number of in-sync replicas for a commit, or None without eligible leader replicas.
-            default_directory: returns the directory for a broker's new replica.
+            partition: The current state.
+            topic_id: The id of the partition's topic.
+            partition_id: The partition index.
+            acceptable: Returns whether a broker may lead, which requires it to be active and its directory to
+                be online.
+            level: The metadata.version.
+            min_isr: The number of in-sync replicas needed to commit, or None if ELR is disabled.
+            default_directory: Returns the directory for a broker's new replica.
         """
         self.partition = partition
         self.topic_id = topic_id
@@ -80,14 +81,16 @@ class PartitionChangeBuilder:
         self._elr = partition.elr
 
     def build(self) -> MetadataRecord | None:
-        """Return the record of the change, or None if nothing changes."""
+        """Return the change record, or None if nothing has changed."""
         record = PartitionChangeRecord(topic_id=self.topic_id, partition_id=self.partition_id)
         unchanged = PartitionChangeRecord(topic_id=self.topic_id, partition_id=self.partition_id)
+
         self._complete_reassignment()
         self._populate_elr()
         self._elect(record)
         self._bump_epoch_for_removed_replicas(record)
         self._set_elr(record)
+
         if record.isr is None and (self.isr or self._elr_enabled) and self.isr != self.partition.isr:
             record.isr = list(self.isr)
         self._bump_epoch_for_shrunk_isr(record)
@@ -95,6 +98,7 @@ class PartitionChangeBuilder:
         self._set_assignment(record)
         if self.recovery_state != self.partition.leader_recovery_state:
             record.leader_recovery_state = self.recovery_state
+
         if record == unchanged:
             return None
         return MetadataRecord(record, metadata_version.partition_version(self._level))
@@ -108,15 +112,16 @@ class PartitionChangeBuilder:
     def _populate_elr(self) -> None:
         """If the ISR shrinks below its minimum, add the removed replicas to the ELR.
 
-        The high watermark stops advancing below the minimum, so these replicas keep having all committed
-        records.
+        The high watermark doesn't advance while the ISR is below the minimum, so these replicas are
+        guaranteed to hold every committed record.
         """
         if self._min_isr is None:
             return
         if len(self.isr) >= self._min_isr:
             self._elr = ()
             return
-        # A broker deletes its log when it is no longer a replica.
+
+        # Only current replicas qualify, because a broker deletes its log once it stops being a replica.
         candidates = {*self._elr, *self.partition.isr}.intersection(self.replicas)
         self._elr = tuple(sorted(candidates - {*self.isr, *self.unclean_shutdown}))
 
@@ -126,9 +131,11 @@ class PartitionChangeBuilder:
         leader, unclean = self._choose()
         if leader == self.partition.leader:
             return
+
         if leader in self._elr or self.partition.awaits_first_leader:
             self.isr = (leader,)
             self._elr = tuple(replica for replica in self._elr if replica != leader)
+
         record.leader = leader
         if unclean:
             # The new leader may lack committed records, so no other replica is in sync with it.
@@ -142,6 +149,7 @@ class PartitionChangeBuilder:
         for candidate in (*first, self.partition.leader, *self.replicas):
             if self._valid(candidate):
                 return candidate, False
+
         if self._last_known_leader_can_lead():
             return self.partition.last_known_elr[0], True
         if self.election is Election.UNCLEAN:
@@ -167,18 +175,18 @@ class PartitionChangeBuilder:
     # Epochs
 
     def _bump_epoch_for_removed_replicas(self, record: PartitionChangeRecord) -> None:
-        """Add the leader to the record if a replica is removed. This increases the leader epoch."""
+        """Bump the leader epoch if a replica is being removed, by restating the leader in the record."""
         if record.leader == NO_LEADER_CHANGE and not set(self.partition.replicas) <= set(self.replicas):
             record.leader = self.partition.leader
 
     def _bump_epoch_for_shrunk_isr(self, record: PartitionChangeRecord) -> None:
-        """Add the leader to the record if the ISR shrinks, for brokers before 3.6 (KAFKA-15021)."""
+        """Bump the leader epoch if the ISR shrinks, as brokers before 3.6 require (KAFKA-15021)."""
         if self._level >= metadata_version.NO_EPOCH_BUMP_ON_ISR_SHRINK or record.isr is None:
             return
         if record.leader == NO_LEADER_CHANGE and not set(self.partition.isr) <= set(record.isr):
             record.leader = self.partition.leader
 
-    # Fields of the record
+    # Record fields
 
     def _set_elr(self, record: PartitionChangeRecord) -> None:
         unclean = record.isr is not None
@@ -195,8 +203,8 @@ class PartitionChangeBuilder:
         elif record.leader >= 0 and self.partition.last_known_elr:
             record.last_known_elr = []
         elif self.lost_disk and self.lost_disk == self.partition.last_known_elr and len(self.replicas) > 1:
-            # Kafka would elect this empty replica, and the other replicas would then truncate their logs to
-            # match it.
+            # Forget the last known leader, whose disk is now empty. Kafka would elect it, and the other
+            # replicas would then truncate their logs to match.
             record.last_known_elr = []
 
     def _set_assignment(self, record: PartitionChangeRecord) -> None:
@@ -207,11 +215,12 @@ class PartitionChangeBuilder:
                     record.directories = list(directories)
             if self.replicas != self.partition.replicas:
                 record.replicas = list(self.replicas)
+
         if self.removing != self.partition.removing_replicas:
             record.removing_replicas = list(self.removing)
         if self.adding != self.partition.adding_replicas:
             record.adding_replicas = list(self.adding)
 
     def _directory(self, replica: int) -> Uuid:
-        found = self.directories.get(replica)
-        return self._default_directory(replica) if found is None else found
+        directory = self.directories.get(replica)
+        return self._default_directory(replica) if directory is None else directory

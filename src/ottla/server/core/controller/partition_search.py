@@ -1,7 +1,7 @@
-"""Finds the partitions that are affected by a change of a broker, by a search of all partitions.
+"""Finds the partitions affected by a broker change, by scanning all partitions.
 
-Such changes are rare, and the search costs little compared with the decisions on the partitions found. An
-index would cost time for every record, and whenever a controller becomes active.
+Broker changes are rare, and the scan is cheap compared with handling the partitions that it finds. An index
+would have to be updated for every record, and rebuilt whenever a controller becomes active.
 """
 
 from bisect import bisect_left
@@ -27,9 +27,9 @@ class PartitionKey(NamedTuple):
 def partitions_where(
     image: MetadataImage, condition: Condition, first_topic: bytes = ZERO
 ) -> Iterator[PartitionKey]:
-    """Yield the keys of all partitions for which `condition` is true, by topic id and partition.
+    """Yield the keys of the partitions that match `condition`, ordered by topic id and partition.
 
-    Topics with smaller ids than `first_topic` come last.
+    The scan starts at `first_topic` and wraps around, so topics with smaller ids come last.
     """
     topics = image.topics.topics.sorted_items()
     first = bisect_left(topics, first_topic, key=itemgetter(0))
@@ -49,11 +49,12 @@ def replica_directories(image: MetadataImage) -> dict[int, set[Uuid]]:
         for topic in image.topics.topics.unordered()
         for partition in topic.partitions.unordered()
     }
-    found = defaultdict[int, set[Uuid]](set)
+
+    by_broker = defaultdict[int, set[Uuid]](set)
     for replicas, directories in assignments:
         for broker_id, directory in zip(replicas, directories, strict=True):
-            found[broker_id].add(directory)
-    return found
+            by_broker[broker_id].add(directory)
+    return by_broker
 
 
 def has_no_leader(partition: PartitionRegistration) -> bool:
@@ -61,7 +62,7 @@ def has_no_leader(partition: PartitionRegistration) -> bool:
 
 
 def is_led_by_another(partition: PartitionRegistration) -> bool:
-    """Return whether the leader is not the preferred replica. Also true without a leader."""
+    """Return whether the partition is leaderless or led by a replica other than the preferred one."""
     return partition.leader != partition.preferred_leader
 
 

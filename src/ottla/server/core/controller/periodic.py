@@ -1,4 +1,4 @@
-"""Periodic tasks of the active controller."""
+"""Tasks that the active controller runs periodically."""
 
 from typing import Final, NamedTuple
 
@@ -32,12 +32,14 @@ class BalanceLeaders(NamedTuple):
         for key in partitions_where(context.image, is_led_by_another):
             if len(records) == RECORDS_PER_PASS_MAX:
                 break
+
             topic = context.image.topics.topics[key.topic_id]
             change = change_of(context, topic, key.partition_id)
             change.election = Election.PREFERRED
             record = change.build()
             if record is not None:
                 records.append(record)
+
         context.write(*records)
         _repeat_after_pass(context, self, context.config.leader_imbalance_check_interval_ms)
 
@@ -51,13 +53,15 @@ class ElectUncleanLeaders(NamedTuple):
             topic = context.image.topics.topics[key.topic_id]
             if len(records) == RECORDS_PER_PASS_MAX:
                 break
-            is_first = topic.partitions[key.partition_id].awaits_first_leader
-            if unclean_election_enabled(context, topic.name) and not is_first:
+
+            awaits_first_leader = topic.partitions[key.partition_id].awaits_first_leader
+            if unclean_election_enabled(context, topic.name) and not awaits_first_leader:
                 change = change_of(context, topic, key.partition_id)
                 change.election = Election.UNCLEAN
                 record = change.build()
                 if record is not None:
                     records.append(record)
+
         context.write(*records)
         _repeat_after_pass(context, self, context.config.unclean_leader_election_interval_ms)
 
@@ -72,11 +76,12 @@ class RemoveExpiredTokens(NamedTuple):
             if min(token.expiry_ms, token.max_ms) < context.now.wall_ms:
                 context.log(f"Delegation token expired for token: {token_id} for owner: {token.owner}")
                 context.write(MetadataRecord(RemoveDelegationTokenRecord(token_id=token_id), 0))
+
         _repeat_after_pass(context, self, context.config.delegation_token_expiry_check_interval_ms)
 
 
 def start_periodic_timers(context: ControllerContext) -> None:
-    """Schedule the first runs, when this controller becomes active."""
+    """Schedule the first run of each periodic task when this controller becomes active."""
     config = context.config
     _repeat(context, ElectUncleanLeaders(), config.unclean_leader_election_interval_ms)
     if config.max_idle_interval_ms > 0:

@@ -1,7 +1,7 @@
 """Places the replicas of new partitions, striped over racks and brokers (`StripedReplicaPlacer`).
 
-Leaders are distributed evenly over all unfenced brokers. The replicas of a partition are in different racks
-if there are enough. Fenced brokers get replicas only if there are too few unfenced ones.
+Leaders are spread evenly over all unfenced brokers. A partition's replicas are placed in different racks, as
+long as there are enough racks. Fenced brokers are used only if there are too few unfenced ones.
 """
 
 from collections.abc import Iterable, Sequence
@@ -15,7 +15,7 @@ Item = TypeVar("Item")
 
 
 class UsableBroker(NamedTuple):
-    """A broker that can get new replicas."""
+    """A broker on which new replicas can be placed."""
 
     id: int
     rack: str | None
@@ -25,8 +25,8 @@ class UsableBroker(NamedTuple):
 def usable_brokers(brokers: BrokersImage) -> list[UsableBroker]:
     """Return the brokers on which new replicas may be placed.
 
-    Brokers in controlled shutdown and brokers with only cordoned directories are left out. After its shutdown
-    is complete, a broker counts as an ordinary fenced broker and is included again.
+    This excludes brokers that are in controlled shutdown and brokers whose directories are all cordoned. Once
+    a broker has finished shutting down, it counts as an ordinary fenced broker and is included again.
     """
     return [
         UsableBroker(broker.id, broker.rack, broker.fenced)
@@ -38,7 +38,7 @@ def usable_brokers(brokers: BrokersImage) -> list[UsableBroker]:
 def place_replicas(
     brokers: Sequence[UsableBroker], partitions: int, replication_factor: int, entropy: Entropy
 ) -> list[tuple[int, ...]]:
-    """Return the replicas of each partition, leaders first. Raises ApiError if there are too few brokers."""
+    """Return each partition's replicas, leader first. Raises ApiError if there are too few brokers."""
     unfenced = sum(not broker.fenced for broker in brokers)
     if replication_factor <= 0:
         raise _placement_error(
@@ -54,6 +54,7 @@ def place_replicas(
             f"{len(brokers)} broker(s) are registered or some brokers have all their log directories "
             "cordoned."
         )
+
     stripes = _Stripes(brokers, unfenced, entropy)
     return [stripes.next(replication_factor) for _ in range(partitions)]
 
@@ -78,13 +79,15 @@ class _Ring:
         self._given = 0
 
     def next(self, stripe: int) -> int | None:
-        """Return the next broker of this stripe, or None at its end."""
+        """Return the next broker for this stripe, or None once the stripe has used them all."""
         if not self._brokers:
             return None
+
         if stripe != self._stripe:
             self._stripe = stripe
             self._given = 0
             self._start = (self._start + 1) % len(self._brokers)
+
         if self._given == len(self._brokers):
             return None
         broker = self._brokers[(self._start + self._given) % len(self._brokers)]
@@ -105,7 +108,7 @@ class _Rack(NamedTuple):
 
 
 class _Stripes:
-    """State of one placement."""
+    """Generates the replica list for each partition in turn."""
 
     def __init__(self, brokers: Sequence[UsableBroker], unfenced: int, entropy: Entropy) -> None:
         # Brokers without a rack count as one rack, which sorts before all other racks.
@@ -120,6 +123,7 @@ class _Stripes:
     def next(self, replication_factor: int) -> tuple[int, ...]:
         if self._stripe == self._unfenced > 1:
             self._reshuffle()
+
         leader_rack, leader = self._leader()
         replicas = [leader]
         rack = self._first_rack
@@ -133,6 +137,7 @@ class _Stripes:
                 if broker is not None:
                     replicas.append(broker)
             rack = (rack + 1) % len(self._racks)
+
         self._stripe += 1
         self._first_rack = (self._first_rack + 1) % len(self._racks)
         return tuple(replicas)
@@ -147,7 +152,7 @@ class _Stripes:
         raise AssertionError("some broker is unfenced")
 
     def _reshuffle(self) -> None:
-        """Shuffle again when every unfenced broker has been leader once, so that assignments don't repeat."""
+        """Reshuffle once every unfenced broker has been a leader, so that assignments don't repeat."""
         _shuffle(self._racks, self._entropy)
         for rack in self._by_name:
             rack.fenced.shuffle(self._entropy)

@@ -15,7 +15,7 @@ _ID_MAX: Final = 2**63 - 1
 
 
 class AllocateProducerIds(NamedTuple):
-    """Give the next block of producer ids to a broker."""
+    """Allocate the next block of producer ids to a broker."""
 
     request: AllocateProducerIdsRequest
 
@@ -28,6 +28,7 @@ class AllocateProducerIds(NamedTuple):
                 "Exhausted all producerIds as the next block's end producerId has exceeded the int64 type "
                 "limit",
             )
+
         record = ProducerIdsRecord(
             broker_id=broker.id, broker_epoch=broker.epoch, next_producer_id=first + BLOCK_SIZE
         )

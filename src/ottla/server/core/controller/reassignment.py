@@ -1,4 +1,4 @@
-"""Computes the replicas of a partition during a reassignment (KIP-455, `PartitionReassignmentReplicas`)."""
+"""Computes a partition's replicas during a reassignment (KIP-455, `PartitionReassignmentReplicas`)."""
 
 from typing import NamedTuple
 
@@ -16,25 +16,28 @@ class Reassignment(NamedTuple):
     adding: Replicas
 
     def completed(self, isr: Replicas) -> tuple[Replicas, Replicas] | None:
-        """Return the final replicas and ISR if `isr` allows to complete the reassignment, otherwise None."""
+        """Return the final replicas and ISR, or None if the reassignment can't complete with `isr` yet."""
         if not self.removing and not self.adding:
             return None
-        left_isr = without(isr, self.removing)
-        left = without(self.replicas, self.removing)
-        if self.removing and not (left_isr and left):
+
+        final_isr = without(isr, self.removing)
+        final_replicas = without(self.replicas, self.removing)
+        if self.removing and not (final_isr and final_replicas):
             return None
+
         # All added replicas must be in sync, because a new broker may be unhealthy.
-        if not set(self.adding) <= set(left_isr):
+        if not set(self.adding) <= set(final_isr):
             return None
         # If the replication factor decreases, completing the reassignment early would shrink the ISR
         # unnecessarily.
-        if len(self.adding) < len(self.removing) and not set(left) <= set(left_isr):
+        if len(self.adding) < len(self.removing) and not set(final_replicas) <= set(final_isr):
             return None
-        return left, left_isr
+
+        return final_replicas, final_isr
 
 
 class Revert(NamedTuple):
-    """The state after a reassignment is cancelled. It is unclean if no replica in sync is left."""
+    """The state after cancelling a reassignment. `unclean` is true if no in-sync replica remains."""
 
     replicas: Replicas
     isr: Replicas
@@ -54,6 +57,7 @@ def revert(partition: PartitionRegistration) -> Revert:
     isr = without(partition.isr, partition.adding_replicas)
     if isr:
         return Revert(replicas, isr, unclean=False)
+
     if not replicas:
         raise ApiError(
             ErrorCode.INVALID_REPLICA_ASSIGNMENT,

@@ -33,7 +33,7 @@ from ottla.server.core.metadata.topics import Topic
 
 
 class AlterPartitionReassignments(NamedTuple):
-    """Start, change or cancel reassignments, independently for each partition.
+    """Start, change or cancel reassignments. Each partition succeeds or fails independently.
 
     A null replica list cancels the partition's reassignment.
     """
@@ -82,6 +82,7 @@ class AlterPartitionReassignments(NamedTuple):
             record = self._change(context, name, requested).build()
         except ApiError as refusal:
             return _error_result(requested, refusal)
+
         if record is not None:
             records.append(record)
         return ReassignablePartitionResponse(partition_index=requested.partition_index, error_message=None)
@@ -98,31 +99,36 @@ class AlterPartitionReassignments(NamedTuple):
                 ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
                 f"Unable to find partition {name}:{requested.partition_index}.",
             )
+
         if requested.replicas is None:
             return _cancel(context, topic, requested.partition_index, partition)
+
         check_manual_assignment(context, requested.replicas, None)
         if not self.request.allow_replication_factor_change:
             _check_replication_factor(partition, requested.replicas)
+
         move = reassign(partition.replicas, tuple(requested.replicas))
         change = change_of(context, topic, requested.partition_index)
         change.replicas = move.replicas
-        # If a new target adds or removes nothing, Kafka keeps the lists of the reassignment in progress. But
-        # entries that contradict the new target are removed here. They would keep the reassignment from
-        # completing.
+        # If the new target adds or removes nothing, Kafka keeps the corresponding list from the ongoing
+        # reassignment. We do the same, but drop entries that contradict the new target, because they would
+        # prevent the reassignment from completing.
         change.removing = move.removing or without(change.removing, tuple(requested.replicas))
         change.adding = move.adding or without(change.adding, move.removing)
         return change
 
 
 class ListPartitionReassignments(NamedTuple):
-    """List the reassignments in progress, of the given partitions or of all."""
+    """List the ongoing reassignments, either for the given partitions or for all of them."""
 
     request: ListPartitionReassignmentsRequest
 
     def decide(self, context: ControllerContext) -> ListPartitionReassignmentsResponse:
-        found = [_describe_ongoing(topic, partition_ids) for topic, partition_ids in self._requested(context)]
+        described = [
+            _describe_ongoing(topic, partition_ids) for topic, partition_ids in self._requested(context)
+        ]
         return ListPartitionReassignmentsResponse(
-            error_message=None, topics=[topic for topic in found if topic.partitions]
+            error_message=None, topics=[topic for topic in described if topic.partitions]
         )
 
     def refused(self, error: ApiError) -> ListPartitionReassignmentsResponse:
@@ -146,6 +152,7 @@ class ListPartitionReassignments(NamedTuple):
         if self.request.topics is not None:
             named = ((topics.by_name(topic.name), topic.partition_indexes) for topic in self.request.topics)
             return [(topic, partition_ids) for topic, partition_ids in named if topic is not None]
+
         moving: dict[str, list[int]] = {}
         for key in partitions_where(context.image, is_reassigning):
             moving.setdefault(topics.topics[key.topic_id].name, []).append(key.partition_id)
@@ -157,19 +164,20 @@ def _cancel(
 ) -> PartitionChangeBuilder:
     if not partition.is_reassigning:
         raise ApiError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
-    back = revert(partition)
+    reverted = revert(partition)
     unclean = unclean_election_enabled(context, topic.name)
-    if back.unclean and not unclean:
+    if reverted.unclean and not unclean:
         raise ApiError(
             ErrorCode.INVALID_REPLICA_ASSIGNMENT,
             f"Unable to revert partition assignment for {topic.name}:{partition_id} because it would require "
             "an unclean leader election.",
         )
+
     change = change_of(context, topic, partition_id)
     if unclean:
         change.election = Election.UNCLEAN
-    change.isr = back.isr
-    change.replicas = back.replicas
+    change.isr = reverted.isr
+    change.replicas = reverted.replicas
     change.removing = change.adding = ()
     return change
 
@@ -188,11 +196,11 @@ def _check_replication_factor(partition: PartitionRegistration, target: list[int
 
 
 def _describe_ongoing(topic: Topic, partition_ids: list[int]) -> OngoingTopicReassignment:
-    found = OngoingTopicReassignment(name=topic.name)
+    ongoing = OngoingTopicReassignment(name=topic.name)
     for partition_id in partition_ids:
         partition = topic.partitions.get(partition_id)
         if partition is not None and partition.is_reassigning:
-            found.partitions.append(
+            ongoing.partitions.append(
                 OngoingPartitionReassignment(
                     partition_index=partition_id,
                     replicas=list(partition.replicas),
@@ -200,7 +208,7 @@ def _describe_ongoing(topic: Topic, partition_ids: list[int]) -> OngoingTopicRea
                     removing_replicas=list(partition.removing_replicas),
                 )
             )
-    return found
+    return ongoing
 
 
 def _error_result(requested: ReassignablePartition, error: ApiError) -> ReassignablePartitionResponse:

@@ -1,4 +1,4 @@
-"""BrokerRegistration (62) and UnregisterBroker (64): brokers join the cluster and leave it."""
+"""BrokerRegistration (62) and UnregisterBroker (64): add and remove the cluster's brokers."""
 
 from collections.abc import Iterator
 from functools import partial
@@ -33,7 +33,7 @@ from ottla.server.core.metadata.record import MetadataRecord
 class RegisterBroker(NamedTuple):
     """Register an incarnation of a broker.
 
-    From `version` 3 on, the request also shows whether the broker's previous shutdown was clean.
+    Since `version` 3, the request also indicates whether the broker's previous shutdown was clean.
     """
 
     request: BrokerRegistrationRequest
@@ -43,42 +43,48 @@ class RegisterBroker(NamedTuple):
         return self.do_pass(context, context.ticket)
 
     def do_pass(self, context: ControllerContext, ticket: Ticket) -> BrokerRegistrationResponse | None:
-        """Run one pass of a registration. Return None if another pass must follow. Raises ApiError.
+        """Run one pass of a registration, and return None if another pass is needed.
 
-        Each pass updates some partitions of the broker's previous incarnation, and the last pass registers
-        the new incarnation. So a broker that may have lost records leaves all ISRs and ELRs before it can be
-        elected (KIP-966), even if the controller fails between two passes.
+        Each pass cleans up some of the previous incarnation's partitions, and the last pass registers the new
+        incarnation. This ensures that a broker that may have lost records leaves every ISR and ELR before it
+        can be elected (KIP-966), even if the controller fails between passes.
+
+        Raises:
+            ApiError: If the registration is rejected.
         """
         existing = context.image.brokers.get(self.request.broker_id)
         _check_identity(context, self.request, existing)
         if context.level >= metadata_version.DIRECTORY_ASSIGNMENT:
             _check_directories(context, self.request)
         _check_features(context, self.request)
+
         amended = existing is not None and existing.incarnation_id == self.request.incarnation_id
-        before = [] if amended else self._clean_up(context, existing)
+        cleanup_records = [] if amended else self._clean_up(context, existing)
         self._refuse_earlier_request(context)
-        if len(before) == CHANGES_PER_PASS_MAX:
-            context.write(*before)
+
+        if len(cleanup_records) == CHANGES_PER_PASS_MAX:
+            context.write(*cleanup_records)
             if existing is not None and not existing.fenced:
                 # Otherwise the previous incarnation could be elected again between the passes.
                 context.write(registration_change(existing, fenced=True))
             self._wait_for_next_pass(context, ticket)
             return None
+
         record = _registration(context, self.request, existing if amended else None)
         epoch = record.broker_epoch
         contact_ms = context.soft.session(record.broker_id, epoch).contact_ms
         context.write(
-            *before, MetadataRecord(record, metadata_version.register_broker_version(context.level))
+            *cleanup_records, MetadataRecord(record, metadata_version.register_broker_version(context.level))
         )
         context.soft = context.soft.with_session(record.broker_id, BrokerSession(epoch, contact_ms))
-        context.log(_log_line(record, existing, amended=amended, cleaning=len(before)))
+        context.log(_log_line(record, existing, amended=amended, cleaning=len(cleanup_records)))
         return BrokerRegistrationResponse(broker_epoch=epoch)
 
     def refused(self, error: ApiError) -> BrokerRegistrationResponse:
         return BrokerRegistrationResponse(error_code=error.code)
 
     def _refuse_earlier_request(self, context: ControllerContext) -> None:
-        """Refuse a pending registration of this broker, so that it can't overwrite the newer registration."""
+        """Reject this broker's pending registration, if any, so that it can't overwrite the newer one."""
         earlier = _stop_waiting(context, self.request.broker_id)
         if earlier is not None:
             context.respond(earlier, self.refused(ApiError(ErrorCode.DUPLICATE_BROKER_REGISTRATION)))
@@ -91,21 +97,23 @@ class RegisterBroker(NamedTuple):
     def _clean_up(
         self, context: ControllerContext, existing: BrokerRegistration | None
     ) -> list[MetadataRecord]:
-        """Return the next batch of partition changes for the shutdown of the previous incarnation."""
+        """Return the next batch of partition changes that clean up after the previous incarnation."""
         broker_id = self.request.broker_id
         clean = (
             self.version >= 3
             and existing is not None
             and existing.epoch == self.request.previous_broker_epoch
         )
-        known = set(existing.directories if existing else ())
-        has_known_disks = bool(known) and known == set(self.request.log_dirs)
+
+        known_directories = set(existing.directories if existing else ())
+        has_known_disks = bool(known_directories) and known_directories == set(self.request.log_dirs)
         updates = partial(
             leader_and_isr_updates,
             context,
             has_new_disk=not (clean or has_known_disks),
             limit=CHANGES_PER_PASS_MAX,
         )
+
         in_sync = partitions_where(context.image, in_isr(broker_id))
         if clean or not context.image.features.elr_enabled:
             return updates(in_sync, remove=broker_id)
@@ -124,6 +132,7 @@ class ContinueRegistration(NamedTuple):
         broker_id = self.registration.request.broker_id
         if context.soft.registering.get(broker_id) != self.ticket:
             return
+
         _stop_waiting(context, broker_id)
         try:
             response = self.registration.do_pass(context, self.ticket)
@@ -134,14 +143,14 @@ class ContinueRegistration(NamedTuple):
 
 
 def _stop_waiting(context: ControllerContext, broker_id: int) -> Ticket | None:
-    """Remove the waiting registration of a broker, and return its ticket if there is one."""
+    """Remove a broker's pending registration, and return its ticket if there was one."""
     ticket = context.soft.registering.get(broker_id)
     context.soft = context.soft._replace(registering=context.soft.registering.remove(broker_id))
     return ticket
 
 
 class UnregisterBroker(NamedTuple):
-    """Remove the registration of a broker that will not come back."""
+    """Remove the registration of a broker that has been decommissioned."""
 
     broker_id: int
 
@@ -151,6 +160,7 @@ class UnregisterBroker(NamedTuple):
             raise ApiError(
                 ErrorCode.BROKER_ID_NOT_REGISTERED, f"Broker ID {self.broker_id} is not currently registered"
             )
+
         record = UnregisterBrokerRecord(broker_id=broker.id, broker_epoch=broker.epoch)
         context.write(*moves_from(context, broker.id), MetadataRecord(record, 0))
         context.soft = context.soft.without(self.broker_id)
@@ -164,11 +174,12 @@ class UnregisterBroker(NamedTuple):
 def _log_line(
     record: RegisterBrokerRecord, existing: BrokerRegistration | None, *, amended: bool, cleaning: int
 ) -> str:
-    """Return Kafka's log line."""
+    """Return the line that Kafka logs for this registration."""
     broker = f"broker {record.broker_id}"
     new = uuid_text(Uuid(record.incarnation_id))
     epoch = record.broker_epoch
     cleaned = f"Generated {cleaning} record(s) to clean up previous incarnations."
+
     if existing is None:
         known = f"No previous registration found for {broker}. New incarnation ID is {new}."
         return f"{known}  {cleaned} New broker epoch is {epoch}."
@@ -186,6 +197,7 @@ def _check_identity(
             ErrorCode.INCONSISTENT_CLUSTER_ID,
             f"Expected cluster ID {context.config.cluster_id}, but got cluster ID {request.cluster_id}",
         )
+
     if existing is not None and existing.incarnation_id != request.incarnation_id:
         session = context.soft.session(existing.id, existing.epoch)
         if session.is_valid(existing.epoch, context.now.mono_ms, context.config.broker_session_timeout_ms):
@@ -194,6 +206,7 @@ def _check_identity(
                 "Another broker is registered with that broker id. If the broker was recently restarted this "
                 "should self-resolve once the heartbeat manager expires the broker's session.",
             )
+
     if request.is_migrating_zk_broker:
         raise ApiError(
             ErrorCode.BROKER_ID_NOT_REGISTERED, "Controller does not support registering ZK brokers."
@@ -207,6 +220,7 @@ def _check_directories(context: ControllerContext, request: BrokerRegistrationRe
         raise ApiError(ErrorCode.INVALID_REGISTRATION, "Reserved directory ID in request")
     if len(set(request.log_dirs)) != len(request.log_dirs):
         raise ApiError(ErrorCode.INVALID_REGISTRATION, "Duplicate directory ID in request")
+
     for broker in context.image.brokers.sorted():
         for directory in request.log_dirs:
             if broker.id != request.broker_id and directory in broker.directories:
@@ -217,19 +231,21 @@ def _check_directories(context: ControllerContext, request: BrokerRegistrationRe
 
 
 def _check_features(context: ControllerContext, request: BrokerRegistrationRequest) -> None:
-    """Raise ApiError unless the broker supports all finalized levels.
+    """Raise ApiError unless the broker supports every finalized feature level.
 
     A feature that the broker does not list is supported only at level 0.
     """
     finalized = context.image.features.finalized() | {KRAFT_VERSION: context.config.quorum().kraft_version}
     for name, supported in _supported_features(request):
         _check_feature(name, finalized.get(name, 0), supported)
+
     claimed = dict(_supported_features(request))
     if metadata_version.FEATURE not in claimed:
         raise ApiError(
             ErrorCode.INVALID_REGISTRATION,
             f"Request features do not contain '{metadata_version.FEATURE}'",
         )
+
     for name, level in finalized.items():
         if name not in claimed:
             _check_feature(name, level, DISABLED)
@@ -252,14 +268,19 @@ def _check_feature(name: str, finalized: int, supported: VersionRange) -> None:
 def _registration(
     context: ControllerContext, request: BrokerRegistrationRequest, amended: BrokerRegistration | None
 ) -> RegisterBrokerRecord:
-    """Return the registration. A running broker that registers again keeps its broker epoch."""
+    """Build the registration record. A running broker that registers again keeps its epoch."""
     record = RegisterBrokerRecord(
         broker_id=request.broker_id,
         incarnation_id=request.incarnation_id,
         broker_epoch=context.state.next_offset if amended is None else amended.epoch,
         end_points=[
-            BrokerEndpoint(name=at.name, host=at.host, port=at.port, security_protocol=at.security_protocol)
-            for at in request.listeners
+            BrokerEndpoint(
+                name=listener.name,
+                host=listener.host,
+                port=listener.port,
+                security_protocol=listener.security_protocol,
+            )
+            for listener in request.listeners
         ],
         features=[
             BrokerFeature(
@@ -271,6 +292,7 @@ def _registration(
         fenced=amended is None or amended.fenced,
         in_controlled_shutdown=amended is not None and amended.in_controlled_shutdown,
     )
+
     if context.level >= metadata_version.DIRECTORY_ASSIGNMENT:
         record.log_dirs = list(request.log_dirs)
     return record

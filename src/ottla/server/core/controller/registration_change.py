@@ -1,4 +1,4 @@
-"""Records that change the registration of a broker."""
+"""Builds the records that update a broker's registration."""
 
 from collections.abc import Sequence
 
@@ -18,7 +18,8 @@ def registration_change(
 ) -> MetadataRecord:
     """Return a record that changes a registration.
 
-    An argument of None leaves its field unchanged. Only a new registration ends a controlled shutdown.
+    Passing None leaves a field unchanged. A controlled shutdown can't be cleared this way; that takes a new
+    registration.
     """
     change = BrokerRegistrationChangeRecord(
         broker_id=broker.id,

@@ -1,4 +1,4 @@
-"""AlterUserScramCredentials (51): set and remove the SCRAM credentials of users (`ScramControlManager`)."""
+"""AlterUserScramCredentials (51): set and remove users' SCRAM credentials (`ScramControlManager`)."""
 
 from typing import NamedTuple
 
@@ -32,6 +32,7 @@ class AlterUserScramCredentials(NamedTuple):
         removed: dict[str, MetadataRecord] = {}
         stored: dict[str, MetadataRecord] = {}
         errors: dict[str, ApiError] = {}
+
         for alteration in _alterations(self.request):
             user = alteration.name
             if user in errors:
@@ -46,8 +47,10 @@ class AlterUserScramCredentials(NamedTuple):
                     stored[user] = _credential(alteration, context)
             except ApiError as error:
                 errors[user] = error
+
         context.write(*(removed[user] for user in hash_order(removed)))
         context.write(*(stored[user] for user in hash_order(stored)))
+
         succeeded = [_result(user) for changed in (removed, stored) for user in hash_order(changed)]
         failed = [_result(user, errors[user]) for user in hash_order(errors)]
         return AlterUserScramCredentialsResponse(results=[*succeeded, *failed])
@@ -75,17 +78,19 @@ def _credential(upsertion: ScramCredentialUpsertion, context: ControllerContext)
         raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "Too few iterations")
     if upsertion.iterations > ITERATIONS_MAX:
         raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "Too many iterations")
+
     record = credential_record(key, upsertion.salted_password, upsertion.salt, upsertion.iterations)
     return MetadataRecord(record, 0)
 
 
 def _checked_key(alteration: Alteration, context: ControllerContext) -> ScramKey:
-    """Return user and mechanism. Raises ApiError if they are not valid."""
+    """Return the user and mechanism to alter. Raises ApiError if either is invalid."""
     if context.level < metadata_version.SCRAM:
         reason = "The current metadata.version does not support SCRAM"
         raise ApiError(ErrorCode.UNSUPPORTED_VERSION, reason)
     if not alteration.name:
         raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "Username must not be empty")
+
     try:
         return ScramKey(ScramMechanism(alteration.mechanism), alteration.name)
     except ValueError:

@@ -1,4 +1,4 @@
-"""Sessions of brokers. Only the active controller has them, and they are never written to the log."""
+"""Broker sessions, which live only in the active controller's memory and are never logged."""
 
 from collections.abc import Collection
 from typing import Final, NamedTuple
@@ -11,13 +11,13 @@ NOT_SHUTTING_DOWN: Final = -1
 
 
 class BrokerSession(NamedTuple):
-    """The session of one incarnation of a broker."""
+    """Tracks the heartbeats from one incarnation of a broker."""
 
     epoch: int
     contact_ms: int | None = None
     """Monotonic time of the last heartbeat. None before the first heartbeat and after the session ends."""
     metadata_offset: int = -1
-    """Offset up to which the broker has read the metadata log, from its last heartbeat."""
+    """How far the broker had read the metadata log, as of its last heartbeat."""
     shutdown_offset: int = NOT_SHUTTING_DOWN
     """The metadata offset that all other brokers must read before this broker may finish its shutdown."""
 
@@ -26,17 +26,17 @@ class BrokerSession(NamedTuple):
 
 
 class SoftState(NamedTuple):
-    """The controller's state that is kept only in memory, not in the metadata log."""
+    """Controller state that is kept only in memory, rather than in the metadata log."""
 
     sessions: PersistentMap[int, BrokerSession] = PersistentMap()
     registering: PersistentMap[int, Ticket] = PersistentMap()
     """Pending registration requests, by broker id.
 
-    A request waits until the partitions of the broker's previous incarnation are updated.
+    A request stays pending until the partitions of the broker's previous incarnation have been cleaned up.
     """
 
     def session(self, broker_id: int, epoch: int) -> BrokerSession:
-        """Return the session of a broker incarnation, or a new session if it has sent no heartbeat yet."""
+        """Return a broker incarnation's session, or a new one if it hasn't sent a heartbeat yet."""
         session = self.sessions.get(broker_id)
         return session if session is not None and session.epoch == epoch else BrokerSession(epoch)
 
@@ -51,7 +51,10 @@ class SoftState(NamedTuple):
         return self._replace(registering=PersistentMap(waiting))
 
     def lowest_active_offset(self, brokers: BrokersImage) -> int | None:
-        """Return the lowest offset that an unfenced broker has read, or None. Ignores brokers in shutdown."""
+        """Return the lowest metadata offset that the active brokers have read, or None if there are none.
+
+        Brokers that are fenced or shutting down are ignored.
+        """
         sessions = (self.session(broker.id, broker.epoch) for broker in brokers.alive())
         offsets = (
             session.metadata_offset for session in sessions if session.shutdown_offset == NOT_SHUTTING_DOWN

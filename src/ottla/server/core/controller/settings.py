@@ -9,7 +9,7 @@ from ottla.server.core.metadata.features import SUPPORTED, VersionRange
 
 
 class EffectiveConfig(NamedTuple):
-    """The effective value of one topic setting. `source` is the number of Kafka's ConfigSource."""
+    """The effective value of a topic setting. `source` is a Kafka ConfigSource id."""
 
     name: str
     value: str | None
@@ -19,7 +19,7 @@ class EffectiveConfig(NamedTuple):
 
 
 class ConfigRules(Protocol):
-    """The definitions of configurations."""
+    """The interface through which the controller looks up and validates config definitions."""
 
     def validate(
         self, resource: ConfigResource, configs: Mapping[str, str], existing: Mapping[str, str]
@@ -27,29 +27,29 @@ class ConfigRules(Protocol):
         """Raise ApiError if `configs` are not valid for the topic, group or client-metrics resource."""
 
     def is_list(self, type_: ConfigResourceType, name: str) -> bool:
-        """Return whether the value is a list, to which APPEND and SUBTRACT apply."""
+        """Return whether the setting is a list, and therefore supports APPEND and SUBTRACT."""
 
     def default(self, type_: ConfigResourceType, name: str) -> str | None:
-        """Return the default value."""
+        """Return the setting's default value."""
 
     def effective_topic_configs(
         self, topic: Mapping[str, str], broker: Mapping[str, str], cluster: Mapping[str, str]
     ) -> Sequence[EffectiveConfig]:
-        """Return all configurations of a topic by name, from the overrides of topic, node and cluster."""
+        """Return a topic's effective settings by name, given the topic, broker and cluster overrides."""
 
 
 class Quorum(NamedTuple):
-    """The state of the Raft layer that decisions of the controller depend on."""
+    """The parts of the Raft layer's state that the controller's decisions depend on."""
 
     voter_ids: tuple[int, ...]
-    """The ids of the voters, which must all support a feature level before it is finalized."""
+    """The voters' node ids. Every voter must support a feature level before it can be finalized."""
     kraft_version: int = 0
     can_upgrade: bool = False
     """Whether the leader knows that all voters support the next kraft.version."""
 
 
 class ControllerConfig(NamedTuple):
-    """The static settings of one controller. Times in ms."""
+    """A controller's static settings. All durations are in milliseconds."""
 
     node_id: int
     cluster_id: str
@@ -57,7 +57,7 @@ class ControllerConfig(NamedTuple):
     quorum: Callable[[], Quorum]
     """Returns the current state of the quorum."""
     supported_features: Mapping[str, VersionRange] = SUPPORTED
-    """Levels that may be finalized. Other features have only level 0."""
+    """The feature levels that may be finalized. Unlisted features support only level 0."""
     delete_topic_enable: bool = True
     default_replication_factor: int = 1
     num_partitions: int = 1
@@ -65,7 +65,7 @@ class ControllerConfig(NamedTuple):
     unclean_leader_election_enable: bool = False
     broker_session_timeout_ms: int = 9_000
     max_idle_interval_ms: int = 500
-    """Interval of NoOpRecords, or 0 to write no NoOpRecords (metadata.max.idle.interval.ms)."""
+    """How often to write a NoOpRecord, or 0 to disable them (metadata.max.idle.interval.ms)."""
     auto_leader_rebalance_enable: bool = True
     leader_imbalance_check_interval_ms: int = 300_000
     unclean_leader_election_interval_ms: int = 300_000
@@ -73,5 +73,5 @@ class ControllerConfig(NamedTuple):
     """The key for delegation tokens, or None if delegation tokens are disabled."""
     delegation_token_max_lifetime_ms: int = 604_800_000
     delegation_token_expiry_time_ms: int = 86_400_000
-    """Time after which a token must be renewed."""
+    """How long a token stays valid before it must be renewed."""
     delegation_token_expiry_check_interval_ms: int = 3_600_000

@@ -1,4 +1,4 @@
-"""The controller's durable state: the metadata image with all appended records, committed or not."""
+"""The controller's durable state, which reflects every appended record, committed or not."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -18,13 +18,13 @@ from ottla.server.core.state_machine.maps import PersistentMap
 
 
 class ControllerState(NamedTuple):
-    """The durable state. Immutable, so that a failed append can restore the previous one."""
+    """The durable state. It is immutable, so that a failed append can roll back to the previous one."""
 
     image: MetadataImage = EMPTY
     next_offset: int = 0
-    """Offset of the next record. It is also the epoch of a broker that registers now."""
+    """The offset of the next record, which is also the epoch assigned to a broker that registers now."""
     registered_at: PersistentMap[int, int] = PersistentMap()
-    """Offset of the last RegisterBrokerRecord, by broker id.
+    """The offset of each broker's latest RegisterBrokerRecord, keyed by broker id.
 
     A broker stays fenced until it has read this record.
     """
@@ -34,9 +34,10 @@ class ControllerState(NamedTuple):
 
     @classmethod
     def of(cls, loaded: LoadedMetadata, next_offset: int) -> "ControllerState":
-        """Return the state of a controller that becomes active when the log ends at `next_offset`.
+        """Build the state for a controller that becomes active with the log ending at `next_offset`.
 
-        All brokers count as registered at the last record, so they must have read everything to be unfenced.
+        Every broker is treated as having registered at the last record, so it must catch up completely before
+        it can be unfenced.
         """
         image, transaction = loaded
         return cls(
@@ -55,7 +56,11 @@ class ControllerState(NamedTuple):
 
 
 def apply_all(state: ControllerState, records: Sequence[MetadataRecord]) -> ControllerState:
-    """Replay `records`, which start at `next_offset`. Nothing else changes the state. Raises ReplayError."""
+    """Replay `records`, starting at `next_offset`. This is the only way to change the state.
+
+    Raises:
+        ReplayError: If a record can't be applied.
+    """
     for topic_id, run in replay.group_by_topic(record.message for record in records):
         if topic_id is None:
             for message in run:
@@ -109,5 +114,5 @@ def _names_without(state: ControllerState, topic_id: bytes) -> PersistentMap[str
     topic = state.image.topics.by_id(topic_id)
     assert topic is not None, "the record was replayed, which finds the topic"
     key = collision_key(topic.name)
-    left = tuple(name for name in state.names[key] if name != topic.name)
-    return state.names.set(key, left) if left else state.names.remove(key)
+    remaining = tuple(name for name in state.names[key] if name != topic.name)
+    return state.names.set(key, remaining) if remaining else state.names.remove(key)

@@ -10,7 +10,7 @@ UNCLEAN_LEADER_ELECTION_ENABLE = "unclean.leader.election.enable"
 
 
 def broker_overrides(context: ControllerContext) -> Overrides:
-    """Return the overrides of this node."""
+    """Return the dynamic overrides for this node."""
     return context.image.configs.get(ConfigResource(ConfigResourceType.BROKER, str(context.config.node_id)))
 
 

@@ -1,4 +1,4 @@
-"""UpdateFeatures (57): finalize levels of features (`FeatureControlManager`, KIP-584)."""
+"""UpdateFeatures (57): finalize feature levels (`FeatureControlManager`, KIP-584)."""
 
 from enum import IntEnum
 from typing import NamedTuple
@@ -28,7 +28,7 @@ _FAILED = "The update failed for all features since the following feature had an
 
 
 class UpgradeType(IntEnum):
-    """The kinds of feature update, with their numbers in the UpdateFeatures request."""
+    """The type of a feature update, as encoded in the UpdateFeatures request."""
 
     UNKNOWN = 0
     UPGRADE = 1
@@ -37,7 +37,7 @@ class UpgradeType(IntEnum):
 
 
 class UpdateFeatures(NamedTuple):
-    """Finalize all feature levels of `request` atomically. `version` is the request's API version."""
+    """Atomically finalize the requested feature levels. `version` is the request's API version."""
 
     request: UpdateFeaturesRequest
     version: int
@@ -51,12 +51,14 @@ class UpdateFeatures(NamedTuple):
                 records += _update(context, update, _upgrade_type(update), proposed)
             except ApiError as error:
                 raise ApiError(error.code, f"{_FAILED} {error.message}") from None
+
         response = UpdateFeaturesResponse(error_message=None)
         if self.version <= 1:
             response.results = [
                 UpdatableFeatureResult(feature=update.feature, error_message=ErrorCode.NONE.text)
                 for update in self.request.feature_updates
             ]
+
         if not self.request.validate_only:
             context.write(*records)
         return response
@@ -72,7 +74,7 @@ class UpdateFeatures(NamedTuple):
 
 
 class AwaitQuorumUpgrade(NamedTuple):
-    """Respond when the upgrade of the quorum is committed.
+    """Respond once the quorum upgrade has been committed.
 
     This command appends a record after the Raft layer's records. When that record is committed, the upgrade
     is committed too.
@@ -100,45 +102,49 @@ def _update(
 ) -> list[MetadataRecord]:
     name = update.feature
     level = update.max_version_level
-    present = context.image.features.get(name) or 0
+    current_level = context.image.features.get(name) or 0
     if name == KRAFT_VERSION:
-        present = context.config.quorum().kraft_version
+        current_level = context.config.quorum().kraft_version
+
     if type_ is UpgradeType.UNKNOWN:
         raise _invalid(name, level, "The controller does not support the given upgrade type.")
     if level < 0:
         raise _invalid(name, level, "A feature version cannot be less than 0.")
-    reason = _not_supported(context, name, level)
+    reason = _unsupported_reason(context, name, level)
     if reason is not None:
         raise _invalid(name, level, reason)
-    if level < present and type_ is UpgradeType.UPGRADE:
+
+    if level < current_level and type_ is UpgradeType.UPGRADE:
         raise _invalid(
             name,
             level,
             "Can't downgrade the version of this feature without setting the upgrade type to either safe or "
             "unsafe downgrade.",
         )
-    if level > present and type_ is not UpgradeType.UPGRADE:
+    if level > current_level and type_ is not UpgradeType.UPGRADE:
         raise _invalid(name, level, "Can't downgrade to a newer version.")
-    _check_dependencies(name, level, present, type_, proposed)
+    _check_dependencies(name, level, current_level, type_, proposed)
+
     if name == KRAFT_VERSION:
-        if level > present and not context.config.quorum().can_upgrade:
+        if level > current_level and not context.config.quorum().can_upgrade:
             reason = (
                 f"Invalid upgrade of {name} to KRAFT_VERSION_{level} because not all of the voters support it"
             )
             raise _invalid(name, level, reason)
         return []  # the Raft layer writes this level, see `upgrades_quorum`
-    before = agree_on_min_insync_replicas(context) if name == ELR_VERSION and level > 0 else []
-    return [*before, MetadataRecord(FeatureLevelRecord(name=name, feature_level=level), 0)]
+
+    prerequisites = agree_on_min_insync_replicas(context) if name == ELR_VERSION and level > 0 else []
+    return [*prerequisites, MetadataRecord(FeatureLevelRecord(name=name, feature_level=level), 0)]
 
 
 def _check_dependencies(
-    name: str, level: int, present: int, type_: UpgradeType, proposed: dict[str, int]
+    name: str, level: int, current_level: int, type_: UpgradeType, proposed: dict[str, int]
 ) -> None:
     if name == metadata_version.FEATURE:
-        if level < present and metadata_version.did_metadata_change(level, present):
-            raise _refused_downgrade(level, present, unsafe=type_ is UpgradeType.UNSAFE_DOWNGRADE)
+        if level < current_level and metadata_version.did_metadata_change(level, current_level):
+            raise _downgrade_error(level, current_level, unsafe=type_ is UpgradeType.UNSAFE_DOWNGRADE)
     elif name == KRAFT_VERSION:
-        if level < present:
+        if level < current_level:
             raise _invalid(name, level, "Can't downgrade the version of this feature.")
     elif name not in SUPPORTED:
         raise _invalid(name, level, f"Feature {name} not found.")
@@ -148,8 +154,8 @@ def _check_dependencies(
             raise _invalid(name, level, reason)
 
 
-def _not_supported(context: ControllerContext, name: str, level: int) -> str | None:
-    """Describe a node that does not support the level, or return None.
+def _unsupported_reason(context: ControllerContext, name: str, level: int) -> str | None:
+    """Return why some node doesn't support the level, or None if they all do.
 
     Fenced and stopped nodes are checked too.
     """
@@ -157,16 +163,19 @@ def _not_supported(context: ControllerContext, name: str, level: int) -> str | N
     reason = _reason(level, f"Local controller {context.config.node_id}", local)
     if reason is not None:
         return reason
+
     for broker in context.image.brokers.sorted():
         reason = _reason(level, f"Broker {broker.id}", broker.features.get(name, DISABLED))
         if reason is not None:
             return reason
+
     if context.level < metadata_version.CONTROLLER_REGISTRATION:
         return None
     for node_id, controller in context.image.controllers.sorted_items():
         reason = _reason(level, f"Controller {node_id}", controller.features.get(name, DISABLED))
         if reason is not None and node_id != context.config.node_id:
             return reason
+
     for node_id in context.config.quorum().voter_ids:
         if node_id != context.config.node_id and node_id not in context.image.controllers:
             return f"controller {node_id} has not registered, and may not support this feature"
@@ -187,7 +196,7 @@ def _invalid(name: str, level: int, reason: str) -> ApiError:
     )
 
 
-def _refused_downgrade(level: int, present: int, *, unsafe: bool) -> ApiError:
+def _downgrade_error(level: int, current_level: int, *, unsafe: bool) -> ApiError:
     reason = (
         "Unsafe metadata downgrade is not supported in this version."
         if unsafe
@@ -195,5 +204,5 @@ def _refused_downgrade(level: int, present: int, *, unsafe: bool) -> ApiError:
     )
     return ApiError(
         ErrorCode.INVALID_UPDATE_VERSION,
-        f"Unsupported metadata.version downgrade from {present} to {level}. {reason}",
+        f"Unsupported metadata.version downgrade from {current_level} to {level}. {reason}",
     )

@@ -1,4 +1,4 @@
-"""Changes the durable state of groups: one record, or one transaction marker, at a time.
+"""Applies records and transaction markers to the durable group state, one at a time.
 
 No other code changes this state, whether the coordinator is running or loading its partition.
 """
@@ -27,75 +27,90 @@ _REPLAY = {
     for module in (classic_records, consumer_records, share_records, streams_records)
     for type_ in module.RECORD_TYPES
 }
-"""How each group type applies its records, by record type."""
+"""The function that replays each type of group record."""
 
 
 def apply(state: GroupsState, record: LogEntry, offset: int | None = None) -> GroupsState:
-    """Apply `record`, which is at `offset` in the log (by default after the previous one).
+    """Apply `record`, which is at `offset` in the log (by default, right after the previous record).
 
-    An offset with a producer was committed in a transaction. It is pending until the transaction's marker.
-    Raises IllegalReplay.
+    An offset commit that carries a producer id is transactional, so it stays pending until the transaction's
+    marker arrives.
+
+    Raises:
+        IllegalReplay: If the record doesn't fit the current state.
     """
     if isinstance(record, TransactionMarker):
         return apply_marker(state, record.producer.id, record.is_commit, offset)
-    at = state.next_offset if offset is None else offset
-    assert at >= state.next_offset, "records are applied in the order of the log"
+
+    record_offset = state.next_offset if offset is None else offset
+    assert record_offset >= state.next_offset, "records are applied in the order of the log"
+
     type_ = record.key.KEY
     if type_ in (OffsetCommitKey.KEY, LegacyOffsetCommitKey.KEY):
-        state = _apply_offset(state, record, at, record.producer.id)
-        return state if state.next_offset == at + 1 else state._replace(next_offset=at + 1)
-    return state._replace(groups=_REPLAY[type_](state.groups, record), next_offset=at + 1)
+        state = _apply_offset(state, record, record_offset, record.producer.id)
+        return (
+            state if state.next_offset == record_offset + 1 else state._replace(next_offset=record_offset + 1)
+        )
+    return state._replace(groups=_REPLAY[type_](state.groups, record), next_offset=record_offset + 1)
 
 
 def apply_marker(
     state: GroupsState, producer_id: int, committed: bool, offset: int | None = None
 ) -> GroupsState:
-    """End the producer's transaction. If it is committed, its offsets replace older ones."""
-    at = state.next_offset if offset is None else offset
+    """Complete the producer's transaction. On commit, its pending offsets replace any older ones."""
+    marker_offset = state.next_offset if offset is None else offset
     offsets = state.offsets
     transactions = state.open_transactions
+
     for (group_id, partition), pending in state.pending.get(producer_id, _NOTHING).sorted_items():
         transactions = _closed(transactions, group_id, partition, producer_id)
         group = offsets.get(group_id, PersistentMap())
-        standing = group.get(partition)
-        if committed and (standing is None or pending.record_offset > standing.record_offset):
+        current = group.get(partition)
+        if committed and (current is None or pending.record_offset > current.record_offset):
             offsets = offsets.set(group_id, group.set(partition, pending))
+
     return state._replace(
         offsets=offsets,
         open_transactions=transactions,
         pending=state.pending.remove(producer_id),
-        next_offset=at + 1,
+        next_offset=marker_offset + 1,
     )
 
 
 def skip_to(state: GroupsState, offset: int) -> GroupsState:
-    """Advance the state to at least `offset`, over a gap in the log such as compaction leaves."""
+    """Advance the state to at least `offset`, skipping a gap such as one left by compaction."""
     return state._replace(next_offset=max(offset, state.next_offset))
 
 
 _NOTHING: PersistentMap[tuple[str, TopicPartition], CommittedOffset] = PersistentMap()
 
 
-def _apply_offset(state: GroupsState, record: GroupRecord, at: int, producer_id: int) -> GroupsState:
+def _apply_offset(
+    state: GroupsState, record: GroupRecord, record_offset: int, producer_id: int
+) -> GroupsState:
     key: Any = record.key
     partition = TopicPartition(key.topic, key.partition)
     if record.value is None:
         return _without_offset(state, key.group, partition)
+
     if key.group not in state.groups:
         state = state._replace(groups=state.groups.set(key.group, GroupMetadata()))
-    committed = _committed(record.value, at)
+    committed = _committed(record.value, record_offset)
     if producer_id != NO_PRODUCER_ID:
         return _with_pending(state, key.group, partition, committed, producer_id)
+
     groups, offsets, pending, transactions, _ = state
     group = offsets.get(key.group, NO_OFFSETS).set(partition, committed)
     # Fast path: nearly all records are committed offsets, so copy the state only once per record.
-    return GroupsState(groups, offsets.set(key.group, group), pending, transactions, at + 1)
+    return GroupsState(groups, offsets.set(key.group, group), pending, transactions, record_offset + 1)
 
 
-def _committed(value: Any, at: int) -> CommittedOffset:
-    # Keyword arguments would double the time, and startup replays millions of offsets.
+def _committed(value: Any, record_offset: int) -> CommittedOffset:
+    # Pass arguments by position: keywords would take twice as long, and startup replays millions of offsets.
     if not isinstance(value, OffsetCommitValue):
-        return CommittedOffset(value.offset, -1, value.metadata, value.commit_timestamp, -1, ZERO, at)
+        return CommittedOffset(
+            value.offset, -1, value.metadata, value.commit_timestamp, -1, ZERO, record_offset
+        )
     return CommittedOffset(
         value.offset,
         value.leader_epoch,
@@ -103,31 +118,32 @@ def _committed(value: Any, at: int) -> CommittedOffset:
         value.commit_timestamp,
         value.expire_timestamp,
         value.topic_id,
-        at,
+        record_offset,
     )
 
 
 def _with_pending(
     state: GroupsState, group_id: str, partition: TopicPartition, committed: CommittedOffset, producer_id: int
 ) -> GroupsState:
-    of_producer = state.pending.get(producer_id, _NOTHING).set((group_id, partition), committed)
-    of_group = state.transactions_of(group_id)
-    producers = of_group.get(partition, frozenset()) | {producer_id}
+    producer_offsets = state.pending.get(producer_id, _NOTHING).set((group_id, partition), committed)
+    group_transactions = state.transactions_of(group_id)
+    producers = group_transactions.get(partition, frozenset()) | {producer_id}
     return state._replace(
-        pending=state.pending.set(producer_id, of_producer),
-        open_transactions=state.open_transactions.set(group_id, of_group.set(partition, producers)),
+        pending=state.pending.set(producer_id, producer_offsets),
+        open_transactions=state.open_transactions.set(group_id, group_transactions.set(partition, producers)),
     )
 
 
 def _without_offset(state: GroupsState, group_id: str, partition: TopicPartition) -> GroupsState:
-    """Delete the offset of one partition, and its pending offsets."""
+    """Delete a partition's committed offset, along with any pending transactional offsets."""
     group = state.offsets_of(group_id).remove(partition)
     pending = state.pending
     transactions = state.open_transactions
     for producer_id in sorted(state.transactions_of(group_id).get(partition, frozenset())):
-        of_producer = pending[producer_id].remove((group_id, partition))
-        pending = _set_or_remove(pending, producer_id, of_producer)
+        producer_offsets = pending[producer_id].remove((group_id, partition))
+        pending = _set_or_remove(pending, producer_id, producer_offsets)
         transactions = _closed(transactions, group_id, partition, producer_id)
+
     return state._replace(
         offsets=_set_or_remove(state.offsets, group_id, group),
         pending=pending,

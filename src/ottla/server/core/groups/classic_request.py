@@ -1,4 +1,4 @@
-"""Requests of the classic protocol to consumer groups, whose members are being upgraded one by one."""
+"""Routes classic protocol requests to a consumer group whose members are still being upgraded."""
 
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
@@ -18,11 +18,11 @@ IN_CONSUMER_GROUPS: Final[Mapping[type, Callable[[GroupsContext, ConsumerGroup, 
     Heartbeat: classic_members.heartbeat,
     LeaveGroup: classic_members.leave,
 }
-"""For each command of `groups/classic/`, its handler for a consumer group with members."""
+"""The handler to use for each `groups/classic/` command when it targets a non-empty consumer group."""
 
 
 class RequestToConsumerGroup(NamedTuple):
-    """A command of `groups/classic/` for a consumer group with members."""
+    """Wraps a `groups/classic/` command that targets a non-empty consumer group."""
 
     group: ConsumerGroup
     command: Any

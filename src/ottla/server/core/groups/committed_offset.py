@@ -1,4 +1,4 @@
-"""One committed offset of a group."""
+"""The value stored when a group commits an offset."""
 
 from typing import NamedTuple
 
@@ -6,7 +6,7 @@ from ottla.protocol.uuid import ZERO
 
 
 class CommittedOffset(NamedTuple):
-    """The position of a group in one partition (`OffsetAndMetadata`)."""
+    """A group's committed position in a partition (`OffsetAndMetadata`)."""
 
     offset: int
     leader_epoch: int
@@ -15,11 +15,12 @@ class CommittedOffset(NamedTuple):
     committed_at_ms: int
     """Wall-clock time of the commit."""
     expires_at_ms: int
-    """Wall-clock expiry time that the client chose (OffsetCommit 2-4), or -1 for the broker's retention."""
+    """The wall-clock expiry time chosen by the client (OffsetCommit v2-4), or -1 to use the broker's
+    retention period."""
     topic_id: bytes
-    """Id of the topic at the time of the commit. Zero in records whose version has no topic id."""
+    """The topic's id at the time of the commit, or zero if the record version predates topic ids."""
     record_offset: int
-    """Offset of the record in the log. The later of two commits wins."""
+    """The commit record's own offset in the log, which determines the later of two commits."""
 
     def is_of(self, topic_id: bytes) -> bool:
         """Return whether the offset belongs to the topic with this id. An unknown id matches every topic."""

@@ -1,4 +1,4 @@
-"""Configuration of the group coordinator."""
+"""The group coordinator's configuration."""
 
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -15,7 +15,7 @@ class GroupSetting(NamedTuple):
     highest: int
 
     def value(self, override: str | None) -> int:
-        """Return the value for a group."""
+        """Return a group's effective value: its override clamped to the valid range, or the default."""
         return self.default if override is None else min(max(int(override), self.lowest), self.highest)
 
 
@@ -26,7 +26,7 @@ class ModernGroupsConfig:
     session_timeout_ms: GroupSetting
     heartbeat_interval_ms: GroupSetting
     assignment_interval_ms: GroupSetting
-    """Shortest time between two target assignments."""
+    """The minimum time between computing two target assignments."""
     max_size: int
     assignors: tuple[str, ...]
     """Names of the available assignors. The first assignor is the default."""
@@ -52,20 +52,20 @@ SHARE_DEFAULTS = ModernGroupsConfig(
 
 @dataclass(frozen=True, slots=True)
 class StreamsGroupsConfig(ModernGroupsConfig):
-    """The settings of streams groups (`group.streams.*`)."""
+    """Settings for streams groups (`group.streams.*`)."""
 
     initial_rebalance_delay_ms: GroupSetting
     """How long a new group waits for more members before it assigns tasks."""
     standby_replicas: GroupSetting
     """Number of standby replicas per task."""
     warmup_replicas: GroupSetting
-    """How many warm-up tasks a group may have at a time. With 0, tasks move immediately."""
+    """The maximum number of concurrent warm-up tasks in a group. If 0, tasks move immediately."""
     task_offset_interval_ms: GroupSetting
-    """How often members report how far they have restored their state."""
+    """How often members report their state restoration progress."""
     acceptable_recovery_lag: GroupSetting
     """How many records a task may lag behind and still count as restored."""
     stores_topology_descriptions: bool = False
-    """Whether the coordinator asks members for the description of their topology (KIP-1331)."""
+    """Whether the coordinator asks members to send their topology description (KIP-1331)."""
 
 
 STREAMS_DEFAULTS = StreamsGroupsConfig(
@@ -84,7 +84,7 @@ STREAMS_DEFAULTS = StreamsGroupsConfig(
 
 @dataclass(frozen=True, slots=True)
 class GroupsConfig:
-    """Fields have the names of Kafka's settings, with underscores for dots, and Kafka's defaults."""
+    """The group coordinator's settings. Names and defaults follow Kafka, with underscores for dots."""
 
     group_min_session_timeout_ms: int = 6_000
     group_max_session_timeout_ms: int = 1_800_000
@@ -93,7 +93,8 @@ class GroupsConfig:
     group_coordinator_rebalance_protocols: tuple[str, ...] = ("classic", "consumer", "streams")
     group_consumer: ModernGroupsConfig = CONSUMER_DEFAULTS
     group_consumer_migration_policy: str = "bidirectional"
-    """Which groups may change the protocol while they have members: `upgrade`, `downgrade` or `disabled`."""
+    """The directions in which a non-empty group may switch protocol: `bidirectional`, `upgrade`, `downgrade`
+    or `disabled`."""
     group_consumer_regex_refresh_interval_ms: int = 600_000
     group_streams: StreamsGroupsConfig = STREAMS_DEFAULTS
     group_share: ModernGroupsConfig = SHARE_DEFAULTS
@@ -105,7 +106,7 @@ class GroupsConfig:
     offsets_commit_timeout_ms: int = 5_000
     """How long a response may wait for its records to be committed."""
     offsets_topic_compression_codec: int = 0
-    """0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."""
+    """The codec id: 0 for none, 1 for gzip, 2 for snappy, 3 for lz4 or 4 for zstd."""
     offsets_load_buffer_size: int = 5 * 1024 * 1024
 
     @property

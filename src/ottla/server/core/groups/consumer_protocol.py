@@ -1,6 +1,7 @@
-"""The subscriptions and assignments that consumers of the classic protocol exchange, as bytes.
+"""Encodes and decodes the subscriptions and assignments that classic consumers exchange.
 
-The coordinator reads them only to show them, and for groups with members of both protocols.
+The coordinator normally treats these as opaque bytes. It parses them only for display, and for groups whose
+members use a mix of both protocols.
 """
 
 from collections.abc import Iterable
@@ -18,9 +19,9 @@ from ottla.server.core.metadata.topics import TopicsImage
 _LATEST = 3
 _MEMBER_ELEMENTS = 10_000
 _ELEMENTS_PER_PARTITION = 3
-"""The same limit as in ConsumerGroupHeartbeat.
+"""The same per-partition allowance as in ConsumerGroupHeartbeat.
 
-A request's own element limit does not cover embedded bytes.
+A separate limit is needed here because the request's own element limit doesn't apply to embedded bytes.
 """
 
 
@@ -33,11 +34,11 @@ class Subscription(NamedTuple):
 
 
 class Assignment(NamedTuple):
-    """The partitions of a consumer."""
+    """The partitions assigned to a consumer."""
 
     partitions: tuple[TopicPartition, ...]
     user_data: bytes
-    """Only custom assignors use this."""
+    """Opaque data that only custom assignors use."""
 
 
 def topics_subscribed_to(metadata: bytes) -> list[str] | None:
@@ -55,43 +56,45 @@ def topics_subscribed_to(metadata: bytes) -> list[str] | None:
 
 
 def decode_subscription(metadata: bytes, elements_max: int = ELEMENTS_MAX) -> Subscription:
-    """Decode the subscription of a consumer. Raises ProtocolError."""
+    """Decode a consumer's subscription. Raises ProtocolError if it is malformed."""
     source = Reader(metadata, elements_max=elements_max)
-    read = ConsumerProtocolSubscription.read(source, _version(source))
+    decoded = ConsumerProtocolSubscription.read(source, _version(source))
     owned = [
-        TopicPartition(owned.topic, index) for owned in read.owned_partitions for index in owned.partitions
+        TopicPartition(owned.topic, index) for owned in decoded.owned_partitions for index in owned.partitions
     ]
-    return Subscription(frozenset(read.topics), tuple(owned), read.rack_id)
+    return Subscription(frozenset(decoded.topics), tuple(owned), decoded.rack_id)
 
 
 def decode_assignment(assignment: bytes, elements_max: int = ELEMENTS_MAX) -> Assignment:
-    """Decode the assignment of a consumer. Raises ProtocolError."""
+    """Decode a consumer's assignment. Raises ProtocolError if it is malformed."""
     if not assignment:
         return Assignment((), b"")
+
     source = Reader(assignment, elements_max=elements_max)
-    read = ConsumerProtocolAssignment.read(source, _version(source))
+    decoded = ConsumerProtocolAssignment.read(source, _version(source))
     partitions = [
         TopicPartition(assigned.topic, index)
-        for assigned in read.assigned_partitions
+        for assigned in decoded.assigned_partitions
         for index in assigned.partitions
     ]
-    return Assignment(tuple(partitions), bytes(read.user_data or b""))
+    return Assignment(tuple(partitions), bytes(decoded.user_data or b""))
 
 
 def encode_assignment(partitions: Iterable[TopicPartition], subscription: bytes) -> bytes:
-    """Return the assignment in the version of the consumer's subscription."""
+    """Encode an assignment, using the same version as the consumer's subscription."""
     version = _version(Reader(subscription))
     topics = [
         consumer_protocol_assignment.TopicPartition(topic=topic, partitions=[index for _, index in of_topic])
         for topic, of_topic in groupby(sorted(partitions), itemgetter(0))
     ]
+
     out = bytearray(pack_int16(version))
     ConsumerProtocolAssignment(assigned_partitions=topics).write(out, version)
     return bytes(out)
 
 
 def member_elements_max(topics: TopicsImage) -> int:
-    """Return how many topics and partitions a classic member of a consumer group may name."""
+    """Return how many topics and partitions a classic member of a consumer group may list."""
     return _MEMBER_ELEMENTS + _ELEMENTS_PER_PARTITION * topics.count_partitions()
 
 

@@ -1,4 +1,4 @@
-"""The context of decisions on groups, with methods that find and change groups."""
+"""The context in which group commands run, with helpers for finding and changing groups."""
 
 from ottla.protocol.config_resource import ConfigResource, ConfigResourceType
 from ottla.protocol.ids import Ticket
@@ -14,7 +14,7 @@ from ottla.server.core.state_machine.now import Now
 
 
 class GroupsContext(Context[LogEntry, SoftState]):
-    """The input of a decision (state, time, cluster metadata and configuration), and its results."""
+    """Provides a command with state, time, metadata and configuration, and collects its output."""
 
     __slots__ = ("config", "image", "state")
 
@@ -33,7 +33,7 @@ class GroupsContext(Context[LogEntry, SoftState]):
         self.config = config
 
     def find_group(self, group_id: str) -> Group | None:
-        """Return a group of any type, or None."""
+        """Look up a group of any type, and return None if it doesn't exist."""
         group = self.soft.groups.get(group_id)
         if group is not None:
             return group
@@ -41,12 +41,12 @@ class GroupsContext(Context[LogEntry, SoftState]):
         return ClassicGroup.loaded(group_id, durable) if isinstance(durable, GroupMetadata) else durable
 
     def find_classic_group(self, group_id: str) -> ClassicGroup | None:
-        """Return the group if it is a classic one."""
+        """Look up a classic group, and return None if it doesn't exist or is of another type."""
         group = self.find_group(group_id)
         return group if isinstance(group, ClassicGroup) else None
 
     def setting(self, group_id: str, setting: GroupSetting) -> int:
-        """Return the value of a setting for a group, which may override it."""
+        """Return a setting's value for a group, taking the group's override into account."""
         configs = self.image.configs
         group = ConfigResource(ConfigResourceType.GROUP, group_id)
         if group not in configs.resources:
@@ -63,6 +63,6 @@ class GroupsContext(Context[LogEntry, SoftState]):
         self.soft = self.soft._replace(rebalances=self.soft.rebalances.set(group_id, rebalance))
 
     def delete_group(self, group_id: str, group: Group) -> None:
-        """Delete a group without members. Its offsets are deleted separately."""
+        """Delete an empty group. Its offsets must be deleted separately."""
         self.write(*group.tombstones(group_id))
         self.soft = self.soft.drop(group_id)

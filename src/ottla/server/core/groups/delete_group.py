@@ -1,4 +1,4 @@
-"""DeleteGroups: delete a group without members, and its offsets (KIP-229)."""
+"""DeleteGroups: delete an empty group and its offsets (KIP-229)."""
 
 from typing import NamedTuple
 
@@ -17,11 +17,13 @@ class DeleteGroup(NamedTuple):
         if group is None:
             return ErrorCode.GROUP_ID_NOT_FOUND
         group.check_delete()
+
         partitions = {partition for partition, _ in context.state.offsets_of(self.group_id).sorted_items()}
         pending = context.state.transactions_of(self.group_id).sorted_items()
         partitions.update(partition for partition, _ in pending)
         for partition in sorted(partitions):
             context.write(offset_tombstone(self.group_id, partition))
+
         context.delete_group(self.group_id, group)
         return ErrorCode.NONE
 

@@ -9,7 +9,7 @@ from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class DescribedMember(NamedTuple):
-    """One member. `metadata` is its subscription for the protocol of the group."""
+    """A member in the response. `metadata` is its subscription under the group's chosen protocol."""
 
     id: str
     instance_id: str | None
@@ -20,7 +20,7 @@ class DescribedMember(NamedTuple):
 
 
 class DescribedGroup(NamedTuple):
-    """The description of a group, with Kafka's names. An unknown name is an empty string."""
+    """A group's description, using Kafka's names. Unknown values are empty strings."""
 
     id: str
     state: str
@@ -30,7 +30,7 @@ class DescribedGroup(NamedTuple):
 
 
 class DescribeGroup(NamedTuple):
-    """Describe a classic group. Other types have APIs of their own."""
+    """Describe a classic group. The other group types have their own APIs."""
 
     group_id: str
 

@@ -1,4 +1,4 @@
-"""Changes a group in several steps of one decision."""
+"""A helper for commands that change a group in several steps."""
 
 from collections.abc import Callable
 from typing import Generic, TypeVar
@@ -11,7 +11,7 @@ GroupType = TypeVar("GroupType")
 
 
 class GroupEditor(Generic[GroupType]):
-    """Writes records of a group and applies them immediately, so that the next steps see the result."""
+    """Writes a group's records and applies them immediately, so that later steps see the changes."""
 
     __slots__ = ("_apply", "_first_event", "context", "group", "id")
 

@@ -1,4 +1,4 @@
-"""ListGroups: list the groups of a partition, and decide which of them match the filters."""
+"""ListGroups: list a partition's groups and match them against the request's filters."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -12,11 +12,11 @@ from ottla.server.core.groups.types.group import ListableGroup
 from ottla.server.core.state_machine.decision import CommandRefused
 
 _NAMES_IN_FILTERS = {"NotReady": "not_ready"}
-"""States whose name in Kafka's filters is not simply the name in lower case."""
+"""The states whose name in Kafka's filters isn't simply the lower-case state name."""
 
 
 class ListedGroup(NamedTuple):
-    """One group in the response, with Kafka's names."""
+    """A group's entry in the response, using Kafka's names for its state and type."""
 
     id: str
     protocol_type: str
@@ -26,7 +26,7 @@ class ListedGroup(NamedTuple):
 
 
 class GroupFilter:
-    """The filters of a request, ignoring case.
+    """A request's case-insensitive state and type filters.
 
     An empty filter matches all groups, and an unknown state or type matches no group.
     """
@@ -42,7 +42,7 @@ class GroupFilter:
 
 @dataclass(frozen=True, slots=True)
 class ListGroups:
-    """List all groups by id. The work is done while the caller iterates, so it can pause at any group."""
+    """List all groups in id order. The result is lazy, so the caller can pause between groups."""
 
     def decide(self, context: GroupsContext) -> Iterator[ListedGroup] | CommandRefused:
         return _listed(context.state, context.soft)

@@ -1,4 +1,4 @@
-"""The group coordinator as a replicated state machine. Each command is in the file of its subject."""
+"""The group coordinator as a replicated state machine. The commands live in separate modules."""
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import reduce
@@ -28,7 +28,7 @@ from ottla.server.core.state_machine.now import Now
 
 
 class GroupMachine(NamedTuple):
-    """Decides on the groups in one partition of `__consumer_offsets`."""
+    """The state machine for the groups in one partition of `__consumer_offsets`."""
 
     config: GroupsConfig
     image: MetadataImage
@@ -45,13 +45,13 @@ class GroupMachine(NamedTuple):
         return frozenset({OffsetCommitKey.KEY})
 
     def initial_state(self, offset: int) -> GroupsState:
-        """Return the state before the first record, which is at `offset` or later."""
+        """Return the empty state for a log whose first record is at or after `offset`."""
         return GroupsState(next_offset=offset)
 
     def replay(
         self, state: GroupsState, key: bytes, value: bytes | None, offset: int, producer_id: int
     ) -> GroupsState:
-        """Apply a record of the log."""
+        """Decode and apply a record that was read from the log."""
         record = decode_record(key, value)
         if producer_id != NO_PRODUCER.id:
             record = record._replace(producer=ProducerIdAndEpoch(producer_id, 0))
@@ -60,17 +60,18 @@ class GroupMachine(NamedTuple):
     def replay_marker(
         self, state: GroupsState, producer_id: int, offset: int, *, is_committed: bool
     ) -> GroupsState:
-        """Apply the end of a transaction."""
+        """Apply a transaction's commit or abort marker."""
         return apply_marker(state, producer_id, is_committed, offset)
 
     def skip_to(self, state: GroupsState, offset: int) -> GroupsState:
-        """Advance the state to `offset`, over a range of the log that has no records."""
+        """Advance the state to `offset`, skipping a range of the log that contains no records."""
         return skip_to(state, offset)
 
     def start(self, state: GroupsState, now: Now) -> GroupsContext:
-        """Return the soft state and the timers after loading.
+        """Set up the soft state and timers once the partition has loaded.
 
-        Members get a new session. A group above group.max.size, which may have been lowered, rebalances.
+        Every member starts a new session. If group.max.size has been lowered, any group that now exceeds it
+        rebalances.
         """
         context = GroupsContext(state, SoftState(), NO_TICKET, now, self.image, self.config)
         for group_id, durable in state.groups.sorted_items():
@@ -88,12 +89,14 @@ class GroupMachine(NamedTuple):
         ticket: Ticket,
         now: Now,
     ) -> GroupsContext:
-        """Run `command`, and return the context with its results."""
+        """Run `command`, and return the context that holds its results."""
         context = GroupsContext(state, soft, ticket, now, self.image, self.config)
+
         if type(command) in IN_CONSUMER_GROUPS:
-            group = state.groups.get(command.group_id)  # type: ignore[union-attr]  # all of them have it
+            group = state.groups.get(command.group_id)  # type: ignore[union-attr]  # all have a group_id
             if isinstance(group, ConsumerGroup) and not group.is_empty:
                 command = RequestToConsumerGroup(group, command)
+
         context.run(command)
         return context
 
@@ -111,9 +114,9 @@ class GroupMachine(NamedTuple):
         return record.producer
 
     def is_larger(self, record: LogEntry, size_max: int) -> bool:
-        """Return whether a record may not fit into a batch.
+        """Return whether a record might be too large to fit in a batch.
 
-        Offset commits need no check, because the size of their metadata is limited.
+        Offset commits don't need checking, because their metadata size is already limited.
         """
         if not isinstance(record, GroupRecord) or isinstance(record.value, OffsetCommitValue | None):
             return False
@@ -124,9 +127,11 @@ class GroupMachine(NamedTuple):
 def _start_classic_group(context: GroupsContext, group_id: str, durable: GroupMetadata) -> None:
     if not durable.members:
         return
+
     group = ClassicGroup.loaded(group_id, durable)
     for member in group.all_members():
         renew_session(context, group.id, member)
+
     size_max = context.config.group_max_size
     if len(group.members) > size_max:
         reason = (
@@ -134,6 +139,7 @@ def _start_classic_group(context: GroupsContext, group_id: str, durable: GroupMe
             "Rebalancing in order to give a chance for consumers to commit offsets"
         )
         group = prepare_rebalance(context, group, reason)
+
     context.keep(group)
 
 
@@ -143,4 +149,4 @@ _START_BY_TYPE: Final[Mapping[type, Callable[[GroupsContext, str, Any], None]]] 
     ShareGroup: start_sessions,
     StreamsGroup: start_streams_timers,
 }
-"""For each type of group, the function that starts the timers of its members after loading."""
+"""The function that starts the member timers after loading, for each type of group."""

@@ -1,4 +1,4 @@
-"""Timeouts for members of consumer, share and streams groups. A member that times out is removed."""
+"""Timeouts that remove unresponsive members from consumer, share and streams groups."""
 
 from typing import NamedTuple, Protocol
 
@@ -6,9 +6,9 @@ from ottla.server.core.groups.context import GroupsContext
 
 
 class FenceMember(Protocol):
-    """Removes a member and logs the reason. Each type of group has such a function.
+    """A function that removes a member and logs the reason. Each group type provides its own.
 
-    It does nothing if the group does not have the member any more, or if the member is not in `epoch`.
+    It does nothing if the member has already left the group, or if the member is no longer at `epoch`.
     """
 
     def __call__(
@@ -17,7 +17,7 @@ class FenceMember(Protocol):
 
 
 class SessionExpired(NamedTuple):
-    """A member has sent no heartbeat within its session timeout."""
+    """Fires when a member hasn't sent a heartbeat within its session timeout."""
 
     group_id: str
     member_id: str
@@ -28,7 +28,7 @@ class SessionExpired(NamedTuple):
 
 
 class RevocationTimedOut(NamedTuple):
-    """A member has not released its partitions or tasks within its rebalance timeout."""
+    """Fires when a member hasn't released its partitions or tasks within its rebalance timeout."""
 
     group_id: str
     member_id: str

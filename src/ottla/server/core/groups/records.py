@@ -1,4 +1,4 @@
-"""The records of `__consumer_offsets`, in the versions that Kafka 4.4 writes."""
+"""The records stored in `__consumer_offsets`, in the versions that Kafka 4.4 writes."""
 
 from typing import Final, NamedTuple
 
@@ -21,22 +21,22 @@ from ottla.server.core.state_machine.transaction_marker import TransactionMarker
 _FAMILY: Final = "group"
 _OFFSET_COMMIT_VERSION: Final = 4
 _EXPIRING_OFFSET_COMMIT_VERSION: Final = 1
-"""The last version with a field for an expiry that the client has chosen."""
+"""The last record version that can store an expiry time chosen by the client."""
 
 
 class GroupRecord(NamedTuple):
-    """One decoded record. A value of None is a tombstone."""
+    """A decoded record, or a tombstone if its value is None."""
 
     key: Message
     value: Message | None
     version: int = 0
-    """Version of the value."""
+    """The schema version of `value`."""
     producer: ProducerIdAndEpoch = NO_PRODUCER
-    """The producer in whose transaction the record is written."""
+    """The transactional producer that wrote the record, if any."""
 
 
 LogEntry = GroupRecord | TransactionMarker
-"""An entry in the log of a group coordinator."""
+"""Anything that can appear in a group coordinator's log."""
 
 
 def encode_record(record: GroupRecord) -> tuple[bytes, bytes | None]:
@@ -45,7 +45,12 @@ def encode_record(record: GroupRecord) -> tuple[bytes, bytes | None]:
 
 
 def decode_record(key: bytes, value: bytes | None) -> GroupRecord:
-    """Decode a record. Raises UnsupportedVersion (unknown type or version) or ProtocolError (bad bytes)."""
+    """Decode a record.
+
+    Raises:
+        UnsupportedVersion: If the record's type or version is unknown.
+        ProtocolError: If the record is malformed.
+    """
     decoded_key = decode_coordinator_key(_FAMILY, key)
     if value is None:
         return GroupRecord(decoded_key, None)
@@ -53,14 +58,15 @@ def decode_record(key: bytes, value: bytes | None) -> GroupRecord:
 
 
 def group_tombstone(group_id: str) -> GroupRecord:
-    """Delete a classic group."""
+    """Return the tombstone that deletes a classic group."""
     return GroupRecord(GroupMetadataKey(group=group_id), None)
 
 
 def offset_commit(group_id: str, partition: TopicPartition, committed: CommittedOffset) -> GroupRecord:
-    """Return the record of a committed offset.
+    """Return the record that stores a committed offset.
 
-    An offset with an expiry time needs an old record version, which has no leader epoch and no topic id.
+    An offset with an expiry time must use an old record version, which can't store the leader epoch or topic
+    id.
     """
     expires = committed.expires_at_ms >= 0
     value = OffsetCommitValue(
@@ -80,7 +86,7 @@ def offset_tombstone(group_id: str, partition: TopicPartition) -> GroupRecord:
 
 
 def tombstone(group_id: str, type_: int, name: str = "") -> GroupRecord:
-    """Delete the record of this type. `name` is the member or regular expression in its key, if any."""
+    """Return a tombstone for a record type. `name` is the member or regex in its key, if any."""
     key = coordinator_key_class(_FAMILY, type_)()
     for field in key.__slots__:
         setattr(key, field, group_id if field == "group_id" else name)

@@ -1,4 +1,4 @@
-"""State of the groups in one partition of `__consumer_offsets`."""
+"""The state of the groups stored in one partition of `__consumer_offsets`."""
 
 from typing import Any, NamedTuple
 
@@ -17,7 +17,7 @@ from ottla.server.core.state_machine.maps import PersistentMap
 _EMPTY: PersistentMap[Any, Any] = PersistentMap()
 GroupOffsets = PersistentMap[TopicPartition, CommittedOffset]
 OpenTransactions = PersistentMap[TopicPartition, frozenset[int]]
-"""Ids of producers with a pending offset, by partition. No set is empty."""
+"""The ids of the producers that have a pending offset for each partition. The sets are never empty."""
 NO_OFFSETS: GroupOffsets = _EMPTY
 NO_TRANSACTIONS: OpenTransactions = _EMPTY
 
@@ -43,15 +43,15 @@ class GroupsState(NamedTuple):
 
 
 class TopicNames(NamedTuple):
-    """The names of all topics of the cluster."""
+    """A snapshot of all the topic names in the cluster."""
 
     ids: PersistentMap[str, Uuid]
     offset: int
-    """Offset of the cluster metadata in which these names were first seen."""
+    """The metadata offset at which these names were first seen."""
 
 
 class Initializing(NamedTuple):
-    """The attempts to initialize the partitions of a share group."""
+    """Tracks the attempts to initialize a share group's partitions."""
 
     state_epoch: int
     """The state epoch that all attempts use.
@@ -59,29 +59,30 @@ class Initializing(NamedTuple):
     If a retry used a higher epoch and arrived late, it would reset a state that is already in use.
     """
     busy_until_ms: int
-    """Monotonic time before which no further attempt starts."""
+    """The earliest monotonic time at which another attempt may start."""
 
 
 class SoftState(NamedTuple):
-    """State that is not in the log."""
+    """Group state that is kept only in memory, rather than in the log."""
 
     groups: PersistentMap[str, ClassicGroup] = _EMPTY
-    """Classic groups with members, or with members that are about to join.
+    """Classic groups that have members, including members that are about to join.
 
-    Other classic groups are created from their records when needed, so that empty groups need little memory.
+    Other classic groups are rebuilt from their records on demand, so that empty groups use little memory.
     """
     checked_topics: PersistentMap[str, TopicsImage] = _EMPTY
     """The topic metadata that each consumer or share group was last checked against, by group id."""
     rejoining: PersistentMap[tuple[str, str], None] = _EMPTY
     """The classic-protocol members that must rejoin their consumer group, as (group id, member id)."""
     topic_names: TopicNames | None = None
-    """The topics that regular expressions were last compared with."""
+    """The topic names that regex subscriptions were last matched against."""
     initializing: PersistentMap[str, Initializing] = _EMPTY
-    """Attempts by share group id. An entry stays until all partitions of the group are initialized."""
+    """Initialization attempts by share group id. An entry is kept until all of the group's partitions are
+    initialized."""
     streams: PersistentMap[str, StreamsProgress] = _EMPTY
     """The volatile state of each streams group, by group id."""
     rebalances: PersistentMap[str, LastRebalance] = _EMPTY
-    """The last rebalance of each group."""
+    """Each group's most recent rebalance, by group id."""
 
     def keep(self, group: ClassicGroup) -> "SoftState":
         if group.state is ClassicGroupState.EMPTY and not len(group.pending_join):
@@ -97,10 +98,10 @@ class SoftState(NamedTuple):
         )
 
     def forget(self, tickets: frozenset[Ticket]) -> "SoftState":
-        """Return the state without the waiting requests `tickets`, which have already failed."""
+        """Return the state without the pending requests in `tickets`, which have already failed."""
         groups = self.groups
         for group_id, group in self.groups.sorted_items():
-            without = group.without_tickets(tickets)
-            if without is not group:
-                groups = groups.set(group_id, without)
+            updated = group.without_tickets(tickets)
+            if updated is not group:
+                groups = groups.set(group_id, updated)
         return self._replace(groups=groups)

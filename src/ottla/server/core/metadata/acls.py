@@ -1,4 +1,4 @@
-"""Access control entries by id (KIP-801)."""
+"""The cluster's access control entries, keyed by id (KIP-801)."""
 
 from __future__ import annotations
 

@@ -25,9 +25,9 @@ _SHUTDOWN = {0: None, 1: True}
 
 
 class Endpoint(NamedTuple):
-    """Address of a node on one listener.
+    """A node's address on one listener.
 
-    `security_protocol` is 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT or 3 SASL_SSL.
+    `security_protocol` is 0 for PLAINTEXT, 1 for SSL, 2 for SASL_PLAINTEXT or 3 for SASL_SSL.
     """
 
     listener: str
@@ -37,7 +37,7 @@ class Endpoint(NamedTuple):
 
 
 class BrokerRegistration(NamedTuple):
-    """A registered broker. `epoch` is the offset of the first registration of this incarnation."""
+    """A registered broker. `epoch` is the log offset at which this incarnation first registered."""
 
     id: int
     epoch: int
@@ -51,7 +51,8 @@ class BrokerRegistration(NamedTuple):
     directories: tuple[Uuid, ...] = ()
     """Ids of the online log directories, sorted. Empty before metadata.version 17."""
     cordoned_directories: tuple[Uuid, ...] | None = None
-    """Directories that accept no new replicas (KIP-1066). None if the broker has not reported them."""
+    """The directories that don't accept new replicas (KIP-1066), or None if the broker hasn't reported
+    them."""
 
     @property
     def active(self) -> bool:
@@ -91,7 +92,7 @@ class BrokersImage(NamedTuple):
         return [broker for _, broker in self.brokers.sorted_items()]
 
     def alive(self) -> list[BrokerRegistration]:
-        """Return the unfenced brokers by id. Only these appear in the clients' metadata."""
+        """Return the unfenced brokers, sorted by id. These are the only ones that clients see."""
         return [broker for broker in self.sorted() if not broker.fenced]
 
     def is_active(self, broker_id: int) -> bool:
@@ -103,20 +104,21 @@ class BrokersImage(NamedTuple):
         return self.is_active(broker_id) and self.has_online_replica(broker_id, partition)
 
     def has_online_replica(self, broker_id: int, partition: PartitionRegistration) -> bool:
-        """Return whether the broker has a replica of the partition in a log directory that has not failed."""
+        """Return whether the broker hosts a replica of the partition in a healthy log directory."""
         broker = self.brokers.get(broker_id)
         directory = partition.directory(broker_id)
         return broker is not None and directory is not None and broker.has_online_directory(directory)
 
 
 def broker_of(record: RegisterBrokerRecord) -> BrokerRegistration:
-    """Return the registration in a RegisterBrokerRecord."""
+    """Convert a RegisterBrokerRecord to a registration."""
     return BrokerRegistration(
         id=record.broker_id,
         epoch=record.broker_epoch,
         incarnation_id=Uuid(record.incarnation_id),
         endpoints=tuple(
-            Endpoint(at.name, at.host, at.port, at.security_protocol) for at in record.end_points
+            Endpoint(endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol)
+            for endpoint in record.end_points
         ),
         features=PersistentMap(
             (feature.name, VersionRange(feature.min_supported_version, feature.max_supported_version))
@@ -159,6 +161,7 @@ def change_registration(image: BrokersImage, record: BrokerRegistrationChangeRec
         raise ReplayError(
             record, f"unknown value for inControlledShutdown field: {record.in_controlled_shutdown}"
         )
+
     fenced = _FENCING[record.fenced]
     shutting_down = _SHUTDOWN[record.in_controlled_shutdown]
     changed = broker._replace(

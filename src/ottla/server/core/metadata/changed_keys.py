@@ -1,4 +1,4 @@
-"""Finds the keys of an image that a record may change, for `delta.py`."""
+"""Works out which image keys a record may change, so that `delta.py` only has to compare those."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ _KEYS: Final[Mapping[str, tuple[str, Callable[[Any], Any]]]] = {
 def touched_by(image: MetadataImage, record: Message) -> Iterator[tuple[str, Any]]:
     """Yield the field and key of each value that `record` may change.
 
-    `image` is the image before `record` is applied. The loader handles the records of partitions itself,
-    topic by topic.
+    `image` is the state before `record` is applied. Partition records aren't covered here, because the loader
+    handles them itself, one topic at a time.
     """
     name = type(record).__name__
     if name in _KEYS:

@@ -1,4 +1,4 @@
-"""Client quotas of users, client ids and IP addresses (KIP-546)."""
+"""Client quotas for users, client ids and IP addresses (KIP-546)."""
 
 from __future__ import annotations
 

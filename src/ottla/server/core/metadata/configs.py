@@ -1,4 +1,4 @@
-"""Dynamic configurations of topics, brokers, groups and client metrics."""
+"""Dynamic configuration for topics, brokers, groups and client metrics."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class AlterConfigOp(IntEnum):
-    """Operations with their numbers in IncrementalAlterConfigs."""
+    """The IncrementalAlterConfigs operations, with their protocol values."""
 
     SET = 0
     DELETE = 1
@@ -26,7 +26,7 @@ class AlterConfigOp(IntEnum):
 
 
 def permission_error(resource: ConfigResource, operation: Operation, authorize: PermissionCheck) -> ErrorCode:
-    """Return the error for a client that may not perform `operation` on the configuration of `resource`."""
+    """Return the error code if the client may not perform `operation` on `resource`, or NONE if it may."""
     match resource.type:
         case ConfigResourceType.TOPIC:
             error = ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -56,16 +56,16 @@ class ConfigsImage(NamedTuple):
     resources: PersistentMap[ConfigResource, Overrides] = PersistentMap()
 
     def get(self, resource: ConfigResource) -> Overrides:
-        """Return the overrides of `resource` as clients wrote them. To apply them, use `in_effect`."""
+        """Return a resource's overrides exactly as clients wrote them. Use `in_effect` to apply them."""
         return self.resources.get(resource, NO_OVERRIDES)
 
     def in_effect(self, resource: ConfigResource) -> dict[str, str]:
-        """Return the overrides of `resource` in canonical spelling, such as `true` for ` True`."""
+        """Return a resource's overrides in canonical form, for example `true` instead of ` True`."""
         keys = _DEFINITIONS.get(resource.type, BROKER)
         return {name: keys.canonical(name, text) for name, text in self.get(resource).sorted_items()}
 
     def value(self, resource: ConfigResource, name: str) -> str | None:
-        """Return one override of `in_effect`, or None if it is not set."""
+        """Return a single override in canonical form, or None if it isn't set."""
         text = self.get(resource).get(name)
         return None if text is None else _DEFINITIONS.get(resource.type, BROKER).canonical(name, text)
 
@@ -87,7 +87,7 @@ def set_config(image: ConfigsImage, record: ConfigRecord) -> ConfigsImage:
 
 
 def remove_topic_configs(image: ConfigsImage, topic: str) -> ConfigsImage:
-    """Remove the overrides of a deleted topic."""
+    """Remove a deleted topic's overrides."""
     return _with(image, ConfigResource(ConfigResourceType.TOPIC, topic), NO_OVERRIDES)
 
 

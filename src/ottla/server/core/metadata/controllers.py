@@ -26,7 +26,7 @@ class ControllerRegistration(NamedTuple):
 
 
 ControllersImage = PersistentMap[int, ControllerRegistration]
-"""All registered controllers by id."""
+"""All registered controllers, keyed by id."""
 
 
 def register(image: ControllersImage, record: RegisterControllerRecord) -> ControllersImage:
@@ -36,7 +36,8 @@ def register(image: ControllersImage, record: RegisterControllerRecord) -> Contr
         incarnation_id=Uuid(record.incarnation_id),
         zk_migration_ready=record.zk_migration_ready,
         endpoints=tuple(
-            Endpoint(at.name, at.host, at.port, at.security_protocol) for at in record.end_points
+            Endpoint(endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol)
+            for endpoint in record.end_points
         ),
         features=PersistentMap(
             (feature.name, VersionRange(feature.min_supported_version, feature.max_supported_version))

@@ -1,6 +1,6 @@
-"""Delegation tokens by id (KIP-900).
+"""The cluster's delegation tokens, keyed by id (KIP-900).
 
-The log does not contain their secrets, which are computed from the ids.
+Token secrets aren't stored in the log, because they can be derived from the token ids.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class DelegationToken(NamedTuple):
-    """A delegation token. Principals look like `User:alice`, times are wall-clock milliseconds."""
+    """A delegation token. Principals look like `User:alice`, and times are wall-clock milliseconds."""
 
     token_id: str
     owner: str
@@ -28,7 +28,7 @@ class DelegationToken(NamedTuple):
 
     @property
     def principals(self) -> tuple[str, ...]:
-        """The owner, the requester and the renewers of the token."""
+        """The token's owner, requester and renewers."""
         return (self.owner, self.requester, *self.renewers)
 
 
@@ -36,7 +36,7 @@ DelegationTokensImage = PersistentMap[str, DelegationToken]
 
 
 class TokenSecret:
-    """The key that all nodes share (`delegation.token.secret.key`)."""
+    """The cluster-wide key from which token secrets are derived (`delegation.token.secret.key`)."""
 
     __slots__ = ("_key",)
 
@@ -44,11 +44,11 @@ class TokenSecret:
         self._key = key.encode()
 
     def hmac_of(self, token_id: str) -> bytes:
-        """Return the secret of a token. In base64, it is the token's password for SCRAM."""
+        """Return a token's secret. Encoded as base64, this is the token's SCRAM password."""
         return hmac.digest(self._key, token_id.encode(), "sha512")
 
     def find(self, token_hmac: bytes, tokens: DelegationTokensImage) -> DelegationToken | None:
-        """Return the token with this secret."""
+        """Return the token whose secret is `token_hmac`, or None if there isn't one."""
         for token_id, token in tokens.sorted_items():
             if hmac.compare_digest(self.hmac_of(token_id), token_hmac):
                 return token

@@ -1,8 +1,8 @@
 """Differences between two metadata images.
 
-During replay, the loader notes the keys that records may change, and only these are compared. So the cost of
-a small change does not depend on the size of the cluster. After loading a snapshot, `between` compares
-everything.
+During replay, the loader notes which keys the records may have changed, and only those keys are compared.
+This keeps the cost of a small change independent of the cluster's size. After loading a snapshot, `between`
+compares everything instead.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ Value = TypeVar("Value")
 
 
 class ValueChange(NamedTuple, Generic[Key, Value]):
-    """A changed value. `before` is None if the key was added, `after` is None if it was removed."""
+    """A changed value. `before` is None if the key was added, and `after` is None if it was removed."""
 
     key: Key
     before: Value | None
@@ -40,7 +40,7 @@ class ValueChange(NamedTuple, Generic[Key, Value]):
 
 
 class PartitionChange(NamedTuple):
-    """A changed partition. `before` is None if it was created, `after` is None if it was deleted."""
+    """A changed partition. `before` is None if it was created, and `after` is None if it was deleted."""
 
     topic: Topic
     """The topic in the newer image, or in the older one if it was deleted."""
@@ -50,14 +50,14 @@ class PartitionChange(NamedTuple):
 
 
 class MetadataDelta(NamedTuple):
-    """Changes from one published image to the next. All lists are sorted."""
+    """The changes from one published image to the next. Its methods all return sorted lists."""
 
     before: MetadataImage
     after: MetadataImage
     touched: Mapping[str, set[Any]]
-    """Keys that may differ, by field of the image.
+    """The keys that may have changed, grouped by image field.
 
-    `partitions` has pairs of topic id and partition number.
+    The keys under `partitions` are (topic id, partition index) pairs.
     """
 
     def features(self) -> list[ValueChange[str, int]]:
@@ -89,9 +89,9 @@ class MetadataDelta(NamedTuple):
         )
 
     def created_topics(self) -> list[Topic]:
-        """Return new topics by name.
+        """Return the newly created topics, sorted by name.
 
-        A topic that was deleted and created again is also in `deleted_topics`.
+        A topic that was deleted and then recreated also appears in `deleted_topics`.
         """
         return self._topics_only_in(self.after, self.before)
 
@@ -99,12 +99,13 @@ class MetadataDelta(NamedTuple):
         return self._topics_only_in(self.before, self.after)
 
     def partitions(self) -> list[PartitionChange]:
-        """Return all changed partitions by topic and number. Those of deleted topics come first."""
+        """Return the changed partitions, sorted by topic and index, with deleted partitions first."""
         indexes = {
             topic.id: {index for index, _ in topic.sorted_partitions()} for topic in self.deleted_topics()
         }
         for topic_id, index in self.touched.get("partitions", ()):
             indexes.setdefault(topic_id, set()).add(index)
+
         topics = (
             self.after.topics.by_id(topic_id) or self.before.topics.by_id(topic_id) for topic_id in indexes
         )
@@ -126,8 +127,8 @@ class MetadataDelta(NamedTuple):
         return [ValueChange(key, before(key), after(key)) for key in keys if before(key) != after(key)]
 
     def _topics_only_in(self, image: MetadataImage, other: MetadataImage) -> list[Topic]:
-        found = (image.topics.by_id(topic_id) for topic_id in self.touched.get("topics", ()))
-        return sorted(topic for topic in found if topic is not None and other.topics.by_id(topic.id) is None)
+        topics = (image.topics.by_id(topic_id) for topic_id in self.touched.get("topics", ()))
+        return sorted(topic for topic in topics if topic is not None and other.topics.by_id(topic.id) is None)
 
     def _partitions_of(self, topic: Topic, indexes: Sequence[int]) -> Iterator[PartitionChange]:
         old = self.before.topics.by_id(topic.id)
@@ -144,7 +145,7 @@ def _exists_after(change: PartitionChange) -> bool:
 
 
 def between(before: MetadataImage, after: MetadataImage) -> MetadataDelta:
-    """Return the delta of any two images, for example after loading a snapshot. Compares all keys."""
+    """Compute the delta between any two images by comparing every key, as needed after a snapshot."""
     touched: dict[str, set[Any]] = {
         "features": set(before.features.finalized()) | set(after.features.finalized()),
         "brokers": {key for image in (before, after) for key, _ in image.brokers.brokers.sorted_items()},
@@ -162,6 +163,7 @@ def between(before: MetadataImage, after: MetadataImage) -> MetadataDelta:
             for key, _ in image.client_quotas.sorted_items(lambda item: entity_order(item[0]))
         },
     }
+
     for subject in ("controllers", "acls", "scram", "delegation_tokens"):
         touched[subject] = {
             key for image in (before, after) for key, _ in getattr(image, subject).sorted_items()

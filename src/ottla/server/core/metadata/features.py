@@ -1,4 +1,4 @@
-"""Feature levels: supported, default and finalized (KIP-584, KIP-1022)."""
+"""The supported, default and finalized feature levels (KIP-584, KIP-1022)."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class VersionRange(NamedTuple):
 
 
 DISABLED: Final = VersionRange(0, 0)
-"""The supported levels of features that a node does not know."""
+"""The supported range for a feature that a node doesn't know about."""
 
 SUPPORTED: Final = {
     metadata_version.FEATURE: VersionRange(metadata_version.MINIMUM, metadata_version.LATEST_PRODUCTION),
@@ -54,41 +54,42 @@ _DEFAULT_SINCE: Final = {
     SHARE_VERSION: (28, 31),
     STREAMS_VERSION: (29,),
 }
-"""The metadata.version at which level 1, 2 and so on of each feature becomes the default."""
+"""For each feature, the metadata.version at which each of its levels (1, 2, ...) becomes the default."""
 
 _DEPENDENCIES: Final = {(ELR_VERSION, 1): (metadata_version.FEATURE, metadata_version.ELR)}
 
 
 def release_levels(level: int) -> dict[str, int]:
-    """Return the default levels of all other features in the release with this metadata.version."""
+    """Return every other feature's default level for the release with this metadata.version."""
     return {
         name: sum(level >= first_level for first_level in since) for name, since in _DEFAULT_SINCE.items()
     }
 
 
 def missing_dependency(feature: str, level: int, finalized: dict[str, int]) -> str | None:
-    """Return the error if `feature` cannot have `level` with the `finalized` levels, or None."""
+    """Return an error message if `finalized` lacks a level that `feature` needs at `level`, else None."""
     if level >= 1 and finalized.get(metadata_version.FEATURE, 0) < metadata_version.MINIMUM:
         return (
             f"{feature} could not be set to {level} because it depends on metadata.version="
             f"{metadata_version.MINIMUM} ({metadata_version.NAMES[metadata_version.MINIMUM]})"
         )
-    needed, least = _DEPENDENCIES.get((feature, level), (feature, 0))
-    if finalized.get(needed, 0) < least:
-        return f"{feature} could not be set to {level} because it depends on {needed} level {least}"
+
+    dependency, min_level = _DEPENDENCIES.get((feature, level), (feature, 0))
+    if finalized.get(dependency, 0) < min_level:
+        return f"{feature} could not be set to {level} because it depends on {dependency} level {min_level}"
     return None
 
 
 class FeaturesImage(NamedTuple):
-    """The finalized levels, except kraft.version, which is in control records of the quorum."""
+    """The finalized feature levels. kraft.version is excluded, as it lives in Raft control records."""
 
     metadata_version: int | None = None
     """The finalized metadata.version. None only in an empty image."""
     levels: PersistentMap[str, int] = PersistentMap()
-    """All other features with a level above 0."""
+    """The levels of all other features, omitting those at level 0."""
 
     def get(self, feature: str) -> int | None:
-        """Return the finalized level of any feature, or None."""
+        """Return a feature's finalized level, or None if it isn't set."""
         return self.metadata_version if feature == metadata_version.FEATURE else self.levels.get(feature)
 
     @property
@@ -105,13 +106,14 @@ class FeaturesImage(NamedTuple):
 def set_level(image: FeaturesImage, record: FeatureLevelRecord) -> FeaturesImage:
     """Replay a FeatureLevelRecord.
 
-    A record of kraft.version is ignored: old versions of Kafka wrote it by mistake (KAFKA-18979).
+    Records for kraft.version are ignored, because old Kafka versions wrote them by mistake (KAFKA-18979).
     """
     supported = SUPPORTED.get(record.name, DISABLED)
     if record.feature_level not in supported:
         raise ReplayError(
             record, f"{record.name} {record.feature_level} is not supported, only versions {supported} are"
         )
+
     if record.name == KRAFT_VERSION:
         return image
     if record.name == metadata_version.FEATURE:

@@ -16,7 +16,7 @@ from ottla.server.core.state_machine.maps import PersistentMap
 
 
 class Provenance(NamedTuple):
-    """Position of the last record that is included in an image."""
+    """The log position of the last record included in an image."""
 
     offset: int = -1
     epoch: int = -1
@@ -24,9 +24,9 @@ class Provenance(NamedTuple):
 
 
 class MetadataImage(NamedTuple):
-    """All metadata of a cluster.
+    """An immutable snapshot of all the cluster's metadata.
 
-    Fields are persistent values, so unchanged ones are shared between images.
+    The fields are persistent data structures, so successive images share whatever hasn't changed.
     """
 
     provenance: Provenance = Provenance()

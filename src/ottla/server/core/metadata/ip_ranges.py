@@ -1,4 +1,4 @@
-"""Ranges of IP addresses in CIDR notation, as hosts of ACLs."""
+"""Parses and matches the CIDR ranges that can be used as ACL hosts."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ def is_in_ip_range(host: str, text: str) -> bool:
         return False
     from ipaddress import ip_address
 
-    network = _known_range(text)
+    network = _parse_cached(text)
     return network is not None and ip_address(host) in network
 
 
 @lru_cache(maxsize=1024)
-def _known_range(text: str) -> IPv4Network | IPv6Network | None:
+def _parse_cached(text: str) -> IPv4Network | IPv6Network | None:
     try:
         return parse_ip_range(text)
     except ValueError:
@@ -39,10 +39,11 @@ def _known_range(text: str) -> IPv4Network | IPv6Network | None:
 def _parse_ipv4(text: str) -> IPv4Network:
     from ipaddress import IPv4Network
 
-    found = _IPV4.fullmatch(text)
-    if found is None:
+    match = _IPV4.fullmatch(text)
+    if match is None:
         raise ValueError(f"Could not parse [{text}]")
-    *octets, prefix_length = map(int, found.groups())  # like Apache Kafka, accept leading zeros
+
+    *octets, prefix_length = map(int, match.groups())  # like Apache Kafka, accept leading zeros
     for value, highest in (*((octet, 255) for octet in octets), (prefix_length, 32)):
         if value > highest:
             raise ValueError(f"Value [{value}] not in range [0,{highest}]")
@@ -59,6 +60,7 @@ def _parse_ipv6(text: str) -> IPv6Network:
         raise ValueError(f"Could not parse [{text}] - invalid prefix length") from None
     if not 0 <= prefix_length <= _IPV6_BITS:
         raise ValueError(f"Could not parse [{text}] - prefix length must be between 0 and {_IPV6_BITS}")
+
     try:
         return IPv6Network((address, prefix_length), strict=False)
     except ValueError:

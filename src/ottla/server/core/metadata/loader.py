@@ -1,4 +1,4 @@
-"""Replays committed batches of the metadata log, and returns images and deltas (`MetadataBatchLoader`)."""
+"""Replays committed metadata batches to produce images and deltas (`MetadataBatchLoader`)."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ _Touched = dict[str, set[Any]]
 
 
 class LoadedMetadata(NamedTuple):
-    """The metadata including the records of an open transaction."""
+    """The replayed metadata, including any records from a transaction that is still open."""
 
     image: MetadataImage
     transaction: OpenTransaction[MetadataImage] | None
-    """The open transaction with the image before it, or None."""
+    """The open transaction, if any, along with the image from before it began."""
 
 
 class MetadataLoader:
-    """The metadata of one node. Records of a transaction are published only when it ends."""
+    """Maintains a node's view of the metadata. A transaction's records are published once it ends."""
 
     __slots__ = ("_published", "_replayed", "_touched", "_transaction")
 
@@ -35,7 +35,7 @@ class MetadataLoader:
         self._published = image
         self._replayed = image
         self._touched: _Touched = {}
-        """Keys that were changed since the last published image, or since the transaction began."""
+        """The keys changed since the last published image, or since the open transaction began."""
         self._transaction: OpenTransaction[tuple[MetadataImage, _Touched]] | None = None
 
     @property
@@ -52,7 +52,7 @@ class MetadataLoader:
         return LoadedMetadata(self._replayed, OpenTransaction(self._transaction.offset, before))
 
     def load_batch(self, records: Iterable[Message], base_offset: int, epoch: int, timestamp_ms: int) -> None:
-        """Replay a committed batch. After a ReplayError the loader cannot be used, and the node must stop."""
+        """Replay a committed batch. A ReplayError leaves the loader unusable, so the node must stop."""
         offset = base_offset
         for topic_id, run in group_by_topic(records):
             if topic_id is None:
@@ -63,26 +63,30 @@ class MetadataLoader:
                 partitions.update((topic_id, record.partition_id) for record in run)
                 self._replayed = apply_all(self._replayed, run)
             offset += len(run)
+
         last_offset = max(base_offset, offset - 1)
         self._replayed = self._replayed._replace(provenance=Provenance(last_offset, epoch, timestamp_ms))
 
     def load_snapshot(self, records: Iterable[Message], provenance: Provenance) -> MetadataDelta:
-        """Replace the metadata by a snapshot. `provenance` is the position of the last record in it."""
+        """Replace the metadata with a snapshot. `provenance` is the position of its last record."""
         self._replayed = apply_all(EMPTY, records)._replace(provenance=provenance)
         delta = between(self._published, self._replayed)
+
         self._published = self._replayed
         self._touched = {}
         self._transaction = None
         return delta
 
     def publish(self) -> MetadataDelta | None:
-        """Publish the newly committed metadata. Returns None if there is nothing new."""
+        """Publish the newly committed metadata and return its delta, or None if there is nothing new."""
         image = self._replayed
         touched = self._touched
         if self._transaction is not None:
             image, touched = self._transaction.before
+
         if image.provenance == self._published.provenance:
             return None
+
         delta = MetadataDelta(self._published, image, touched)
         self._published = image
         if self._transaction is None:

@@ -1,4 +1,4 @@
-"""The levels of the feature metadata.version, and the record versions that they allow (`MetadataVersion`)."""
+"""The metadata.version levels, and the record versions that each one allows (`MetadataVersion`)."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ if TYPE_CHECKING:
 FEATURE: Final = "metadata.version"
 MINIMUM: Final = 7
 LATEST_PRODUCTION: Final = 33
-"""The highest production level of Kafka 4.4. New clusters get it, and Ottla replays no higher level."""
+"""Kafka 4.4's highest production level. It is the default for new clusters, and the highest that Ottla can
+replay."""
 
 NAMES: Final = {
     7: "3.3-IV3",
@@ -57,7 +58,7 @@ CONTROLLER_UNREGISTRATION: Final = 33
 
 
 def level_of(text: str) -> int:
-    """Return the level of a release (`4.0`, `4.0.1`) or internal version (`4.0-IV3`). Raises ValueError."""
+    """Parse a release (`4.0`, `4.0.1`) or internal version (`4.0-IV3`). Raises ValueError if unknown."""
     key = ".".join(text.split(".")[:2])
     for level in range(LATEST_PRODUCTION, MINIMUM - 1, -1):
         name = NAMES[level]
@@ -69,7 +70,7 @@ def level_of(text: str) -> int:
 
 
 def did_metadata_change(one: int, other: int) -> bool:
-    """Return whether records were added or changed between two levels, so that a downgrade loses metadata."""
+    """Return whether the record formats differ between two levels, so that a downgrade would be lossy."""
     low, high = sorted((one, other))
     return any(level in _CHANGED_METADATA for level in range(low + 1, high + 1))
 
@@ -83,9 +84,9 @@ def register_broker_version(level: int) -> int:
 
 
 def partition_version(level: int) -> int:
-    """Return the version of PartitionRecord and PartitionChangeRecord.
+    """Return the version to use for PartitionRecord and PartitionChangeRecord.
 
-    It does not depend on the ELR feature.
+    This depends only on the metadata.version, not on whether the ELR feature is enabled.
     """
     if level >= ELR:
         return 2
@@ -93,7 +94,7 @@ def partition_version(level: int) -> int:
 
 
 def registration_change_version(change: BrokerRegistrationChangeRecord) -> int:
-    """Return the lowest record version that can contain the change, which does not depend on the level."""
+    """Return the lowest record version that can represent the change, regardless of metadata.version."""
     if change.cordoned_log_dirs is not None:
         return 3
     if change.log_dirs:

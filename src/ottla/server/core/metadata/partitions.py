@@ -1,4 +1,4 @@
-"""The state of partitions in the metadata, and how change records update it (`PartitionRegistration`)."""
+"""A partition's state in the metadata, and how change records update it (`PartitionRegistration`)."""
 
 from __future__ import annotations
 
@@ -19,18 +19,18 @@ NO_LEADER: Final = -1
 NO_LEADER_CHANGE: Final = -2
 NO_RECOVERY_CHANGE: Final = -1
 MIGRATING: Final = ZERO
-"""Directory id of a replica whose broker does not report directories yet."""
+"""The directory id for a replica whose broker doesn't report directories yet."""
 
 
 class LeaderRecoveryState(IntEnum):
-    """Whether the leader must still recover after an unclean election."""
+    """Whether the leader still has to recover from an unclean election."""
 
     RECOVERED = 0
     RECOVERING = 1
 
 
 class PartitionRegistration(NamedTuple):
-    """A partition. `directories` has the log directory of each replica, in the same order as `replicas`."""
+    """A partition's state. `directories` lists each replica's log directory, in `replicas` order."""
 
     replicas: tuple[int, ...]
     directories: tuple[Uuid, ...]
@@ -42,7 +42,7 @@ class PartitionRegistration(NamedTuple):
     leader_epoch: int
     partition_epoch: int
     elr: tuple[int, ...] = ()
-    """Eligible leader replicas: not in sync, but with all committed records (KIP-966)."""
+    """The eligible leader replicas, which are out of the ISR but hold every committed record (KIP-966)."""
     last_known_elr: tuple[int, ...] = ()
 
     @property
@@ -55,11 +55,11 @@ class PartitionRegistration(NamedTuple):
 
     @property
     def awaits_first_leader(self) -> bool:
-        """Whether the partition was restored from a backup, and has had no leader since."""
+        """Whether the partition was restored from a backup and hasn't had a leader since."""
         return self.leader == NO_LEADER and 0 < self.leader_epoch == epoch_of_restore(self.leader_epoch)
 
     def directory(self, replica: int) -> Uuid | None:
-        """Return the log directory of a replica, or None if the broker has no replica."""
+        """Return a replica's log directory, or None if that broker doesn't host a replica."""
         for broker, directory in zip(self.replicas, self.directories, strict=True):
             if broker == replica:
                 return directory
@@ -67,12 +67,12 @@ class PartitionRegistration(NamedTuple):
 
 
 def is_unclean_election(record: Message) -> bool:
-    """Return whether a new record of the controller elects a leader that may lack committed records."""
+    """Return whether a new controller record elects a leader that may be missing committed records."""
     return getattr(record, "leader_recovery_state", None) == LeaderRecoveryState.RECOVERING
 
 
 def partition_of(record: PartitionRecord) -> PartitionRegistration:
-    """Return the partition in a PartitionRecord."""
+    """Convert a PartitionRecord to a partition registration."""
     replicas = tuple(record.replicas)
     return PartitionRegistration(
         replicas=replicas,
@@ -92,7 +92,7 @@ def partition_of(record: PartitionRecord) -> PartitionRegistration:
 def record_of(
     partition: PartitionRegistration, topic_id: Uuid, partition_id: int, level: int, elr_enabled: bool
 ) -> MetadataRecord:
-    """Return the PartitionRecord for a snapshot with metadata.version `level`."""
+    """Build the PartitionRecord that describes `partition` at metadata.version `level`."""
     record = PartitionRecord(
         partition_id=partition_id,
         topic_id=topic_id,
@@ -106,6 +106,7 @@ def record_of(
         partition_epoch=partition.partition_epoch,
         directories=list(partition.directories) if level >= metadata_version.DIRECTORY_ASSIGNMENT else [],
     )
+
     if elr_enabled:
         record.eligible_leader_replicas = list(partition.elr) or None
         record.last_known_elr = list(partition.last_known_elr) or None
@@ -113,10 +114,10 @@ def record_of(
 
 
 def merged(partition: PartitionRegistration, change: PartitionChangeRecord) -> PartitionRegistration:
-    """Return `partition` with the changed fields of `change`.
+    """Return `partition` with `change` applied.
 
-    The partition epoch always increases. The leader epoch increases if `change` has a leader, even if the
-    leader stays the same.
+    The partition epoch is always incremented. The leader epoch is incremented whenever `change` specifies a
+    leader, even if it is the same leader as before.
     """
     elects = change.leader != NO_LEADER_CHANGE
     recovers = change.leader_recovery_state != NO_RECOVERY_CHANGE
@@ -124,6 +125,7 @@ def merged(partition: PartitionRegistration, change: PartitionChangeRecord) -> P
     directories = (
         partition.directories if change.directories is None else tuple(map(Uuid, change.directories))
     )
+
     return PartitionRegistration(
         replicas=replicas,
         directories=_directories(change, replicas, directories),
@@ -144,7 +146,7 @@ def merged(partition: PartitionRegistration, change: PartitionChangeRecord) -> P
 
 
 def without_elr(partition: PartitionRegistration) -> PartitionRegistration:
-    """Return the partition after a ClearElrRecord. Its epoch increases only if there was an ELR."""
+    """Apply a ClearElrRecord. The partition epoch is bumped only if there was an ELR to clear."""
     if not partition.elr and not partition.last_known_elr:
         return partition
     return partition._replace(elr=(), last_known_elr=(), partition_epoch=partition.partition_epoch + 1)

@@ -1,4 +1,4 @@
-"""Versioned metadata records, and the error of an invalid one."""
+"""Versioned metadata records, and the error raised when one can't be replayed."""
 
 from typing import NamedTuple
 
@@ -6,16 +6,16 @@ from ottla.protocol.wire.message import Message
 
 
 class MetadataRecord(NamedTuple):
-    """A generated record and the version to encode it with."""
+    """A record message, paired with the version to encode it with."""
 
     message: Message
     version: int
 
 
 class ReplayError(Exception):
-    """A committed record cannot be applied to the metadata. The node must stop.
+    """Raised when a committed record can't be applied to the metadata. The node must stop.
 
-    The message does not contain all fields of the record, because some are secrets.
+    The message deliberately doesn't include the whole record, because some fields are secret.
     """
 
     def __init__(self, record: Message, rule: str) -> None:

@@ -1,8 +1,8 @@
 """Applies metadata records to an image. No other code changes images.
 
-`RULES` maps each record type to the function that applies it, and to the image field that it changes. The
-keys are class names instead of classes, so that a record class is imported only when a log contains such a
-record. Records are checked as strictly as by Kafka's controller (for example
+`RULES` maps each record type to the image field that it changes and the function that applies it. It is keyed
+by class name rather than by class, so that a record class is imported only if a log actually contains that
+record. Records are validated as strictly as in Kafka's controller (see, for example,
 `ReplicationControlManager.replay`).
 """
 
@@ -59,13 +59,13 @@ RULES: Final[Mapping[str, tuple[str, Rule]]] = {
     "RemoveDelegationTokenRecord": ("delegation_tokens", delegation_tokens.remove_token),
 }
 WITHOUT_EFFECT: Final = frozenset({"NoOpRecord", "ZkMigrationStateRecord"})
-"""Records without an effect on the image."""
+"""The record types that have no effect on the image."""
 BRACKETS: Final = frozenset({"BeginTransactionRecord", "EndTransactionRecord", "AbortTransactionRecord"})
 """The records that begin, end or abort a metadata transaction. Snapshots do not contain them."""
 
 
 def apply_all(image: MetadataImage, records: Iterable[Message]) -> MetadataImage:
-    """Return the image after all `records`. Raises ReplayError, as `apply` does."""
+    """Apply `records` to the image and return the result. Raises ReplayError, as `apply` does."""
     for topic_id, run in group_by_topic(records):
         if topic_id is not None:
             image = image._replace(topics=topics.update_partitions(image.topics, *run))
@@ -76,9 +76,9 @@ def apply_all(image: MetadataImage, records: Iterable[Message]) -> MetadataImage
 
 
 def group_by_topic(records: Iterable[Message]) -> Iterator[tuple[bytes | None, list[Any]]]:
-    """Group consecutive partition records by topic id. All other records get the id None.
+    """Group consecutive partition records by topic id. All other records are grouped under None.
 
-    A topic may have thousands of partitions. Applying their records together takes at most half the time.
+    A topic may have thousands of partitions, and applying their records together is at least twice as fast.
     """
     for topic_id, run in groupby(records, _topic_of_partition):
         yield topic_id, list(run)
@@ -91,17 +91,19 @@ def _topic_of_partition(record: Message) -> bytes | None:
 
 
 def apply(image: MetadataImage, record: Message) -> MetadataImage:
-    """Return the image after `record`. Raises ReplayError.
+    """Apply `record` to the image and return the result. Raises ReplayError if it is invalid.
 
-    The caller updates the provenance once per batch.
+    This doesn't update the provenance; the caller does that once per batch.
     """
     name = type(record).__name__
     if name in WITHOUT_EFFECT:
         return image
     if name in BRACKETS:
         raise ReplayError(record, "it cannot appear within a snapshot")
+
     subject, rule = RULES[name]
     changed = image._replace(**{subject: rule(getattr(image, subject), record)})
+
     if name == "RemoveTopicRecord":
         topic = image.topics.by_id(cast("RemoveTopicRecord", record).topic_id)
         assert topic is not None, "the rule has found it"

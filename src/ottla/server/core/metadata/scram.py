@@ -1,4 +1,7 @@
-"""SCRAM credentials (KIP-900). They verify a password, but can't be used to authenticate (RFC 5802 §3)."""
+"""Stored SCRAM credentials (KIP-900).
+
+They can verify a password, but can't themselves be used to authenticate (RFC 5802 §3).
+"""
 
 from __future__ import annotations
 
@@ -17,26 +20,26 @@ if TYPE_CHECKING:
 
 
 class ScramMechanism(IntEnum):
-    """Mechanisms with their numbers in records and requests."""
+    """The SCRAM mechanisms, with the values used in records and requests."""
 
     SCRAM_SHA_256 = 1
     SCRAM_SHA_512 = 2
 
     @property
     def title(self) -> str:
-        """The name in the SASL protocol, such as `SCRAM-SHA-256`."""
+        """The mechanism's SASL name, such as `SCRAM-SHA-256`."""
         return self.name.replace("_", "-")
 
 
 class ScramKey(NamedTuple):
-    """User and mechanism of a credential."""
+    """Identifies a credential by its mechanism and user."""
 
     mechanism: ScramMechanism
     user: str
 
 
 class ScramCredential(NamedTuple):
-    """Data to verify a password. `repr()` hides it."""
+    """The data needed to verify a password. The secret parts are hidden from `repr()`."""
 
     salt: bytes
     stored_key: bytes
@@ -53,7 +56,7 @@ ScramImage = PersistentMap[ScramKey, ScramCredential]
 def credential_of(
     mechanism: ScramMechanism, salted_password: bytes, salt: bytes, iterations: int
 ) -> ScramCredential:
-    """Return the data that verifies a password."""
+    """Derive the stored credential from a salted password."""
     formulas = SCRAM_HASHES[mechanism.title]
     stored_key = formulas.stored_key(formulas.client_key(salted_password))
     return ScramCredential(salt, stored_key, formulas.server_key(salted_password), iterations)
@@ -62,7 +65,7 @@ def credential_of(
 def credential_record(
     key: ScramKey, salted_password: bytes, salt: bytes, iterations: int
 ) -> UserScramCredentialRecord:
-    """Return the record of a new credential."""
+    """Build the record that stores a new credential."""
     from ottla.protocol.wire.messages.user_scram_credential_record import UserScramCredentialRecord
 
     credential = credential_of(key.mechanism, salted_password, salt, iterations)

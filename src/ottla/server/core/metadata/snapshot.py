@@ -1,6 +1,6 @@
-"""Converts an image to the records of a snapshot, in the same order as Kafka (`MetadataImage.write`).
+"""Converts an image to snapshot records, in the same order as Kafka (`MetadataImage.write`).
 
-The metadata.version comes first, because the other records depend on it. `replay.py` reads the records.
+The metadata.version comes first, because the other records depend on it. `replay.py` reads the records back.
 """
 
 from collections.abc import Iterator
@@ -24,19 +24,22 @@ from ottla.server.core.metadata.record import MetadataRecord
 
 
 def records_of(image: MetadataImage) -> Iterator[MetadataRecord]:
-    """Return all records of `image`. Data that its metadata.version does not support is left out."""
+    """Yield the records that recreate `image`, omitting data that its metadata.version can't store."""
     level = image.metadata_version
     for name, finalized in image.features.finalized().items():
         yield MetadataRecord(FeatureLevelRecord(name=name, feature_level=finalized), 0)
+
     for broker in image.brokers.sorted():
         yield _broker_record(broker, level)
     if level >= mv.CONTROLLER_REGISTRATION:
         for _, controller in image.controllers.sorted_items():
             yield _controller_record(controller)
+
     for topic in image.topics.sorted_by_name():
         yield MetadataRecord(TopicRecord(name=topic.name, topic_id=topic.id), 0)
         for partition_id, partition in topic.sorted_partitions():
             yield record_of(partition, topic.id, partition_id, level, image.features.elr_enabled)
+
     yield from _config_records(image)
     yield from _quota_records(image)
     if image.next_producer_id >= 0:
@@ -44,6 +47,7 @@ def records_of(image: MetadataImage) -> Iterator[MetadataRecord]:
             broker_id=-1, broker_epoch=-1, next_producer_id=image.next_producer_id
         )
         yield MetadataRecord(producer_ids, 0)
+
     yield from _acl_records(image)
     if level >= mv.SCRAM:
         yield from _scram_records(image)
@@ -58,9 +62,12 @@ def _broker_record(broker: BrokerRegistration, level: int) -> MetadataRecord:
         broker_epoch=broker.epoch,
         end_points=[
             register_broker_record.BrokerEndpoint(
-                name=at.listener, host=at.host, port=at.port, security_protocol=at.security_protocol
+                name=endpoint.listener,
+                host=endpoint.host,
+                port=endpoint.port,
+                security_protocol=endpoint.security_protocol,
             )
-            for at in broker.endpoints
+            for endpoint in broker.endpoints
         ],
         features=[
             register_broker_record.BrokerFeature(
@@ -74,6 +81,7 @@ def _broker_record(broker: BrokerRegistration, level: int) -> MetadataRecord:
         is_migrating_zk_broker=broker.is_migrating_zk_broker and level >= mv.ZK_MIGRATION,
         log_dirs=list(broker.directories) if level >= mv.DIRECTORY_ASSIGNMENT else [],
     )
+
     if broker.cordoned_directories is not None and level >= mv.CORDONED_LOG_DIRS:
         record.cordoned_log_dirs = list(broker.cordoned_directories)
     return MetadataRecord(record, mv.register_broker_version(level))
@@ -86,9 +94,12 @@ def _controller_record(controller: ControllerRegistration) -> MetadataRecord:
         zk_migration_ready=controller.zk_migration_ready,
         end_points=[
             register_controller_record.ControllerEndpoint(
-                name=at.listener, host=at.host, port=at.port, security_protocol=at.security_protocol
+                name=endpoint.listener,
+                host=endpoint.host,
+                port=endpoint.port,
+                security_protocol=endpoint.security_protocol,
             )
-            for at in controller.endpoints
+            for endpoint in controller.endpoints
         ],
         features=[
             register_controller_record.ControllerFeature(

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Topic(NamedTuple):
-    """A topic. A topic that is recreated with the same name gets a new id."""
+    """A topic and its partitions. Recreating a topic with the same name gives it a new id."""
 
     name: str
     id: Uuid
@@ -32,7 +32,7 @@ class Topic(NamedTuple):
 
 
 class TopicsImage(NamedTuple):
-    """All topics."""
+    """All of the cluster's topics, indexed by id and by name."""
 
     topics: PersistentMap[Uuid, Topic] = PersistentMap()
     ids: PersistentMap[str, Uuid] = PersistentMap()
@@ -56,12 +56,14 @@ class TopicsImage(NamedTuple):
 
 
 def add_topic(image: TopicsImage, record: TopicRecord) -> TopicsImage:
-    known = image.ids.get(record.name)
-    if known is not None:
-        raise ReplayError(record, f"topic {record.name} exists with the id {uuid_text(known)}")
+    existing_id = image.ids.get(record.name)
+    if existing_id is not None:
+        raise ReplayError(record, f"topic {record.name} exists with the id {uuid_text(existing_id)}")
+
     topic_id = Uuid(record.topic_id)
     if topic_id in image.topics:
         raise ReplayError(record, f"the id {uuid_text(topic_id)} is taken by {image.topics[topic_id].name}")
+
     topic = Topic(record.name, topic_id)
     return TopicsImage(image.topics.set(topic_id, topic), image.ids.set(record.name, topic_id))
 
@@ -72,7 +74,7 @@ def remove_topic(image: TopicsImage, record: RemoveTopicRecord) -> TopicsImage:
 
 
 def update_partitions(image: TopicsImage, *records: PartitionRecord | PartitionChangeRecord) -> TopicsImage:
-    """Add, replace and change partitions of one topic."""
+    """Apply a run of records that add, replace or change the partitions of a single topic."""
     topic = topic_named(image, records[0], records[0].topic_id)
     updated: dict[int, PartitionRegistration] = {}
     for record in records:
@@ -83,11 +85,12 @@ def update_partitions(image: TopicsImage, *records: PartitionRecord | PartitionC
             updated[index] = merged(partition, record)
         else:
             raise ReplayError(record, f"topic {topic.name} has no partition {index}")
+
     return _with(image, topic, updated.items())
 
 
 def clear_elr(image: TopicsImage, record: ClearElrRecord) -> TopicsImage:
-    """Clear the eligible leader replicas of a topic, or of all topics if the record has no name."""
+    """Clear the eligible leader replicas for one topic, or for all topics if the record names none."""
     topics = [image.by_name(record.topic_name)] if record.topic_name else image.sorted_by_name()
     for topic in topics:
         if topic is None:

@@ -1,1 +1,1 @@
-"""The pure core of client quotas: measures usage, and computes throttle times."""
+"""The pure core for client quotas, which measures usage and computes throttle times."""

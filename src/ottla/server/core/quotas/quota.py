@@ -1,4 +1,4 @@
-"""Which quota applies to a client (KIP-55, KIP-257)."""
+"""Determines which quota applies to a client (KIP-55, KIP-257)."""
 
 from typing import Final, NamedTuple
 
@@ -18,13 +18,13 @@ class Quota(NamedTuple):
     user: str
     """The user name, or an empty string if all users share the quota."""
     client_id: str
-    """The client id, or an empty string if all client ids of the user share the quota."""
+    """The client id, or an empty string if all of the user's client ids share the quota."""
     rate: float
-    """The allowed amount per second. For REQUEST_TIME, a percentage of one processor."""
+    """The amount allowed per second. For REQUEST_TIME, this is a percentage of one CPU core."""
 
 
 def find_quota(quotas: ClientQuotasImage, key: str, user: str, client_id: str) -> Quota | None:
-    """Return the quota of a client, or None. The most specific quota applies."""
+    """Return the most specific quota that applies to a client, or None if there isn't one."""
     levels: tuple[tuple[QuotaEntity, str, str], ...] = (
         ((("client-id", client_id), ("user", user)), user, client_id),
         ((("client-id", None), ("user", user)), user, client_id),
@@ -35,6 +35,7 @@ def find_quota(quotas: ClientQuotasImage, key: str, user: str, client_id: str) -
         ((("client-id", client_id),), "", client_id),
         ((("client-id", None),), "", client_id),
     )
+
     for entity, sharing_user, sharing_client in levels:
         quota = quotas.get(entity)
         if quota is not None and key in quota:
@@ -43,7 +44,7 @@ def find_quota(quotas: ClientQuotasImage, key: str, user: str, client_id: str) -
 
 
 def address_quotas(quotas: ClientQuotasImage) -> dict[str | None, float]:
-    """Return how many connections per second each IP address may open. The key None has the default."""
+    """Return each IP address's connection rate limit, per second. The default is under the key None."""
     return {
         name and _as_client_host(name): values[CONNECTIONS]
         for entity, values in quotas.sorted_items(order=lambda item: entity_order(item[0]))
@@ -56,4 +57,4 @@ def _as_client_host(name: str) -> str:
     try:
         return java_text(name.strip("[]"))
     except ValueError:
-        return name  # equal to no address
+        return name  # won't match any address

@@ -1,4 +1,4 @@
-"""Measures the clients that have a quota, and computes their throttle times (`ClientQuotaManager`)."""
+"""Tracks usage for clients with a quota, and computes their throttle times (`ClientQuotaManager`)."""
 
 from collections import OrderedDict
 from hashlib import sha256
@@ -18,23 +18,24 @@ from ottla.server.core.quotas.rate import Rate, TokenBucket, Windows
 
 Key = TypeVar("Key")
 _REMEMBERED_MAX: Final = 10_000
-"""Number of clients whose quotas and rates are cached. A client can invent any number of client ids."""
+"""The maximum number of clients whose quotas and rates are cached, since a client can make up any number of
+client ids."""
 _CLIENT_ID_LENGTH_MAX: Final = 255
-"""Longer client ids are stored as hashes, because one id may take 128 kB."""
+"""Client ids longer than this are stored as hashes, because a single id can take up 128 kB."""
 
 
 class ClientQuotas(NamedTuple):
-    """The quotas of one client. A field is None if the client has no quota of that kind."""
+    """The quotas that apply to one client. A field is None if there is no quota of that kind."""
 
     produced_bytes: Quota | None
     fetched_bytes: Quota | None
     request_time: Quota | None
-    """The quota for request processing time, in percent of one processor."""
+    """The quota for request processing time, as a percentage of one CPU core."""
     mutations: Quota | None
 
     @property
     def measures_requests(self) -> bool:
-        """Whether the node must measure every request of the client."""
+        """Whether the node has to measure each of this client's requests."""
         return self[:3] != (None, None, None)
 
 
@@ -42,7 +43,7 @@ UNLIMITED: Final = ClientQuotas(None, None, None, None)
 
 
 class QuotaManager:
-    """The quotas of all clients of one node."""
+    """Enforces the quotas for all of a node's clients."""
 
     def __init__(self, windows: Windows, mutation_windows: Windows) -> None:
         self._windows = windows
@@ -58,7 +59,7 @@ class QuotaManager:
         return bool(self._image)
 
     def use_image(self, image: ClientQuotasImage) -> bool:
-        """Apply changed quotas. Return whether any has changed."""
+        """Switch to a new quota image, and return whether it differs from the current one."""
         if image is self._image:
             return False
         self._image = image
@@ -66,19 +67,19 @@ class QuotaManager:
         return True
 
     def quotas_of(self, user: str, client_id: str) -> ClientQuotas:
-        """Return the quotas of a client."""
-        found = self._by_client.get((user, client_id))
-        if found is None:
+        """Return the quotas that apply to a client."""
+        quotas = self._by_client.get((user, client_id))
+        if quotas is None:
             if len(self._by_client) >= _REMEMBERED_MAX:
                 self._by_client.clear()
             keys = (PRODUCED_BYTES, FETCHED_BYTES, REQUEST_TIME, CONTROLLER_MUTATIONS)
-            found = ClientQuotas(*[find_quota(self._image, key, user, client_id) for key in keys])
+            quotas = ClientQuotas(*[find_quota(self._image, key, user, client_id) for key in keys])
             if len(client_id) <= _CLIENT_ID_LENGTH_MAX:
-                self._by_client[user, client_id] = found
-        return found
+                self._by_client[user, client_id] = quotas
+        return quotas
 
     def use(self, key: str, quota: Quota, amount: float, now_ms: int) -> int:
-        """Count what a client has used. Return how long it must wait, in ms."""
+        """Record a client's usage, and return how long it must be throttled, in milliseconds."""
         rate = self._rate(key, quota)
         rate.record(amount, now_ms)
         return rate.throttle_ms(quota.rate, now_ms)
@@ -88,15 +89,16 @@ class QuotaManager:
         self._rate(key, quota).record(-amount, now_ms)
 
     def burst_max(self, quota: Quota) -> int:
-        """Return how much a client may use at once."""
+        """Return the largest burst that a client may use at once."""
         number, size_ms = self._windows
         return int(quota.rate * (number - 1) * size_ms / 1000)
 
     def mutations(self, user: str, client_id: str) -> "MutationQuota | None":
-        """Return the quota of a client for partitions that it creates and deletes, or None."""
+        """Return a client's quota for creating and deleting partitions, or None if it has none."""
         quota = self.quotas_of(user, client_id).mutations
         if quota is None:
             return None
+
         key = quota.user, _short_id(quota.client_id)
         bucket = self._buckets.setdefault(key, TokenBucket(self._mutation_windows))
         _keep_latest(self._buckets, key)
@@ -125,12 +127,12 @@ class MutationQuota(NamedTuple):
 
 
 def _short_id(client_id: str) -> str:
-    """Return the client id, or its hash if it is too long to be kept."""
+    """Return the client id, or its hash if it is too long to store."""
     return client_id if len(client_id) <= _CLIENT_ID_LENGTH_MAX else sha256(client_id.encode()).hexdigest()
 
 
 def _keep_latest(entries: "OrderedDict[Key, Any]", used: "Key") -> None:
-    """Move an entry to the end, and forget the oldest one if there are too many."""
+    """Mark an entry as the most recently used, and evict the oldest one if there are too many."""
     entries.move_to_end(used)
     if len(entries) > _REMEMBERED_MAX:
         entries.popitem(last=False)

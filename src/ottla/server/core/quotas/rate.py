@@ -8,38 +8,40 @@ _THROTTLE_MAX_MS: Final = 2**31 - 1
 
 
 class Windows(NamedTuple):
-    """The time over which rates are measured."""
+    """The number and size of the sample windows over which rates are measured."""
 
     number: int
     size_ms: int
 
 
 class Rate:
-    """The average amount per second.
+    """Measures the average usage per second over a sliding window.
 
-    The average is taken over at least `number - 1` whole windows, so that a client may use its share of
-    several seconds at once.
+    The average always covers at least `number - 1` whole windows, which lets a client use several seconds'
+    worth of its quota in one burst.
     """
 
     def __init__(self, windows: Windows) -> None:
         self._windows = windows
         self._samples: deque[tuple[int, float]] = deque()
-        """The start time and the amount of each window."""
+        """Each window's start time and total usage."""
 
     def throttle_ms(self, limit: float, now_ms: int) -> int:
-        """Return how long the client must wait until its rate is below `limit` again."""
+        """Return how long the client must wait for its rate to drop back below `limit`."""
         self._forget_old(now_ms)
         if not self._samples:
             return 0
+
         number, size_ms = self._windows
         elapsed_ms = now_ms - self._samples[0][0]
         elapsed_ms += max(0, number - 1 - elapsed_ms // size_ms) * size_ms
         elapsed_ms = max(elapsed_ms, 1)
+
         rate = sum(amount for _, amount in self._samples) * 1000 / elapsed_ms
         return round(min((rate - limit) / limit * elapsed_ms, _THROTTLE_MAX_MS)) if rate > limit else 0
 
     def record(self, amount: float, now_ms: int) -> None:
-        """Count what the client has used. A negative amount undoes an earlier call."""
+        """Record the client's usage. A negative amount undoes an earlier call."""
         if self._samples and now_ms - self._samples[-1][0] < self._windows.size_ms:
             start_ms, before = self._samples.pop()
             self._samples.append((start_ms, before + amount))

@@ -1,7 +1,7 @@
 """Evaluates ACLs like Apache Kafka's `StandardAuthorizer` (KIP-801).
 
-A resource has the ACLs of its name, of prefixes of its name, and of all resources of its type (`*`). An ACL
-that denies an operation has priority over all that allow it.
+An ACL applies to a resource if it matches the resource's name, a prefix of that name, or the wildcard (`*`)
+for its type. An ACL that denies an operation takes precedence over any that allow it.
 """
 
 from collections import defaultdict
@@ -28,16 +28,19 @@ _INCLUDED_IN: Final[Mapping[Operation, Sequence[Operation]]] = {
 _NO_ACLS: Final[Mapping[Uuid, Acl]] = {}
 _DECISIONS_MAX = 10_000
 ANY_RESOURCE = "hardcode"
-"""The resource that Kafka checks first for a permission on any resource of a type."""
+"""The placeholder name that Kafka checks first when asked about any resource of a type."""
 
 _Pattern = tuple[int, int, str]
-"""Type of a resource, type of the pattern, and the name or prefix."""
+"""A resource pattern: the resource type, the pattern type, and the name or prefix."""
 _ByPrincipal = dict[str, dict[Uuid, Acl]]
 """ACLs by principal and id."""
 
 
 class AclsNotLoaded(ProtocolError):
-    """The node has just started and can't decide yet. It disconnects the client, which tries again."""
+    """Raised when the node has just started and can't make authorization decisions yet.
+
+    The node disconnects the client, which then retries.
+    """
 
 
 class Decision(NamedTuple):
@@ -53,7 +56,7 @@ _DEFAULT_ALLOW = Decision(True, "DefaultAllow")
 
 
 class StandardAuthorizer:
-    """Decides by super users and by the ACLs in the metadata."""
+    """Authorizes operations based on the super user list and the ACLs in the metadata."""
 
     def __init__(
         self,
@@ -62,7 +65,7 @@ class StandardAuthorizer:
         allows_without_acls: bool,
         is_loaded: Callable[[], bool] = lambda: True,
     ) -> None:
-        """Create an authorizer. `allows_without_acls` is the decision for resources without ACLs.
+        """Create an authorizer. `allows_without_acls` decides access to resources that have no ACLs.
 
         Until `is_loaded` returns True, only super users are served.
         """
@@ -73,12 +76,12 @@ class StandardAuthorizer:
         self._by_principal: _ByPrincipal = {}
         self._by_pattern: dict[_Pattern, _ByPrincipal] = {}
         self._prefix_lengths = defaultdict[int, set[int]](set)
-        """Lengths that prefixes in ACLs have or had, by resource type."""
+        """The lengths of all prefixes that ACLs have ever used, by resource type."""
         self._decisions: dict[tuple[Session, Operation, Resource], Decision] = {}
-        """Cache of the authorization decisions since the ACLs last changed."""
+        """Cached authorization decisions, cleared whenever the ACLs change."""
 
     def update(self, changes: Iterable[ValueChange[Uuid, Acl]]) -> None:
-        """Apply changes of the metadata."""
+        """Apply ACL changes from the metadata."""
         for acl_id, before, after in changes:
             if before is not None:
                 self._remove(acl_id, before)
@@ -92,15 +95,15 @@ class StandardAuthorizer:
         return self.decide(session, operation, resource).is_allowed
 
     def decide(self, session: Session, operation: Operation, resource: Resource) -> Decision:
-        """Return the decision with its rule. Raises AclsNotLoaded."""
-        question = session, operation, resource
-        decision = self._decisions.get(question)
+        """Return the decision, along with the rule that determined it. Raises AclsNotLoaded."""
+        key = session, operation, resource
+        decision = self._decisions.get(key)
         if decision is None:
             decision = self._decide(session, operation, resource)
             if len(self._decisions) == _DECISIONS_MAX:
                 self._decisions.clear()
             if len(resource.name) <= NAME_LENGTH_MAX:
-                self._decisions[question] = decision
+                self._decisions[key] = decision
         return decision
 
     def _decide(self, session: Session, operation: Operation, resource: Resource) -> Decision:
@@ -109,6 +112,7 @@ class StandardAuthorizer:
             return _SUPER_USER
         if not self._is_loaded():
             raise AclsNotLoaded("the ACLs are not loaded yet")
+
         decision = self._without_acls
         for pattern in self._patterns(resource):
             acls = self._by_pattern.get(pattern)
@@ -116,6 +120,7 @@ class StandardAuthorizer:
                 continue
             if decision is _DEFAULT_ALLOW:
                 decision = _DEFAULT_DENY
+
             of_client = _of_client(acls, principal, session.client_host)
             for acl in sorted([acl for acl in of_client if _covers(acl, operation)], key=_log_order):
                 decision = Decision(acl.permission_type == _ALLOW, acl)
@@ -124,18 +129,20 @@ class StandardAuthorizer:
         return decision
 
     def authorize_any(self, session: Session, operation: Operation, type_: ResourceType) -> bool:
-        """Return whether the principal may perform `operation` on any resource of the type.
+        """Return whether the principal may perform `operation` on at least one resource of this type.
 
         As in Apache Kafka, an ACL for an operation that implies `operation` counts only on the wildcard
         resource.
         """
         if self.authorize(session, operation, Resource(type_, ANY_RESOURCE)):
             return True
+
         denied = set[_Pattern]()
         allowed = set[_Pattern]()
         for acl in _of_client(self._by_principal, str(session.principal), session.client_host):
             if acl.resource_type == type_ and acl.operation in (operation, ALL_OPERATIONS):
                 (allowed if acl.permission_type == _ALLOW else denied).add(_pattern(acl))
+
         everything = type_, _LITERAL, WILDCARD
         if everything in denied:
             return False
@@ -144,14 +151,14 @@ class StandardAuthorizer:
         )
 
     def allows_anything(self, session: Session) -> bool:
-        """Return whether the principal may have a permission for any operation on any resource."""
+        """Return whether the principal might be allowed to perform any operation at all."""
         if self._without_acls.is_allowed or str(session.principal) in self._super_users:
             return True
         acls = _of_client(self._by_principal, str(session.principal), session.client_host)
         return any(acl.permission_type == _ALLOW for acl in acls)
 
     def _patterns(self, resource: Resource) -> Iterator[_Pattern]:
-        """Yield the patterns that match a resource and may have ACLs, in the order of `_log_order`."""
+        """Yield the patterns that match a resource and might have ACLs, in the order of `_log_order`."""
         type_, name = resource
         yield type_, _LITERAL, name
         for length in sorted(self._prefix_lengths[type_], reverse=True):
@@ -180,13 +187,13 @@ def _pattern(acl: Acl) -> _Pattern:
 
 
 def _prefixes(pattern: _Pattern) -> Iterator[_Pattern]:
-    """Yield all patterns with a prefix of the same name."""
+    """Yield a prefixed pattern for each prefix of the pattern's name."""
     type_, _, name = pattern
     return ((type_, _PREFIXED, name[:length]) for length in range(1, len(name) + 1))
 
 
 def _of_client(acls: _ByPrincipal, principal: str, host: str) -> Iterator[Acl]:
-    """Yield the ACLs for a principal at a host."""
+    """Yield the ACLs that apply to a principal connecting from `host`."""
     for name in (principal, _ANY_PRINCIPAL):
         for acl in acls.get(name, _NO_ACLS).values():
             if acl.host in (WILDCARD, host) or is_in_ip_range(host, acl.host):
@@ -201,5 +208,5 @@ def _covers(acl: Acl, operation: Operation) -> bool:
 
 
 def _log_order(acl: Acl) -> tuple[int, str, str]:
-    """Return Kafka's sort key for the ACLs of a resource. The order decides which ACL is logged."""
+    """Return Kafka's sort key for a resource's ACLs, which determines the ACL that gets logged."""
     return acl.operation, acl.principal, acl.host

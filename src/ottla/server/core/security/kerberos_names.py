@@ -1,4 +1,7 @@
-"""`sasl.kerberos.principal.to.local.rules`: the user for a Kerberos principal (`KerberosShortNamer`)."""
+"""Maps Kerberos principals to user names, like Kafka's `KerberosShortNamer`.
+
+The rules come from `sasl.kerberos.principal.to.local.rules`.
+"""
 
 import re
 from collections.abc import Sequence
@@ -19,7 +22,7 @@ _PARAMETER = re.compile(r"\$(\d)")
 
 
 class _Rule(NamedTuple):
-    """Applies to principals with `components` names before the realm, whose `format` meets `condition`."""
+    """A rule for principals with `components` names whose formatted name matches `condition`."""
 
     text: str
     components: int
@@ -30,17 +33,19 @@ class _Rule(NamedTuple):
     replacements: int
     """Maximum number of matches to replace, or 0 to replace all matches."""
     case: str | None
-    """`L` or `U` for lower or upper case."""
+    """`L` to convert the result to lower case, or `U` for upper case."""
 
     def apply(self, realm: str, names: Sequence[str]) -> str | None:
         if len(names) != self.components:
             return None
+
         parts = (realm, *names)
-        base = _PARAMETER.sub(lambda found: parts[int(found[1])], self.format)
+        base = _PARAMETER.sub(lambda match: parts[int(match[1])], self.format)
         if self.condition.fullmatch(base) is None:
             return None
+
         user = self.pattern.sub(
-            lambda found: expand_groups(self.replacement, found), base, count=self.replacements
+            lambda match: expand_groups(self.replacement, match), base, count=self.replacements
         )
         if re.search("[/@]", user):
             raise AuthenticationError(f"Non-simple name {user} after auth_to_local rule {self.text}")
@@ -48,12 +53,12 @@ class _Rule(NamedTuple):
 
 
 class KerberosNames:
-    """A list of rules. The first matching rule applies."""
+    """An ordered list of mapping rules, in which the first match wins."""
 
     def __init__(self, rules: Sequence[str], default_realm: str) -> None:
-        """Parse the rules. Raises ConfigException.
+        """Parse the rules. Raises ConfigException if one is invalid.
 
-        The rule `DEFAULT` removes the realm and the host from principals of the default realm.
+        The `DEFAULT` rule strips the realm and host from principals in the default realm.
         """
         self._texts = rules
         self._rules = list[_Rule]()
@@ -65,11 +70,12 @@ class KerberosNames:
                 self._rules.append(_parse(text))
 
     def user(self, principal: str) -> str:
-        """Return the user for a principal, such as `kafka/host@REALM`. Raises AuthenticationError."""
-        found = _PRINCIPAL.fullmatch(principal)
-        if found is None:
+        """Map a principal such as `kafka/host@REALM` to a user name. Raises AuthenticationError."""
+        match = _PRINCIPAL.fullmatch(principal)
+        if match is None:
             raise AuthenticationError(f"Malformed Kerberos name: {principal}")
-        *names, realm = (part for part in found.groups() if part is not None)
+
+        *names, realm = (part for part in match.groups() if part is not None)
         for rule in self._rules:
             user = rule.apply(realm, names)
             if user is not None:
@@ -78,19 +84,22 @@ class KerberosNames:
 
 
 def _parse(text: str) -> _Rule:
-    found = _RULE.fullmatch(text)
-    if found is None:
+    match = _RULE.fullmatch(text)
+    if match is None:
         raise ConfigException(f"Invalid rule: {text}", _KEY)
-    components = int(found["components"])
-    if any(int(number) > components for number in _PARAMETER.findall(found["format"])):
+
+    components = int(match["components"])
+    if any(int(number) > components for number in _PARAMETER.findall(match["format"])):
         raise ConfigException(f"Invalid rule: {text}: there are only {components} names", _KEY)
+
     try:
-        condition = compile_java(".*" if found["condition"] is None else found["condition"])
-        pattern = compile_java("(?!)" if found["pattern"] is None else found["pattern"])
+        condition = compile_java(".*" if match["condition"] is None else match["condition"])
+        pattern = compile_java("(?!)" if match["pattern"] is None else match["pattern"])
     except ValueError as error:
         raise ConfigException(f"Invalid rule: {text}: {error}", _KEY) from None
-    replacement = found["replacement"] or ""
-    replacements = 0 if found["all"] else 1
+
+    replacement = match["replacement"] or ""
+    replacements = 0 if match["all"] else 1
     return _Rule(
-        text, components, found["format"], condition, pattern, replacement, replacements, found["case"]
+        text, components, match["format"], condition, pattern, replacement, replacements, match["case"]
     )

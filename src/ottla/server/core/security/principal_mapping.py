@@ -1,4 +1,4 @@
-"""`ssl.principal.mapping.rules`: the user for the subject of a certificate (KIP-371)."""
+"""Maps certificate subjects to user names using `ssl.principal.mapping.rules` (KIP-371)."""
 
 import re
 from typing import NamedTuple
@@ -14,13 +14,14 @@ _REFERENCE = re.compile(r"\\(.)|\$([0-9]+)|\$\{(\w+)\}")
 
 
 def expand_groups(replacement: str, found: re.Match[str]) -> str:
-    """Replace Java group references such as `$1` by the matched text. Unknown references stay unchanged."""
+    """Expand Java-style group references such as `$1`, leaving unknown references unchanged."""
 
     def value(reference: re.Match[str]) -> str:
         if reference[1] is not None:
             return reference[1]
         if (name := reference[3]) is not None:
             return (found[name] or "") if name in found.re.groupindex else reference[0]
+
         number = reference[2]
         rest = ""
         while int(number) > found.re.groups:
@@ -34,12 +35,12 @@ def expand_groups(replacement: str, found: re.Match[str]) -> str:
 
 
 class _Rule(NamedTuple):
-    """Applies if `pattern` matches the whole subject."""
+    """A rule that applies when `pattern` matches the entire subject."""
 
     pattern: re.Pattern[str]
     replacement: str
     case: str
-    """`L` or `U` for lower or upper case."""
+    """`L` to convert the result to lower case, or `U` for upper case."""
 
     def apply(self, subject: str) -> str | None:
         if self.pattern.fullmatch(subject) is None:
@@ -49,26 +50,31 @@ class _Rule(NamedTuple):
 
 
 class PrincipalMapping:
-    """A list of rules. The first matching rule applies (`SslPrincipalMapper`)."""
+    """An ordered list of mapping rules, in which the first match wins (`SslPrincipalMapper`)."""
 
     def __init__(self, text: str) -> None:
-        """Parse rules: `RULE:PATTERN/REPLACEMENT/[L|U]` or `DEFAULT`, with commas. Raises ConfigException."""
+        """Parse a comma-separated list of rules, each `RULE:PATTERN/REPLACEMENT/[L|U]` or `DEFAULT`.
+
+        Raises:
+            ConfigException: If a rule is invalid.
+        """
         self._text = text.strip()
         self._rules = list[_Rule]()
-        at = 0
-        while at < len(self._text):
-            found = _RULES.match(self._text, at)
-            if found is None:
-                raise ConfigException(f"Invalid rule: `{self._text[at:]}`", _KEY)
-            default, pattern, replacement, case = found.groups()
+
+        position = 0
+        while position < len(self._text):
+            match = _RULES.match(self._text, position)
+            if match is None:
+                raise ConfigException(f"Invalid rule: `{self._text[position:]}`", _KEY)
+            default, pattern, replacement, case = match.groups()
             if default is not None:
                 self._rules.append(_Rule(re.compile(r"(?s)\A.*"), "$0", ""))
             elif pattern is not None:
                 self._rules.append(_Rule(_compiled(pattern), replacement, case))
-            at = found.end()
+            position = match.end()
 
     def user(self, subject: str) -> str:
-        """Return the user for the subject of a certificate. Raises AuthenticationError."""
+        """Map a certificate subject to a user name. Raises AuthenticationError if no rule applies."""
         for rule in self._rules:
             user = rule.apply(subject)
             if user is not None:

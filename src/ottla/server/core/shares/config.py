@@ -1,4 +1,4 @@
-"""Configuration of share groups: defaults and limits of the broker, and settings of each group."""
+"""Share group configuration: the broker's defaults and limits, and each group's settings."""
 
 from collections.abc import Mapping
 from typing import Final, NamedTuple
@@ -7,19 +7,20 @@ _LATEST: Final = "latest"
 
 
 class DeliverySettings(NamedTuple):
-    """The configuration of a group that concerns the delivery of records."""
+    """The group settings that control how records are delivered."""
 
     record_lock_duration_ms: int = 30_000
     delivery_count_limit: int = 5
     partition_max_record_locks: int = 2_000
-    """Largest size of the window. It may be larger by a part of a batch, because batches are not divided."""
+    """The maximum size of the in-flight window. It can be exceeded by part of a batch, because batches aren't
+    split."""
     renew_acknowledge_enable: bool = True
     has_dead_letter_queue: bool = False
-    """Whether to copy records that were not processed to another topic (KIP-1191)."""
+    """Whether records that couldn't be processed are copied to a dead-letter topic (KIP-1191)."""
 
 
 class Limits(NamedTuple):
-    """The default of a setting, and its limits. A group's override is clamped to the limits."""
+    """A setting's default value, and the range to which a group's override is clamped."""
 
     default: int
     low: int
@@ -30,7 +31,7 @@ class Limits(NamedTuple):
 
 
 class SharesConfig(NamedTuple):
-    """Values of `group.share.*` that concern deliveries, with Kafka's defaults."""
+    """The broker's delivery-related `group.share.*` settings, with Kafka's defaults."""
 
     record_lock_duration_ms: Limits = Limits(30_000, 15_000, 60_000)
     delivery_count_limit: Limits = Limits(5, 2, 10)
@@ -39,14 +40,15 @@ class SharesConfig(NamedTuple):
 
 
 class ShareGroupSettings(NamedTuple):
-    """The settings of one group."""
+    """A share group's effective settings."""
 
     delivery: DeliverySettings
     auto_offset_reset: str
-    """Where a new group starts: `earliest`, `latest`, or `by_duration:` with a duration."""
+    """Where a new group starts reading: `earliest`, `latest`, or `by_duration:` followed by a duration."""
     read_committed: bool
     dead_letter_topic: str = ""
-    """The topic for records that were not processed (KIP-1191), or an empty string."""
+    """The topic that receives records that couldn't be processed (KIP-1191), or an empty string if there is
+    none."""
     copies_dead_letters: bool = False
     """Whether dead letters include the original key and value."""
 
@@ -54,7 +56,7 @@ class ShareGroupSettings(NamedTuple):
     def of(
         cls, config: SharesConfig, overrides: Mapping[str, str], *, supports_dead_letters: bool = False
     ) -> "ShareGroupSettings":
-        """Return the settings of a group with these dynamic configurations."""
+        """Build a group's settings from the broker's configuration and the group's dynamic overrides."""
         topic = overrides.get("errors.deadletterqueue.topic.name", "") if supports_dead_letters else ""
         return cls(
             DeliverySettings(

@@ -1,4 +1,4 @@
-"""The dead-letter queue of a share group: rules for its topic, and the records in it (KIP-1191)."""
+"""Validates a share group's dead-letter topic, and builds the records for it (KIP-1191)."""
 
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
@@ -9,19 +9,19 @@ from ottla.protocol.records.records import Header, Record
 from ottla.server.core.shares.share_partition import DeadLetters
 
 ENABLE: Final = "errors.deadletterqueue.group.enable"
-"""The configuration that allows a topic to be a dead-letter queue."""
+"""The topic setting that allows a topic to be used as a dead-letter queue."""
 _RECORD_OVERHEAD: Final = 32
-"""Upper bound for the encoded size of a record without key, value and headers."""
+"""An upper bound on a record's encoded size, excluding its key, value and headers."""
 _HEADER_OVERHEAD: Final = 10
 
 
 class DeadLetterTopic(NamedTuple):
-    """A topic that a group has as its dead-letter queue."""
+    """The topic that a group has configured as its dead-letter queue."""
 
     name: str
     exists: bool
     is_enabled: bool
-    """Whether its configuration allows dead letters."""
+    """Whether the topic's configuration allows it to receive dead letters."""
 
 
 class Original(NamedTuple):
@@ -32,10 +32,10 @@ class Original(NamedTuple):
 
 
 def refusal(group_id: str, topic: DeadLetterTopic, prefix: str, *, creates_topics: bool) -> str | None:
-    """Return why a topic can't be the dead-letter queue of a group, or None.
+    """Return the reason why a topic can't be the group's dead-letter queue, or None if it can.
 
-    `prefix` is the required prefix of the topic's name. `creates_topics` says whether the broker may create
-    the topic.
+    The topic's name must start with `prefix`. `creates_topics` is whether the broker may create the topic
+    automatically.
     """
     name = topic.name
     if not name:
@@ -67,8 +67,8 @@ def batches_of(
 ) -> Iterator[list[Record]]:
     """Yield the records for the dead-letter queue in batches of at most `size_max` bytes.
 
-    Each dead letter has headers that say where the record was and why it was not processed. `originals` has
-    the records whose key and value to copy, by offset. Those that are too large are not copied.
+    Each dead letter carries headers that identify the original record and explain why it wasn't processed.
+    `originals` supplies the keys and values to copy, by offset; any that are too large to fit are omitted.
     """
     batch: list[Record] = []
     size = HEADER_SIZE
@@ -81,10 +81,12 @@ def batches_of(
             key = None
             value = None
             added = _RECORD_OVERHEAD + size_of_headers
+
         if batch and size + added > size_max:
             yield batch
             batch = []
             size = HEADER_SIZE
+
         batch.append(Record(len(batch), now_ms, key, value, headers))
         size += added
     yield batch

@@ -1,4 +1,4 @@
-"""The offsets of the batches that were read for a share group."""
+"""Helpers for the offset ranges of the log batches read on behalf of a share group."""
 
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
@@ -9,14 +9,14 @@ from ottla.server.core.shares.record_state import RecordState, StateBatch
 
 
 class LogBatch(NamedTuple):
-    """First and last offset of a batch in the log."""
+    """The first and last offsets of a batch in the log."""
 
     first: int
     last: int
 
 
 def without_gaps(log: Sequence[LogBatch]) -> Iterator[tuple[int, int]]:
-    """Yield the first and last offset of each series of batches that has no gap. `log` must not be empty."""
+    """Yield the first and last offsets of each contiguous run of batches. `log` must not be empty."""
     first = log[0].first
     for before, after in pairwise(log):
         if after.first > before.last + 1:
@@ -27,14 +27,14 @@ def without_gaps(log: Sequence[LogBatch]) -> Iterator[tuple[int, int]]:
 
 def end_of_batch(log: Sequence[LogBatch], offset: int) -> int:
     """Return the last offset of the batch that contains `offset`, or `offset` if none does."""
-    at = bisect_right(log, offset, key=lambda batch: batch.first) - 1
-    return max(offset, log[at].last) if at >= 0 else offset
+    index = bisect_right(log, offset, key=lambda batch: batch.first) - 1
+    return max(offset, log[index].last) if index >= 0 else offset
 
 
 def divide(
     first: int, last: int, delivery_count: int, log: Sequence[LogBatch], size: int
 ) -> list[StateBatch]:
-    """Divide acquired records where a batch of the log starts, so that each part has `size` or more."""
+    """Split acquired records at log batch boundaries, into parts of roughly `size` records."""
     divided: list[StateBatch] = []
     for batch in log:
         if first < batch.first <= last and batch.first - first >= size:

@@ -1,4 +1,4 @@
-"""Identifies a partition of a topic in a share group."""
+"""The key that identifies a topic partition within a share group."""
 
 from typing import NamedTuple, Self
 
@@ -6,7 +6,7 @@ from ottla.protocol.uuid import parse_uuid, uuid_text
 
 
 class SharePartitionKey(NamedTuple):
-    """One partition as one share group reads it. It has its own share coordinator."""
+    """A partition as consumed by one share group. Each key maps to a share coordinator."""
 
     group_id: str
     topic_id: bytes
@@ -14,12 +14,12 @@ class SharePartitionKey(NamedTuple):
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Return the key that `text` contains. Raises ValueError."""
+        """Parse a key in the form `group:topic_id:partition`. Raises ValueError if it is malformed."""
         group_id, topic_id, partition = text.rsplit(":", 2)
         if not group_id.strip():
             raise ValueError("GroupId must not be empty")
         return cls(group_id, parse_uuid(topic_id), int(partition))
 
     def __str__(self) -> str:
-        """Return the key by which clients find the coordinator."""
+        """Return the key in the form that clients use to find the coordinator."""
         return f"{self.group_id}:{uuid_text(self.topic_id)}:{self.partition}"

@@ -1,30 +1,31 @@
-"""States of records in a share group, and acknowledgements that change them (KIP-932)."""
+"""Record delivery states in a share group, and the acknowledgements that change them (KIP-932)."""
 
 from enum import IntEnum
 from typing import Final, NamedTuple
 
 
 class RecordState(IntEnum):
-    """The state of a record, with the numbers of Kafka's records and requests."""
+    """A record's delivery state. The values match those in Kafka's records and requests."""
 
     AVAILABLE = 0
     ACQUIRED = 1
-    """A member has the record, and a limited time to acknowledge it."""
+    """A member holds the record, and has a limited time to acknowledge it."""
     ACKNOWLEDGED = 2
     ARCHIVING = 3
-    """The record is not delivered again, and is being copied to a dead-letter queue (KIP-1191)."""
+    """The record won't be delivered again, and is being copied to a dead-letter queue (KIP-1191)."""
     ARCHIVED = 4
-    """The record is not delivered again: it was rejected, was delivered too often, or does not exist."""
+    """The record won't be delivered again, because it was rejected, reached the delivery limit or doesn't
+    exist."""
 
 
 FINAL_STATES: Final = frozenset({RecordState.ACKNOWLEDGED, RecordState.ARCHIVED})
 
 
 class AcknowledgeType(IntEnum):
-    """What a member reports about a record."""
+    """The outcome that a member reports for a record."""
 
     GAP = 0
-    """The log has no record for members at this offset."""
+    """There is no deliverable record at this offset."""
     ACCEPT = 1
     RELEASE = 2
     REJECT = 3

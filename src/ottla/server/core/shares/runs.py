@@ -1,6 +1,6 @@
-"""Run-length encoding of the delivery states of records.
+"""Run-length encoding for record delivery states.
 
-The cost of a change depends on the number of runs, not of records.
+This makes the cost of a change depend on the number of runs, rather than the number of records.
 """
 
 from bisect import bisect_right
@@ -14,7 +14,7 @@ _NO_MEMBER: Final = ""
 
 
 class Run(NamedTuple):
-    """Records that follow each other and have the same state."""
+    """A range of consecutive records that share the same state."""
 
     first: int
     last: int
@@ -24,9 +24,9 @@ class Run(NamedTuple):
     """The member that has acquired the records."""
     lock_until_ms: int = 0
     write_id: int = NO_WRITE
-    """Id of the pending state write or dead-letter copy. `state` takes effect when that completes."""
+    """The id of the pending state write or dead-letter copy. `state` takes effect once that completes."""
     reason: str = ""
-    """Why the records are in the state ARCHIVING, or an empty string if another leader has archived them."""
+    """Why the records are in the ARCHIVING state, or an empty string if a previous leader put them there."""
 
     @property
     def is_available(self) -> bool:
@@ -34,7 +34,7 @@ class Run(NamedTuple):
 
     @property
     def is_locked(self) -> bool:
-        """Whether a member has the records, and has not acknowledged them."""
+        """Whether a member has acquired the records and hasn't acknowledged them yet."""
         return self.state is RecordState.ACQUIRED
 
     @property
@@ -43,16 +43,17 @@ class Run(NamedTuple):
 
 
 class Runs(list[Run]):
-    """Runs of consecutive records, in the order of offsets. Neighbours have different states."""
+    """A list of runs in offset order, in which adjacent runs with the same state are merged."""
 
     def overlapping(self, first: int, last: int) -> list[Run]:
-        """Return the runs that have records from `first` to `last`."""
+        """Return the runs that overlap the offset range from `first` to `last`."""
         return self[self._position(first) : bisect_right(self, last, key=_first_offset)]
 
     def change(self, first: int, last: int, change: Callable[[Run], Run]) -> None:
-        """Change the records from `first` to `last`, if there are any."""
+        """Apply `change` to any records from `first` to `last`, splitting runs as needed."""
         if first > last:
             return
+
         low = self._position(first)
         high = bisect_right(self, last, key=_first_offset)
         changed: list[Run] = []
@@ -64,7 +65,8 @@ class Runs(list[Run]):
                 changed.append(change(inside))
             if run.last > last:
                 changed.append(run._replace(first=last + 1))
-        # Neighbours may have the same state now.
+
+        # Merge with the neighbouring runs, which may now have the same state.
         left = self[max(0, low - 1) : low]
         right = self[high : high + 1]
         self[low - len(left) : high + len(right)] = _joined([*left, *changed, *right])
@@ -73,7 +75,7 @@ class Runs(list[Run]):
         self[:] = _joined([change(run) for run in self])
 
     def _position(self, offset: int) -> int:
-        """Return the position of the run that contains `offset`, or of the last one before it."""
+        """Return the index of the run that contains `offset`, or else of the last run before it."""
         return max(0, bisect_right(self, offset, key=_first_offset) - 1)
 
 

@@ -1,11 +1,11 @@
-"""Delivers the records of one partition to the members of one share group (KIP-932).
+"""Delivers a partition's records to the members of a share group (KIP-932).
 
-The group has a window of the log, from `start_offset` to `end_offset`. All records before it are finished,
-and those after it were never delivered.
+The group works through the log with a sliding window, from `start_offset` to `end_offset`. Every record
+before the window is finished, and no record after it has been delivered yet.
 
-A member acquires records for a limited time. Its acknowledgement takes effect when the share coordinator has
-stored the new state. Until then no member can acquire or acknowledge these records. If the state can't be
-stored, the member still has them.
+A member acquires records for a limited time. Its acknowledgement takes effect only once the share coordinator
+has stored the new state, and until then no member can acquire or acknowledge those records. If the state
+can't be stored, the member keeps holding them.
 """
 
 from collections.abc import Iterable, Sequence
@@ -21,7 +21,7 @@ from ottla.server.core.shares.runs import NO_WRITE, Run, Runs
 
 
 class Acknowledgement(NamedTuple):
-    """A member's acknowledgement of the records `first` to `last`: one type for all, or one per record."""
+    """An acknowledgement for offsets `first` to `last`, with either one type or one per record."""
 
     first: int
     last: int
@@ -29,13 +29,13 @@ class Acknowledgement(NamedTuple):
 
 
 class StateWrite(NamedTuple):
-    """New state that the share coordinator must store."""
+    """A state change that the share coordinator must persist."""
 
     id: int
     """The id to pass to `finish_write`, or NO_WRITE if the change took effect without waiting."""
     start_offset: int
     delivery_complete_count: int
-    """Number of records in the window that are not delivered again."""
+    """The number of records in the window that won't be delivered again."""
     batches: list[StateBatch]
 
 
@@ -43,12 +43,12 @@ class DeadLetters(NamedTuple):
     """Consecutive records to copy to the dead-letter queue."""
 
     id: int
-    """The id to pass to `finish_copy` when the records are copied."""
+    """The id to pass to `finish_copy` once the records have been copied."""
     first: int
     last: int
     delivery_count: int
     reason: str
-    """Why the records were not processed, in Kafka's words."""
+    """Why the records weren't processed, using Kafka's wording."""
 
 
 REJECTED: Final = "Offset rejected by client."
@@ -57,28 +57,28 @@ _COUNT_MAX: Final = 2**31 - 1
 
 
 class SharePartition:
-    """One partition of the log for one share group, on the leader of the partition."""
+    """Tracks a share group's delivery state for one partition. It lives on the partition leader."""
 
     def __init__(self, start_offset: int, stored: Iterable[StateBatch], settings: DeliverySettings) -> None:
-        """Continue with the state that the share coordinator has stored."""
+        """Resume from the state that the share coordinator has stored."""
         self.settings = settings
         self.start_offset = self.end_offset = start_offset
         self._runs = Runs()
-        """All records of the window, in order."""
+        """The state of every record in the window, in offset order."""
         self._last_write = NO_WRITE
         for batch in stored:
-            self._extend(batch.first, RecordState.AVAILABLE)  # acquired by a member, but never acknowledged
+            self._extend(batch.first, RecordState.AVAILABLE)  # gaps were acquired but never acknowledged
             self._extend(batch.last + 1, batch.state, batch.delivery_count)
         self._advance_start()
 
     @property
     def next_fetch_offset(self) -> int:
-        """The first offset from which a member can get records."""
+        """The first offset from which a member can acquire records."""
         return next((run.first for run in self._runs if run.is_available), self.end_offset)
 
     @property
     def can_acquire(self) -> bool:
-        """Whether a member can get records, if the log has any."""
+        """Whether a member could acquire records, provided that the log has any."""
         return self._room > 0 or self.next_fetch_offset < self.end_offset
 
     @property
@@ -86,7 +86,7 @@ class SharePartition:
         return self.settings.partition_max_record_locks - (self.end_offset - self.start_offset)
 
     def next_deadline(self) -> int | None:
-        """Return when `expire_locks` must be called, or None if no member has records."""
+        """Return when `expire_locks` must next be called, or None if no records are locked."""
         return min([run.lock_until_ms for run in self._runs if run.is_locked], default=None)
 
     # Acquiring
@@ -105,46 +105,53 @@ class SharePartition:
         """Acquire records for a member.
 
         Args:
-            member_id: the member.
-            log: batches that were read from `next_fetch_offset` on. At least one.
-            now_ms: monotonic time.
-            max_records: how many records the member wants.
-            batch_size: how many records it wants to process at once. Results with more are divided.
-            is_strict: whether it can't take more than `max_records`. Otherwise log batches are not divided.
-            skipped: parts of `log` that the member must not get: aborted transactions, and gaps in batches.
+            member_id: The member that is acquiring the records.
+            log: The batches that were read, starting at `next_fetch_offset`. Must not be empty.
+            now_ms: The current monotonic time.
+            max_records: How many records the member wants.
+            batch_size: How many records the member wants to process at once. Larger ranges are split.
+            is_strict: Whether `max_records` is a hard limit. If it isn't, log batches are never split to meet
+                it.
+            skipped: The parts of `log` that must not be delivered, namely aborted transactions and gaps
+                within batches.
         """
         last = log[-1].last
         fetched_from = self.next_fetch_offset
         self._add_batches(log, fetched_from, room=min(max_records, self._room))
         for batch in skipped:
             self._archive(*batch)
+
         acquired: list[StateBatch] = []
         for run in self._runs.overlapping(fetched_from, last):
             if not run.is_available or max_records <= 0:
                 continue
+
             first = run.first
             run_last = min(run.last, last)
             portion = self._portion(run.delivery_count, run_last - first + 1)
             if portion is not None and acquired:
                 break
+
             taken = min(max_records, portion or max_records)
             end = first + taken - 1
             if portion is None and not is_strict:
                 end = end_of_batch(log, end)
             end = min(end, run_last)
+
             self._lock(first, end, member_id, now_ms)
             acquired += divide(first, end, run.delivery_count + 1, log, batch_size)
             max_records -= end - first + 1
             if portion is not None:
                 break
+
         self._advance_start()
         return acquired
 
     def _portion(self, delivery_count: int, available: int) -> int | None:
         """Return how many of `available` records to deliver together, or None for all.
 
-        The portion shrinks as the delivery count grows, down to one record for the last attempt. So a poison
-        record does not cause its neighbours to be archived.
+        The portion shrinks as the delivery count grows, down to a single record for the last attempt, so that
+        a poison pill doesn't cause its neighbours to be archived too.
         """
         limit = self.settings.delivery_count_limit
         divided_from = max(2, (limit + 1) // 2)
@@ -170,29 +177,30 @@ class SharePartition:
     def acknowledge(
         self, member_id: str, acknowledgements: Sequence[Acknowledgement], now_ms: int
     ) -> StateWrite | None:
-        """Accept the acknowledgements of a member, in the order of offsets.
+        """Apply a member's acknowledgements in offset order, and return the state to store, if any.
 
-        Return the state to store, if any.
-
-        Raises ApiError if the member does not have one of the records. Then nothing changes.
+        Raises:
+            ApiError: If the member doesn't hold one of the records. In that case, nothing changes.
         """
         for acknowledgement in acknowledgements:
             self._check(member_id, acknowledgement)
+
         write_id = self._last_write = self._last_write + 1
         for first, last, types in acknowledgements:
-            at = first
-            for type_, equal in groupby(types):
-                end = last if len(types) == 1 else at + len(list(equal)) - 1
+            start = first
+            for type_, same_type in groupby(types):
+                end = last if len(types) == 1 else start + len(list(same_type)) - 1
                 if type_ == AcknowledgeType.RENEW:
-                    self._runs.change(at, end, partial(self._renew, now_ms=now_ms))
+                    self._runs.change(start, end, partial(self._renew, now_ms=now_ms))
                 else:
                     kind = AcknowledgeType(type_)
-                    self._runs.change(at, end, partial(self._start_write, kind=kind, write_id=write_id))
-                at = end + 1
+                    self._runs.change(start, end, partial(self._start_write, kind=kind, write_id=write_id))
+                start = end + 1
+
         return self._write(write_id)
 
     def release(self, member_id: str) -> StateWrite | None:
-        """Release all unacknowledged records of a member that has left."""
+        """Release all the unacknowledged records held by a member that has left."""
         write_id = self._last_write = self._last_write + 1
         self._runs.change_all(
             lambda run: (
@@ -204,7 +212,7 @@ class SharePartition:
         return self._write(write_id)
 
     def finish_write(self, write_id: int, *, is_stored: bool) -> None:
-        """Continue after the response of the share coordinator."""
+        """Complete a state write, or roll it back if the share coordinator failed to store it."""
 
         def finish(run: Run) -> Run:
             if run.write_id != write_id:
@@ -217,7 +225,7 @@ class SharePartition:
         self._advance_start()
 
     def expire_locks(self, now_ms: int) -> StateWrite | None:
-        """Make records available whose member has not acknowledged them in time."""
+        """Release the records that weren't acknowledged before their locks expired."""
         expired: list[StateBatch] = []
 
         def expire(run: Run) -> Run:
@@ -233,12 +241,13 @@ class SharePartition:
     def _check(self, member_id: str, acknowledgement: Acknowledgement) -> None:
         first, last, types = acknowledgement
         if last < self.start_offset:
-            return  # finished before, or deleted from the log
+            return  # already finished, or deleted from the log
         if last >= self.end_offset:
             raise ApiError(
                 ErrorCode.INVALID_REQUEST if self._runs else ErrorCode.INVALID_RECORD_STATE,
                 "Batch record not found. The last offset in request is past acquired records.",
             )
+
         for run in self._runs.overlapping(first, last):
             if not run.is_locked:
                 raise _invalid_state(
@@ -246,6 +255,7 @@ class SharePartition:
                 )
             if run.member_id != member_id:
                 raise _invalid_state("Member is not the owner of batch record")
+
         if AcknowledgeType.RENEW in types and not self.settings.renew_acknowledge_enable:
             raise _invalid_state("Renewing acquisition locks is not enabled for the group.")
 
@@ -263,13 +273,13 @@ class SharePartition:
         return run._replace(write_id=write_id)
 
     def _release(self, run: Run) -> Run:
-        """Make records available again, unless they were delivered too often."""
+        """Make records available again, unless they have reached the delivery limit."""
         if run.delivery_count >= self.settings.delivery_count_limit:
             return self._give_up(run, DELIVERED_TOO_OFTEN)
         return run._replace(state=RecordState.AVAILABLE)
 
     def _give_up(self, run: Run, reason: str) -> Run:
-        """Archive unprocessed records, after a copy to the dead-letter queue if the group has one."""
+        """Archive unprocessed records, first copying them to the dead-letter queue if there is one."""
         if self.settings.has_dead_letter_queue:
             return run._replace(state=RecordState.ARCHIVING, reason=reason)
         return run._replace(state=RecordState.ARCHIVED)
@@ -279,7 +289,7 @@ class SharePartition:
         return self._state_write(write_id, batches) if batches else None
 
     def _write_now(self, changed: list[StateBatch]) -> StateWrite | None:
-        """Return the state to store after a change that does not wait for the response."""
+        """Return the state to store for a change that takes effect without waiting for the write."""
         if not changed:
             return None
         write = self._state_write(NO_WRITE, changed)
@@ -289,13 +299,16 @@ class SharePartition:
     def _state_write(self, write_id: int, batches: list[StateBatch]) -> StateWrite:
         start_offset = self.start_offset
         finished = sum([run.last - run.first + 1 for run in self._runs if run.state in FINAL_STATES])
+
         if finished > _COUNT_MAX:
-            # The window has a huge gap. Start after all that this write finishes, so that the lag is right.
+            # The window contains a huge gap, which would overflow the count. Move the start offset past
+            # everything that this write finishes, so that the lag stays accurate.
             for run in self._runs:
                 if run.state not in FINAL_STATES or run.write_id not in (NO_WRITE, write_id):
                     break
                 start_offset = run.last + 1
             finished -= start_offset - self.start_offset
+
         return StateWrite(write_id, start_offset, min(finished, _COUNT_MAX), batches)
 
     # The dead-letter queue
@@ -318,7 +331,7 @@ class SharePartition:
         return copies
 
     def finish_copy(self, copy_id: int) -> StateWrite | None:
-        """Finish records that were copied to the dead-letter queue. Return the state to store, if any."""
+        """Archive records that have been copied to the dead-letter queue, and return any state to store."""
         archived: list[StateBatch] = []
 
         def finish(run: Run) -> Run:
@@ -339,20 +352,24 @@ class SharePartition:
             for run in self._runs
             if run.last >= log_start_offset
         ]
+
         self.start_offset = max(self.start_offset, log_start_offset)
         self.end_offset = max(self.end_offset, log_start_offset)
         self._advance_start()
 
     def _advance_start(self) -> None:
         """Remove finished records from the start of the window."""
-        finished = next((at for at, run in enumerate(self._runs) if not run.is_finished), len(self._runs))
+        finished = next(
+            (index for index, run in enumerate(self._runs) if not run.is_finished), len(self._runs)
+        )
         del self._runs[:finished]
         self.start_offset = self._runs[0].first if self._runs else self.end_offset
 
     def _add_batches(self, log: Sequence[LogBatch], fetched_from: int, room: int) -> None:
-        """Add batches with `room` records to the window.
+        """Extend the window with batches from `log`, until about `room` records have been added.
 
-        Offsets between batches, for example after compaction, are finished and need no room.
+        Gaps between batches, such as those left by compaction, are archived right away and don't use up any
+        room.
         """
         gap_start = fetched_from
         for first, last in without_gaps(log):
@@ -365,13 +382,13 @@ class SharePartition:
                 self._extend(end_offset, RecordState.AVAILABLE)
 
     def _extend(self, end_offset: int, state: RecordState, delivery_count: int = 0) -> None:
-        """Add the records before `end_offset` to the window, if they are not in it."""
+        """Extend the window to `end_offset`, unless it already reaches that far."""
         if end_offset > self.end_offset:
             self._runs.append(Run(self.end_offset, end_offset - 1, state, delivery_count))
             self.end_offset = end_offset
 
     def _archive(self, first: int, last: int) -> None:
-        """Finish available records without delivery."""
+        """Archive the available records in a range without delivering them."""
         self._runs.change(
             first, last, lambda run: run._replace(state=RecordState.ARCHIVED) if run.is_available else run
         )

@@ -1,4 +1,4 @@
-"""Combines state batches of one partition that were written one after the other."""
+"""Merges the state batches that were written for a partition over time."""
 
 from collections.abc import Iterable
 from heapq import heappop, heappush
@@ -8,10 +8,10 @@ from ottla.server.core.shares.record_state import RecordState, StateBatch
 
 
 def combine_batches(batches: Iterable[StateBatch], start_offset: int) -> list[StateBatch]:
-    """Return one state for each record from `start_offset` on, in as few batches as possible.
+    """Merge batches into as few as possible, with one state per record from `start_offset` onwards.
 
-    If batches overlap, the one with more deliveries is newer. With equal delivery counts, the higher state
-    number is newer. So the order in which the batches were written does not matter.
+    Where batches overlap, the one with the higher delivery count is considered newer, and ties go to the
+    higher state number. The order in which the batches were written therefore doesn't matter.
     """
     relevant = sorted(
         [
@@ -20,16 +20,17 @@ def combine_batches(batches: Iterable[StateBatch], start_offset: int) -> list[St
             if batch.last >= start_offset
         ]
     )
-    borders = sorted({batch.first for batch in relevant} | {batch.last + 1 for batch in relevant})
+    boundaries = sorted({batch.first for batch in relevant} | {batch.last + 1 for batch in relevant})
+
     combined: list[StateBatch] = []
     overlapping: list[tuple[int, int, int]] = []
-    """Negative delivery count, negative state and last offset, so that the newest state is first."""
-    at = 0
-    for first, end in pairwise(borders):
-        while at < len(relevant) and relevant[at].first == first:
-            batch = relevant[at]
+    """A heap of (-delivery count, -state, last offset), which keeps the newest state on top."""
+    index = 0
+    for first, end in pairwise(boundaries):
+        while index < len(relevant) and relevant[index].first == first:
+            batch = relevant[index]
             heappush(overlapping, (-batch.delivery_count, -batch.state, batch.last))
-            at += 1
+            index += 1
         while overlapping and overlapping[0][2] < first:
             heappop(overlapping)
         if overlapping:
@@ -39,7 +40,7 @@ def combine_batches(batches: Iterable[StateBatch], start_offset: int) -> list[St
 
 
 def _append(batches: list[StateBatch], batch: StateBatch) -> None:
-    """Append `batch`, or extend the last one if only the offsets differ."""
+    """Append `batch`, or extend the last batch if the two are adjacent and have the same state."""
     if batches and batches[-1].last + 1 == batch.first and batches[-1][2:] == batch[2:]:
         batches[-1] = batches[-1]._replace(last=batch.last)
     else:

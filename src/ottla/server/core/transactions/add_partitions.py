@@ -12,28 +12,31 @@ from ottla.server.core.transactions.waiting import wait_for_markers
 
 
 class AddPartitions(NamedTuple):
-    """Add partitions to the producer's transaction, and start it if it is not ongoing."""
+    """Add partitions to the producer's transaction, starting one if none is ongoing."""
 
     transactional_id: str
     producer: ProducerIdAndEpoch
     partitions: frozenset[TopicPartition]
     client_transaction_version: int
-    """The `transaction.version` that the client follows."""
+    """The `transaction.version` that the client is using."""
 
     def decide(self, context: TransactionsContext) -> ErrorCode | None:
         transaction = _find(context, self.transactional_id, self.producer)
         if transaction.is_prepared:
             if self.client_transaction_version >= TV_2:
-                # A broker sent this, on a connection that other producers and markers use too.
+                # Don't wait: a broker sent this over a connection that it shares with other producers and
+                # markers.
                 raise ApiError(ErrorCode.CONCURRENT_TRANSACTIONS)
             wait_for_markers(context, self.transactional_id, self)
             return None
+
         if transaction.status is not TransactionStatus.ONGOING:
             transaction = transaction._replace(
                 status=TransactionStatus.ONGOING, started_at_ms=context.now.wall_ms, partitions=frozenset()
             )
         elif self.partitions <= transaction.partitions:
             return ErrorCode.NONE
+
         partitions = transaction.partitions | self.partitions
         context.save(
             self.transactional_id,
@@ -48,7 +51,7 @@ class AddPartitions(NamedTuple):
 
 
 class VerifyPartitions(NamedTuple):
-    """Check for the leader of `partitions` whether they are part of the producer's transaction."""
+    """Check, on behalf of their leader, whether `partitions` are in the producer's transaction."""
 
     transactional_id: str
     producer: ProducerIdAndEpoch
@@ -72,10 +75,11 @@ class VerifyPartitions(NamedTuple):
 def _find(
     context: TransactionsContext, transactional_id: str, producer: ProducerIdAndEpoch
 ) -> TransactionMetadata:
-    """Return the state of the transactional id. Raises ApiError unless `producer` may use it."""
+    """Return a transactional id's state. Raises ApiError if `producer` doesn't own it."""
     transaction = context.find(transactional_id)
-    if producer == transaction.next_producer:  # the client gets a new id before the markers are written
+    if producer == transaction.next_producer:  # a new id is issued before the markers are written
         return transaction
+
     if transaction.producer.id != producer.id:
         raise ApiError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
     if transaction.producer.epoch != producer.epoch:

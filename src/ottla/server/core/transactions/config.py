@@ -1,10 +1,10 @@
-"""Configuration of the transaction coordinator."""
+"""The transaction coordinator's configuration."""
 
 from typing import NamedTuple
 
 
 class TransactionsConfig(NamedTuple):
-    """Fields have the names of Kafka's settings, with underscores for dots."""
+    """The transaction coordinator's settings, named as in Kafka with underscores for dots."""
 
     transactional_id_expiration_ms: int = 604_800_000
     transaction_max_timeout_ms: int = 900_000

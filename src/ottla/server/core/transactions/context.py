@@ -1,4 +1,4 @@
-"""The context of the transaction coordinator's decisions, and helpers that several of them share."""
+"""The context in which transaction coordinator commands run, and helpers that they share."""
 
 from collections.abc import Callable
 from typing import Final
@@ -14,7 +14,7 @@ from ottla.server.core.transactions.transaction_metadata import TransactionMetad
 
 
 class TransactionsContext(Context[TransactionRecord, SoftState]):
-    """The input of a decision (state, time and configuration), and its results."""
+    """Provides a command with state, time and configuration, and collects its output."""
 
     __slots__ = ("_new_producer_id", "config", "state", "transaction_version")
 
@@ -28,37 +28,39 @@ class TransactionsContext(Context[TransactionRecord, SoftState]):
         transaction_version: int,
         new_producer_id: Callable[[], int],
     ) -> None:
-        """`new_producer_id` raises ApiError if no id is available yet."""
+        """Create a context. `new_producer_id` must raise ApiError if no id is available yet."""
         super().__init__(soft, ticket, now)
         self.state = state
         self.config = config
         self.transaction_version = transaction_version
-        """The finalized feature level of the cluster."""
+        """The cluster's finalized `transaction.version` level."""
         self._new_producer_id = new_producer_id
 
     def new_producer_id(self) -> int:
-        """Return a producer id that was never used. Raises ApiError if none is available yet."""
+        """Allocate an unused producer id. Raises ApiError if none is available yet."""
         return self._new_producer_id()
 
     def find(self, transactional_id: str) -> TransactionMetadata:
-        """Return the state of a transactional id. Raises ApiError if the id is unknown."""
+        """Return a transactional id's state. Raises ApiError if the id is unknown."""
         transaction = self.state.transactions.get(transactional_id)
         if transaction is None:
             raise ApiError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
         return transaction
 
     def save(self, transactional_id: str, transaction: TransactionMetadata) -> None:
-        """Write the new state of a transactional id."""
+        """Write a transactional id's new state, and apply it immediately."""
         before = self.state.transactions.get(transactional_id)
         previous = None if before is None else before.status
         assert previous in _VALID_BEFORE[transaction.status], (
             f"Transaction {transactional_id} can't change from {previous} to {transaction.status}"
         )
+
         version = 1 if self.transaction_version >= 1 else 0
         changed = transaction._replace(
             previous_producer_id=(transaction if before is None else before).producer.id,
             updated_at_ms=self.now.wall_ms,
         )
+
         record = TransactionRecord(transactional_id, changed, version)
         self.write(record)
         self.state = apply(self.state, record)
@@ -74,4 +76,4 @@ _VALID_BEFORE: Final = {
     _S.COMPLETE_COMMIT: (_S.PREPARE_COMMIT,),
     _S.COMPLETE_ABORT: (_S.PREPARE_ABORT,),
 }
-"""Which states may come before each state."""
+"""The valid previous states for each transaction state."""

@@ -1,4 +1,4 @@
-"""DescribeTransactions and ListTransactions: the state of transactional ids (KIP-664, KIP-994, KIP-1152)."""
+"""DescribeTransactions and ListTransactions: inspect transactions (KIP-664, KIP-994, KIP-1152)."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -13,7 +13,7 @@ from ottla.server.core.transactions.transaction_metadata import (
 
 
 class DescribeTransaction(NamedTuple):
-    """Return the transaction of one transactional id."""
+    """Return the current state of a transactional id."""
 
     transactional_id: str
 
@@ -30,7 +30,7 @@ class ListTransactions(NamedTuple):
     producer_ids: frozenset[int]
     statuses: frozenset[TransactionStatus] | None
     running_longer_than_ms: int
-    """Only transactions that have run longer than this are listed. -1 disables this filter."""
+    """List only the transactions that have been running for longer than this, or -1 to disable the filter."""
 
     def decide(self, context: TransactionsContext) -> Sequence[tuple[str, TransactionMetadata]] | ErrorCode:
         return [

@@ -51,14 +51,16 @@ class EndTransaction(NamedTuple):
     producer: ProducerIdAndEpoch
     is_commit: bool
     client_transaction_version: int
-    """The `transaction.version` that the client follows."""
+    """The `transaction.version` that the client is using."""
 
     def decide(self, context: TransactionsContext) -> EndedTransaction:
         transaction = context.find(self.transactional_id)
         # This must precede `_check_producer`, which would fence the new epoch while markers are pending.
         if transaction.is_prepared and self.producer == transaction.next_producer:
-            # The client has the response for the prepared transaction, and already ends the next one.
+            # The client already has the response for the prepared transaction, and is now ending the next
+            # one.
             raise ApiError(ErrorCode.CONCURRENT_TRANSACTIONS)
+
         is_retry = self._check_producer(transaction)
         prepared, complete = _OUTCOME[self.is_commit]
         if transaction.is_prepared:
@@ -67,6 +69,7 @@ class EndTransaction(NamedTuple):
             return EndedTransaction(ErrorCode.NONE, transaction.producer)
         if transaction.status is not _S.ONGOING and not self._aborts_nothing(is_retry=is_retry):
             raise ApiError(ErrorCode.INVALID_TXN_STATE)
+
         ended = _prepare(
             context, self.transactional_id, transaction, prepared, self.client_transaction_version
         )
@@ -76,7 +79,7 @@ class EndTransaction(NamedTuple):
         return EndedTransaction(error.code)
 
     def _check_producer(self, transaction: TransactionMetadata) -> bool:
-        """Return whether this request may be a retry. Raises ApiError if the producer may not end it."""
+        """Validate the producer, and return whether this request may be a retry. Raises ApiError."""
         current = transaction.producer
         status = transaction.status
         if self.client_transaction_version < TV_2:
@@ -85,8 +88,9 @@ class EndTransaction(NamedTuple):
             if current.epoch != self.producer.epoch:
                 raise ApiError(ErrorCode.PRODUCER_FENCED)
             return True
-        # The end of a transaction changes the epoch, and the id when its epochs are exhausted. A client that
-        # missed the response sends the old id and epoch again.
+
+        # Ending a transaction bumps the epoch, and also changes the id once its epochs are exhausted. A
+        # client that missed the response will resend the old id and epoch.
         has_new_epoch = current.epoch == self.producer.epoch + 1
         has_new_id = (
             transaction.previous_producer_id == self.producer.id
@@ -95,6 +99,7 @@ class EndTransaction(NamedTuple):
         )
         if current.id != self.producer.id and not has_new_id:
             raise ApiError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+
         is_current = current.epoch == self.producer.epoch
         if transaction.is_prepared:
             is_valid = has_new_epoch
@@ -107,12 +112,12 @@ class EndTransaction(NamedTuple):
         return has_new_epoch or has_new_id
 
     def _aborts_nothing(self, *, is_retry: bool) -> bool:
-        """Return whether the client aborts a transaction that has not started, to get a new epoch."""
+        """Return whether the client is aborting a transaction that never started, to get a new epoch."""
         return self.client_transaction_version >= TV_2 and not self.is_commit and not is_retry
 
 
 class MarkersWritten(NamedTuple):
-    """Complete a transaction, because all its partitions have a marker."""
+    """Complete a transaction once all of its partitions have received a marker."""
 
     transactional_id: str
     producer: ProducerIdAndEpoch
@@ -121,6 +126,7 @@ class MarkersWritten(NamedTuple):
         transaction = context.state.transactions.get(self.transactional_id)
         if transaction is None or not transaction.is_prepared or transaction.producer != self.producer:
             return
+
         context.save(
             self.transactional_id,
             transaction._replace(
@@ -136,11 +142,12 @@ class MarkersWritten(NamedTuple):
 def fence_producer(
     context: TransactionsContext, transactional_id: str, transaction: TransactionMetadata
 ) -> None:
-    """Abort an ongoing transaction on behalf of the coordinator. Its producer can't continue."""
+    """Abort an ongoing transaction on the coordinator's own initiative, fencing its producer."""
     assert transaction.status is _S.ONGOING, "only an ongoing transaction is aborted"
     if context.transaction_version >= TV_2:
         _prepare(context, transactional_id, transaction, _S.PREPARE_ABORT, context.transaction_version)
         return
+
     producer = transaction.producer
     fenced = transaction._replace(producer=producer._replace(epoch=producer.epoch + 1))
     context.soft = context.soft.with_last_epoch(transactional_id, None)
@@ -154,7 +161,7 @@ def _prepare(
     status: TransactionStatus,
     client_transaction_version: int,
 ) -> TransactionMetadata:
-    """Write the outcome, and return the new state."""
+    """Log the decision to commit or abort, and return the new state."""
     next_producer_id = NO_PRODUCER_ID
     producer = transaction.producer
     if client_transaction_version >= TV_2:
@@ -162,6 +169,7 @@ def _prepare(
             next_producer_id = context.new_producer_id()
         context.soft = context.soft.with_last_epoch(transactional_id, producer.epoch)
         producer = producer._replace(epoch=producer.epoch + 1)
+
     has_started = transaction.status is _S.ONGOING
     prepared = transaction._replace(
         status=status,

@@ -1,4 +1,4 @@
-"""InitProducerId with a transactional id: give a producer its id and a new epoch, which fences older ones."""
+"""InitProducerId: give a transactional producer its id and a new epoch, fencing older instances."""
 
 from typing import NamedTuple
 
@@ -22,16 +22,16 @@ class InitializedProducer(NamedTuple):
 
 
 class InitProducerId(NamedTuple):
-    """Start a producer.
+    """Initialize a transactional producer.
 
-    If its last transaction is still open, it is aborted first. The client gets CONCURRENT_TRANSACTIONS and
-    must retry.
+    If the previous transaction is still open, it is aborted first. In that case, the client receives
+    CONCURRENT_TRANSACTIONS and must retry.
     """
 
     transactional_id: str
     timeout_ms: int
     expected: ProducerIdAndEpoch | None = None
-    """The producer that the client has used until now, if it recovers from an error (KIP-360)."""
+    """The client's current producer id and epoch, if it is recovering from an error (KIP-360)."""
 
     def decide(self, context: TransactionsContext) -> InitializedProducer:
         transaction = context.state.transactions.get(self.transactional_id)
@@ -39,8 +39,10 @@ class InitProducerId(NamedTuple):
             transaction = TransactionMetadata(
                 ProducerIdAndEpoch(context.new_producer_id(), NO_PRODUCER.epoch), self.timeout_ms
             )
+
         if not self._is_current(transaction):
             raise ApiError(ErrorCode.PRODUCER_FENCED)
+
         if transaction.status is TransactionStatus.ONGOING:
             fence_producer(context, self.transactional_id, transaction)
         if transaction.status is TransactionStatus.ONGOING or transaction.is_prepared:
@@ -51,7 +53,7 @@ class InitProducerId(NamedTuple):
         return InitializedProducer(error.code)
 
     def _is_current(self, transaction: TransactionMetadata) -> bool:
-        """Return whether the client may continue. Its epoch is checked when the new one is determined."""
+        """Return whether the client's producer id is valid. The epoch is checked later, in `_start`."""
         if self.expected is None or transaction.producer.epoch == NO_PRODUCER.epoch:
             return True
         # The client may have missed the response that replaced an exhausted id.
@@ -65,17 +67,20 @@ class InitProducerId(NamedTuple):
         expected_epoch = None if self.expected is None else self.expected.epoch
         current = transaction.producer
         is_expected = expected_epoch is None or expected_epoch == current.epoch
+
         if current.epoch >= LAST_EPOCH and is_expected:
             producer = ProducerIdAndEpoch(context.new_producer_id(), 0)
         elif is_expected or current.epoch == NO_PRODUCER.epoch:
             producer = ProducerIdAndEpoch(current.id, current.epoch + 1)
         elif expected_epoch == context.soft.last_epochs.get(self.transactional_id):
-            producer = current  # the client missed the response to the same request
+            producer = current  # a retry after a lost response
         else:
             raise ApiError(ErrorCode.PRODUCER_FENCED)
+
         if producer != current:
             last_epoch = None if expected_epoch is None else current.epoch
             context.soft = context.soft.with_last_epoch(self.transactional_id, last_epoch)
+
         context.save(
             self.transactional_id,
             transaction._replace(

@@ -1,4 +1,4 @@
-"""The transaction coordinator as a replicated state machine. Each command is in the file of its subject."""
+"""The transaction coordinator as a replicated state machine. The commands live in separate modules."""
 
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
@@ -17,30 +17,30 @@ from ottla.server.core.transactions.transaction_metadata import TransactionMetad
 
 
 class WriteMarkers(NamedTuple):
-    """An effect: end a transaction in its partitions. Post `MarkersWritten` when all have a marker."""
+    """An effect that writes a transaction's markers. Post `MarkersWritten` once they are all written."""
 
     transactional_id: str
     producer: ProducerIdAndEpoch
     is_commit: bool
     partitions: frozenset[TopicPartition]
     transaction_version: int
-    """The `transaction.version` that the client follows."""
+    """The `transaction.version` that the client is using."""
 
 
 class TransactionMachine(NamedTuple):
-    """The transactional ids in one partition of `__transaction_state`."""
+    """The state machine for the transactional ids in one partition of `__transaction_state`."""
 
     config: TransactionsConfig
     transaction_version: int
-    """The finalized feature level of the cluster."""
+    """The cluster's finalized `transaction.version` level."""
     new_producer_id: Callable[[], int]
-    """Returns a producer id that was never used. Raises ApiError if none is available yet."""
+    """Allocates an unused producer id, or raises ApiError if none is available yet."""
 
     # Loading
 
     @property
     def overwriting_types(self) -> frozenset[int]:
-        """The record types for which only the last record per key matters, because it has the whole state."""
+        """The record types for which only the last record per key matters, as each holds the full state."""
         return frozenset({TransactionLogKey.KEY})
 
     def initial_state(self, offset: int) -> TransactionsState:
@@ -51,14 +51,14 @@ class TransactionMachine(NamedTuple):
     def replay(
         self, state: TransactionsState, key: bytes, value: bytes | None, offset: int, producer_id: int
     ) -> TransactionsState:
-        """Apply a record of the log."""
+        """Decode and apply a record that was read from the log."""
         del offset, producer_id
         return apply(state, decode_record(key, value))
 
     def replay_marker(
         self, state: TransactionsState, producer_id: int, offset: int, *, is_committed: bool
     ) -> TransactionsState:
-        """Ignore markers: no producer writes to this topic in a transaction."""
+        """Ignore a marker, since nothing writes to this topic transactionally."""
         del producer_id, offset, is_committed
         return state
 
@@ -68,7 +68,7 @@ class TransactionMachine(NamedTuple):
         return state
 
     def start(self, state: TransactionsState, now: Now) -> TransactionsContext:
-        """Continue after loading: set all timers, and complete the transactions whose outcome is decided."""
+        """Set the timers after loading, and resume any transactions whose outcome is already decided."""
         context = self._context(state, SoftState(), NO_TICKET, now)
         for transactional_id, transaction in state.transactions.sorted_items():
             self._follow_up(context, transactional_id, transaction)
@@ -84,7 +84,7 @@ class TransactionMachine(NamedTuple):
         ticket: Ticket,
         now: Now,
     ) -> TransactionsContext:
-        """Run `command`, and return the context with its results."""
+        """Run `command`, and return the context that holds its results."""
         context = self._context(state, soft, ticket, now)
         context.run(command)
         for record in context.records:
@@ -101,12 +101,12 @@ class TransactionMachine(NamedTuple):
         return encode_record(record)
 
     def producer_of(self, record: TransactionRecord) -> ProducerIdAndEpoch:
-        """Return no producer: the coordinator writes all records itself."""
+        """Return NO_PRODUCER, because the coordinator writes all the records itself."""
         del record
         return NO_PRODUCER
 
     def is_larger(self, record: TransactionRecord, size_max: int) -> bool:
-        """Return whether a record may not fit into a batch."""
+        """Return whether a record might be too large to fit in a batch."""
         transaction = record.transaction
         if transaction is None or len(transaction.partitions) * _PARTITION_BYTES_MAX <= size_max:
             return False
@@ -122,7 +122,7 @@ class TransactionMachine(NamedTuple):
     def _follow_up(
         self, context: TransactionsContext, transactional_id: str, transaction: TransactionMetadata | None
     ) -> None:
-        """Set the timer for a changed transactional id. If its outcome is decided, write the markers."""
+        """Reset a changed transactional id's timer, and write the markers if its outcome is decided."""
         timeout_ms = (
             None if transaction is None else timeout_at_ms(transaction, self.config, context.now.wall_ms)
         )
@@ -131,6 +131,7 @@ class TransactionMachine(NamedTuple):
         else:
             delay_ms = max(0, timeout_ms - context.now.wall_ms)
             context.set_timer(transactional_id, delay_ms, TimeoutReached(transactional_id))
+
         if transaction is not None and transaction.is_prepared:
             if transaction.partitions:
                 context.effects.append(_markers(transactional_id, transaction))

@@ -1,4 +1,4 @@
-"""The records of `__transaction_state`."""
+"""Encodes and decodes the records in `__transaction_state`."""
 
 from itertools import groupby
 from typing import Final, NamedTuple
@@ -19,16 +19,16 @@ _FAMILY: Final = "transaction"
 
 
 class TransactionRecord(NamedTuple):
-    """The new state of a transactional id, or None if it has expired."""
+    """A record that stores a transactional id's new state, or None if the id has expired."""
 
     transactional_id: str
     transaction: TransactionMetadata | None
     version: int = 0
-    """Version of the value. Storing the previous or the next producer id needs version 1."""
+    """The value's schema version. Version 1 is needed to store the previous or next producer id."""
 
 
 def encode_record(record: TransactionRecord) -> tuple[bytes, bytes | None]:
-    """Return the key and the value of a record, which is None for a tombstone."""
+    """Encode a record's key and value. The value is None for a tombstone."""
     key = encode_coordinator_key(TransactionLogKey(transactional_id=record.transactional_id))
     if record.transaction is None:
         return key, None
@@ -36,7 +36,7 @@ def encode_record(record: TransactionRecord) -> tuple[bytes, bytes | None]:
 
 
 def decode_record(key: bytes, value: bytes | None) -> TransactionRecord:
-    """Decode a record of `__transaction_state`.
+    """Decode a record from `__transaction_state`.
 
     Raises UnsupportedVersion for an unknown type or version, and ProtocolError for invalid bytes.
     """
@@ -44,6 +44,7 @@ def decode_record(key: bytes, value: bytes | None) -> TransactionRecord:
     assert isinstance(decoded_key, TransactionLogKey), "the family has no other type"
     if value is None:
         return TransactionRecord(decoded_key.transactional_id, None)
+
     decoded, version = decode_coordinator_value(_FAMILY, decoded_key.KEY, value)
     assert isinstance(decoded, TransactionLogValue), "the type of a key is the type of its value"
     return TransactionRecord(decoded_key.transactional_id, _transaction(decoded), version)

@@ -1,4 +1,4 @@
-"""State of the transactional ids in one partition of `__transaction_state`."""
+"""The state of the transactional ids in one partition of `__transaction_state`."""
 
 from collections.abc import Sequence
 from typing import Any, NamedTuple
@@ -11,44 +11,44 @@ from ottla.server.core.transactions.transaction_metadata import TransactionMetad
 
 
 class TransactionsState(NamedTuple):
-    """Durable state. `apply` is its only writer."""
+    """The coordinator's durable state, which only `apply` may change."""
 
     transactions: PersistentMap[str, TransactionMetadata] = PersistentMap()
-    """The transaction metadata of each transactional id."""
+    """The transaction metadata, keyed by transactional id."""
 
 
 class WaitingRequest(NamedTuple):
-    """A request that waits for its response."""
+    """A request whose response has been deferred."""
 
     ticket: Ticket
     command: Command[Any, Any]
 
 
 class SoftState(NamedTuple):
-    """State that is lost with the leadership, as in Kafka."""
+    """In-memory state that, as in Kafka, is lost when the coordinator moves."""
 
     last_epochs: PersistentMap[str, int] = PersistentMap()
-    """The previous epoch by transactional id, if the client requested the last epoch bump (KIP-360).
+    """Each transactional id's previous epoch, if it was the client that requested the last bump (KIP-360).
 
-    A client that missed the response sends its old epoch again, and must get the same new epoch.
+    A client that missed the response will resend its old epoch, and must receive the same new epoch.
     """
     waiting: PersistentMap[str, tuple[WaitingRequest, ...]] = PersistentMap()
-    """By transactional id: requests that wait until its transaction is complete."""
+    """The requests that are waiting for a transaction to complete, keyed by transactional id."""
 
     def with_last_epoch(self, transactional_id: str, epoch: int | None) -> "SoftState":
-        """Return the soft state with the previous epoch set to `epoch`. None removes the entry."""
+        """Return a copy with the previous epoch set to `epoch`, or removed if `epoch` is None."""
         if epoch is None:
             return self._replace(last_epochs=self.last_epochs.remove(transactional_id))
         return self._replace(last_epochs=self.last_epochs.set(transactional_id, epoch))
 
     def with_waiting(self, transactional_id: str, requests: tuple[WaitingRequest, ...]) -> "SoftState":
-        """Return the soft state with these requests that wait for `transactional_id`."""
+        """Return a copy in which `requests` are the ones waiting on `transactional_id`."""
         if not requests:
             return self._replace(waiting=self.waiting.remove(transactional_id))
         return self._replace(waiting=self.waiting.set(transactional_id, requests))
 
     def forget(self, tickets: frozenset[Ticket]) -> "SoftState":
-        """Return the soft state without these requests, which were refused."""
+        """Return a copy without the requests in `tickets`, which have already been rejected."""
         soft = self
         for transactional_id, requests in self.waiting.sorted_items():
             kept = tuple(request for request in requests if request.ticket not in tickets)
@@ -58,7 +58,7 @@ class SoftState(NamedTuple):
 
 
 def apply(state: TransactionsState, record: TransactionRecord) -> TransactionsState:
-    """Return the state after `record`."""
+    """Apply `record`, and return the new state."""
     transactions = state.transactions
     if record.transaction is None:
         return TransactionsState(transactions.remove(record.transactional_id))
@@ -66,7 +66,7 @@ def apply(state: TransactionsState, record: TransactionRecord) -> TransactionsSt
 
 
 def apply_all(state: TransactionsState, records: Sequence[TransactionRecord]) -> TransactionsState:
-    """Return the state after all `records`."""
+    """Apply `records` in order, and return the new state."""
     for record in records:
         state = apply(state, record)
     return state

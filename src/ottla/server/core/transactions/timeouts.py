@@ -1,4 +1,4 @@
-"""Timeouts: abort transactions that take too long, and remove transactional ids that are no longer used."""
+"""Aborts transactions that run for too long, and expires transactional ids that are no longer used."""
 
 from typing import Final, NamedTuple
 
@@ -11,11 +11,12 @@ from ottla.server.core.transactions.transaction_metadata import TransactionMetad
 
 _RETRY_MS: Final = 100
 NO_TIMEOUT_MS: Final = 2**31 - 1
-"""The timeout of two-phase-commit transactions, which an external coordinator ends (KIP-939)."""
+"""The timeout value that marks a two-phase commit transaction, which only its external coordinator may end
+(KIP-939)."""
 
 
 class TimeoutReached(NamedTuple):
-    """The time from `timeout_at_ms` has passed, and the transactional id has not changed since."""
+    """Fires when a transactional id reaches its `timeout_at_ms` deadline without having changed."""
 
     transactional_id: str
 
@@ -37,12 +38,12 @@ class TimeoutReached(NamedTuple):
 
 
 def timeout_at_ms(transaction: TransactionMetadata, config: TransactionsConfig, now_ms: int) -> int | None:
-    """Return the wall-clock time at which the transaction must be aborted or its id removed, if any."""
+    """Return the wall-clock deadline for aborting the transaction or expiring its id, if there is one."""
     if transaction.is_prepared:
         return None
     if transaction.status is not TransactionStatus.ONGOING:
         return transaction.updated_at_ms + config.transactional_id_expiration_ms
     if transaction.timeout_ms == NO_TIMEOUT_MS:
         return None
-    # The start is in the future if the clock of an earlier coordinator was ahead.
+    # The start time can be in the future if a previous coordinator's clock was running ahead.
     return min(transaction.started_at_ms, now_ms) + transaction.timeout_ms

@@ -8,13 +8,13 @@ from ottla.protocol.records.batch import NO_PRODUCER_ID
 from ottla.protocol.transaction_version import TV_0
 
 LAST_EPOCH: Final = 2**15 - 2
-"""The highest epoch that clients get. The next epoch is reserved for fencing the producer."""
+"""The highest epoch that is issued to clients. The one above it is reserved for fencing the producer."""
 NOT_STARTED: Final = -1
-"""The start time if there is no transaction."""
+"""The placeholder start time that is used when there is no transaction."""
 
 
 class TransactionStatus(Enum):
-    """The state of a transaction, with Kafka's id and name."""
+    """A transaction's state, with the id and name that Kafka uses for it."""
 
     EMPTY = 0, "Empty"
     ONGOING = 1, "Ongoing"
@@ -35,7 +35,7 @@ BY_NAME: Final = {status.kafka_name: status for status in TransactionStatus}
 
 
 class TransactionMetadata(NamedTuple):
-    """The producer of a transactional id, and its current or last transaction."""
+    """A transactional id's producer, and its current or most recent transaction."""
 
     producer: ProducerIdAndEpoch
     timeout_ms: int
@@ -44,16 +44,16 @@ class TransactionMetadata(NamedTuple):
     started_at_ms: int = NOT_STARTED
     """Wall-clock time at which the transaction started, or NOT_STARTED."""
     updated_at_ms: int = 0
-    """Wall-clock time of the last change of this state."""
+    """The wall-clock time at which this state last changed."""
     previous_producer_id: int = NO_PRODUCER_ID
     next_producer_id: int = NO_PRODUCER_ID
-    """Replaces the producer's id when the transaction is complete, because its epochs are exhausted."""
+    """The id that the producer switches to when the transaction completes, if its epochs are exhausted."""
     client_transaction_version: int = TV_0
-    """The `transaction.version` that the client follows."""
+    """The `transaction.version` that the client is using."""
 
     @property
     def is_prepared(self) -> bool:
-        """Whether the outcome is decided, but not all partitions have a marker yet."""
+        """Whether the outcome is decided, but the markers haven't all been written yet."""
         return self.status in (TransactionStatus.PREPARE_COMMIT, TransactionStatus.PREPARE_ABORT)
 
     def is_open_for(self, producer: ProducerIdAndEpoch, partition: TopicPartition) -> bool:

@@ -1,7 +1,7 @@
-"""Requests that start a transaction before all markers of the previous one are written.
+"""Holds requests that start a transaction before the previous one's markers are all written.
 
-Kafka refuses them with CONCURRENT_TRANSACTIONS, and clients retry after 20 ms. The markers usually need less
-time, so here the request waits for the markers.
+Kafka rejects these requests with CONCURRENT_TRANSACTIONS, and clients retry after 20 ms. Writing the markers
+usually takes less time than that, so Ottla makes the request wait for them instead.
 """
 
 from typing import NamedTuple
@@ -15,9 +15,9 @@ from ottla.server.core.transactions.state import WaitingRequest
 def wait_for_markers(
     context: TransactionsContext, transactional_id: str, command: Command[TransactionsContext, ErrorCode]
 ) -> None:
-    """Decide on `command` again when the transaction is complete.
+    """Defer `command`, and run it again once the transaction completes.
 
-    After the retry back-off, fail the request with CONCURRENT_TRANSACTIONS.
+    If that takes longer than the retry backoff, the request fails with CONCURRENT_TRANSACTIONS.
     """
     waiting = context.soft.waiting.get(transactional_id, ())
     if not waiting:
@@ -29,7 +29,7 @@ def wait_for_markers(
 
 
 def decide_waiting(context: TransactionsContext, transactional_id: str) -> None:
-    """Respond to the requests that waited, because the transaction is complete."""
+    """Run the deferred requests and respond to them, now that the transaction is complete."""
     for ticket, command in _pop_waiting(context, transactional_id):
         try:
             response = command.decide(context)
@@ -39,7 +39,7 @@ def decide_waiting(context: TransactionsContext, transactional_id: str) -> None:
 
 
 class MarkerWaitTimedOut(NamedTuple):
-    """Refuse the requests that wait for the markers of a transaction."""
+    """Fires when the markers take too long, to reject the requests that are waiting for them."""
 
     transactional_id: str
 

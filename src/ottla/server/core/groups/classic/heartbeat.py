@@ -1,4 +1,4 @@
-"""Heartbeat: keeps the session of a member alive."""
+"""Heartbeat: keep a member's session alive."""
 
 from typing import NamedTuple
 
@@ -9,7 +9,7 @@ from ottla.server.core.groups.types.classic import ClassicGroupState
 
 
 class Heartbeat(NamedTuple):
-    """Renew the member's session. The response is REBALANCE_IN_PROGRESS if the member must join again."""
+    """Renew a member's session, responding with REBALANCE_IN_PROGRESS if it needs to rejoin."""
 
     group_id: str
     generation: int
@@ -25,6 +25,7 @@ class Heartbeat(NamedTuple):
             return error
         if self.generation != group.generation:
             return ErrorCode.ILLEGAL_GENERATION
+
         renew_session(context, group.id, group.members[self.member_id])
         is_rebalancing = group.state is ClassicGroupState.PREPARING_REBALANCE
         return ErrorCode.REBALANCE_IN_PROGRESS if is_rebalancing else ErrorCode.NONE

@@ -1,4 +1,4 @@
-"""JoinGroup: join the next generation of a group, or request a rebalance."""
+"""JoinGroup: join a group's next generation, or request a rebalance."""
 
 from typing import NamedTuple
 
@@ -25,14 +25,14 @@ _S = ClassicGroupState
 
 
 class JoinGroup(NamedTuple):
-    """Join the group. The response is sent when the next generation is complete."""
+    """Join a group. The response is deferred until the next generation has formed."""
 
     group_id: str
     member_id: str
     """The member's id, or an empty string for a new member."""
     instance_id: str | None
     new_member_id: str
-    """The id to give to a new member, or an empty string for a known member.
+    """The id to assign to a new member, or an empty string for an existing member.
 
     The caller generates the id, because decisions must be deterministic.
     """
@@ -42,9 +42,9 @@ class JoinGroup(NamedTuple):
     rebalance_timeout_ms: int
     protocol_type: str
     protocols: tuple[Protocol, ...]
-    """The protocols that the member supports, the most preferred first."""
+    """The protocols that the member supports, in order of preference."""
     requires_known_member_id: bool
-    """Whether a new member must join again with the id that it is given (KIP-394)."""
+    """Whether a new member must first obtain an id, and then rejoin with it (KIP-394)."""
     supports_skipping_assignment: bool
     """Whether the client supports `skip_assignment` in the response (KIP-814)."""
     reason: str = ""
@@ -62,8 +62,9 @@ class JoinGroup(NamedTuple):
                 context.log(
                     f"[GroupId {self.group_id}] Converted the empty {replaced.type} group to a classic group."
                 )
+
             group = ClassicGroup(self.group_id, state_since_ms=context.now.wall_ms)
-            # The group is written even if this member is refused.
+            # Write the group record even if this member ends up being rejected.
             context.write(group_metadata(group.id, GroupMetadata(state_since_ms=group.state_since_ms)))
         return self._join(context, group)
 
@@ -72,11 +73,11 @@ class JoinGroup(NamedTuple):
 
     @property
     def client_reason(self) -> str:
-        """The client's reason, for the log."""
+        """The client's stated reason for joining, for use in log lines."""
         return self.reason or "not provided"
 
     def updated(self, member: Member) -> Member:
-        """Return the member with the settings of this request."""
+        """Return `member` updated with this request's protocols and timeouts."""
         return member._replace(
             protocols=self.protocols,
             rebalance_timeout_ms=self.rebalance_timeout_ms,
@@ -88,22 +89,25 @@ class JoinGroup(NamedTuple):
 
     def _join(self, context: GroupsContext, group: ClassicGroup) -> Joined | None:
         if not _has_room(group, self.member_id, context.config.group_max_size):
-            return self._refuse_full_group(context, group)
+            return self._reject_from_full_group(context, group)
         if not group.supports(self.protocol_type, self.protocols):
             return self._refusal(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
+
         if not self.member_id:
             return self._join_new(context, group)
         if self.member_id in group.pending_join:
             if self.instance_id is not None:
-                # Clients don't do this: only dynamic members are given ids. Kafka fails with the same error.
+                # Only dynamic members can be pending, so real clients never get here. Kafka returns the same
+                # error.
                 return self._refusal(ErrorCode.UNKNOWN_SERVER_ERROR)
             return self._add_member(context, group, self.member_id)
+
         error = group.member_error(self.member_id, self.instance_id)
         if error is not None:
             return self._refusal(error)
         return self._join_again(context, group, group.members[self.member_id])
 
-    def _refuse_full_group(self, context: GroupsContext, group: ClassicGroup) -> Joined:
+    def _reject_from_full_group(self, context: GroupsContext, group: ClassicGroup) -> Joined:
         if self.member_id in group.members or self.member_id in group.pending_join:
             end_session(context, group.id, self.member_id)
             context.keep(remove_member(context, group, self.member_id))
@@ -111,9 +115,9 @@ class JoinGroup(NamedTuple):
 
     def _join_new(self, context: GroupsContext, group: ClassicGroup) -> Joined | None:
         if self.instance_id is not None:
-            known = group.static_members.get(self.instance_id)
-            if known is not None:
-                context.keep(replace_static_member(context, group, self, group.members[known]))
+            existing_id = group.static_members.get(self.instance_id)
+            if existing_id is not None:
+                context.keep(replace_static_member(context, group, self, group.members[existing_id]))
                 return None
         elif self.requires_known_member_id:
             return self._assign_member_id(context, group)
@@ -122,13 +126,14 @@ class JoinGroup(NamedTuple):
     def _assign_member_id(self, context: GroupsContext, group: ClassicGroup) -> Joined:
         """Issue a member id, and require the client to rejoin with it (KIP-394).
 
-        If the response is lost, the group then has no abandoned member.
+        This way, a lost response doesn't leave an orphaned member in the group.
         """
         member_id = self.new_member_id
         context.log(
             f"Dynamic member with unknown member id joins group {group.id} in {group.state.value} state. "
             f"Created a new member id {member_id} and requesting the member to rejoin with this id."
         )
+
         start_session(context, group.id, member_id, self.session_timeout_ms)
         context.keep(group._replace(pending_join=group.pending_join.set(member_id, None)))
         return Joined(ErrorCode.MEMBER_ID_REQUIRED, member_id=member_id)
@@ -144,14 +149,17 @@ class JoinGroup(NamedTuple):
             protocols=self.protocols,
             is_new=True,
         )
+
         if group.is_initial_rebalance:
             group = group._replace(new_member_added=True)
         if not len(group.members):
             group = group._replace(protocol_type=self.protocol_type)
+
         group = wait_for_join(context, group.with_member(member), member_id, context.ticket)
-        # A new member sends no heartbeats before its JoinGroup response, so it needs a timeout of its own. If
-        # the client is still alive after the timeout, it joins again.
+        # A new member doesn't send heartbeats until it has its JoinGroup response, so it needs a separate
+        # timeout. If the client is still alive when that expires, it will simply rejoin.
         start_session(context, group.id, member_id, context.config.new_member_join_timeout_ms)
+
         reason = (
             f"Adding new member {member_id} with group instance id {self.instance_id or 'null'}; "
             f"client reason: {self.client_reason}"
@@ -161,17 +169,18 @@ class JoinGroup(NamedTuple):
     def _join_again(self, context: GroupsContext, group: ClassicGroup, member: Member) -> Joined | None:
         in_state = f"during {group.state.value}"
         has_changed = member.protocols != self.protocols
+
         if group.is_in(_S.EMPTY):
             return self._refusal(ErrorCode.UNKNOWN_MEMBER_ID)
         if group.is_in(_S.PREPARING_REBALANCE):
             return self._rejoin(context, group, member, f"Member {member.id} is joining group {in_state}")
         if group.is_in(_S.STABLE) and group.leader == member.id:
-            # The leader may have seen a change that its metadata does not show, such as new partitions.
+            # The leader may have noticed a change that its metadata doesn't reflect, such as new partitions.
             return self._rejoin(context, group, member, f"Leader {member.id} re-joining group {in_state}")
         if has_changed:
             reason = f"Updating metadata for member {member.id} {in_state}"
             return self._rejoin(context, group, member, reason)
-        # The member is in the generation. It has sent the request again, perhaps because it got no response.
+        # The member is already in this generation, and is probably retrying after a lost response.
         return joined(group, member)
 
     def _rejoin(self, context: GroupsContext, group: ClassicGroup, member: Member, reason: str) -> None:
@@ -182,12 +191,12 @@ class JoinGroup(NamedTuple):
 
 
 def _has_room(group: ClassicGroup, member_id: str, size_max: int) -> bool:
-    """Return whether the member fits into the group (group.max.size). Members may stay until they rejoin."""
+    """Return whether group.max.size allows the member to join. Current members stay until a rebalance."""
     match group.state:
         case _S.EMPTY:
             return True
         case _S.PREPARING_REBALANCE:
-            # Only members that have rejoined count. So a group above the limit loses the members that join
+            # Count only the members that have rejoined, so that an oversized group sheds the ones that join
             # last.
             return member_id in group.joining or len(group.joining) < size_max
         case _S.COMPLETING_REBALANCE | _S.STABLE:

@@ -17,7 +17,7 @@ _S = ClassicGroupState
 
 
 class LeavingMember(NamedTuple):
-    """A member to remove. An administrator gives only the instance id, and an empty member id."""
+    """A member to remove. Administrators specify only the instance id, and leave the member id empty."""
 
     member_id: str
     instance_id: str | None
@@ -25,7 +25,7 @@ class LeavingMember(NamedTuple):
 
 
 class LeaveGroup(NamedTuple):
-    """Remove members. The response has one error code for each member, in the same order."""
+    """Remove members from a group. The response lists an error code per member, in request order."""
 
     group_id: str
     members: tuple[LeavingMember, ...]
@@ -34,8 +34,9 @@ class LeaveGroup(NamedTuple):
         group = context.find_classic_group(self.group_id)
         if group is None:
             return (ErrorCode.UNKNOWN_MEMBER_ID,) * len(self.members)
+
         errors: list[ErrorCode] = []
-        left: list[LeavingMember] = []
+        departed: list[LeavingMember] = []
         for leaving in self.members:
             member_id, error = _find_member(group, leaving)
             errors.append(error)
@@ -46,8 +47,9 @@ class LeaveGroup(NamedTuple):
                 )
                 end_session(context, group.id, member_id)
                 group = remove_member(context, group, member_id)
-                left.append(leaving)
-        context.keep(_rebalance(context, group, left))
+                departed.append(leaving)
+
+        context.keep(_rebalance(context, group, departed))
         return tuple(errors)
 
     def refused(self, error: ApiError) -> tuple[ErrorCode, ...] | CommandRefused:
@@ -57,8 +59,9 @@ class LeaveGroup(NamedTuple):
 def _find_member(group: ClassicGroup, leaving: LeavingMember) -> tuple[str, ErrorCode]:
     """Return the id of the member to remove, and the error code for the response."""
     if not leaving.member_id:
-        known = group.static_members.get(leaving.instance_id) if leaving.instance_id is not None else None
-        return (known, ErrorCode.NONE) if known is not None else ("", ErrorCode.UNKNOWN_MEMBER_ID)
+        static_id = group.static_members.get(leaving.instance_id) if leaving.instance_id is not None else None
+        return (static_id, ErrorCode.NONE) if static_id is not None else ("", ErrorCode.UNKNOWN_MEMBER_ID)
+
     if leaving.member_id in group.pending_join:
         return leaving.member_id, ErrorCode.NONE
     error = group.member_error(leaving.member_id, leaving.instance_id)

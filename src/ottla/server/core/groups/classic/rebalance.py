@@ -1,7 +1,7 @@
-"""Rebalances: wait until the members have joined again, then start the next generation.
+"""Runs classic rebalances: waits for the members to rejoin, then starts the next generation.
 
-A rebalance starts when the members change, also when a session times out. Functions return the changed group.
-Responses, timers and records go to the context.
+Any membership change triggers a rebalance, including a session timeout. The functions here return the updated
+group, and add their responses, timers and records to the context.
 """
 
 from typing import NamedTuple
@@ -36,12 +36,12 @@ def sync_timer(group_id: str) -> tuple[str, str]:
 
 
 def renew_session(context: GroupsContext, group_id: str, member: Member) -> None:
-    """Start the member's session again, because it has sent a request."""
+    """Restart a member's session timer after receiving a request from it."""
     start_session(context, group_id, member.id, member.session_timeout_ms)
 
 
 def start_session(context: GroupsContext, group_id: str, member_id: str, timeout_ms: int) -> None:
-    """Remove the member unless it sends a request within `timeout_ms`. Every member has a session."""
+    """Start the timer that removes a member unless it sends a request within `timeout_ms`."""
     context.set_timer(session_timer(group_id, member_id), timeout_ms, SessionExpired(group_id, member_id))
 
 
@@ -50,7 +50,7 @@ def end_session(context: GroupsContext, group_id: str, member_id: str) -> None:
 
 
 class SessionExpired(NamedTuple):
-    """A member has sent no request in time, or a new member has not joined with the id that it was given."""
+    """Fires when a member goes silent, or when a new member fails to rejoin with its assigned id."""
 
     group_id: str
     member_id: str
@@ -68,13 +68,15 @@ class SessionExpired(NamedTuple):
                 "expiration."
             )
             return _complete_join_if_last_missing(context, group.without(member_id))
+
         member = group.members.get(member_id)
         if member is None:
             return group
         if not member.is_new and (member_id in group.joining or member_id in group.syncing):
-            # A member need not send heartbeats while it waits for a response.
+            # Members aren't expected to send heartbeats while they are waiting for a response.
             renew_session(context, group.id, member)
             return group
+
         context.log(f"Member {member_id} in group {group.id} has failed, removing it from the group.")
         group = remove_member(context, group, member_id)
         if group.is_in(_S.STABLE, _S.COMPLETING_REBALANCE):
@@ -84,7 +86,7 @@ class SessionExpired(NamedTuple):
 
 
 class InitialDelayOver(NamedTuple):
-    """The first rebalance of an empty group has waited `delay_ms` for more members, and may wait longer."""
+    """Fires once an empty group's first rebalance has waited `delay_ms` for more members."""
 
     group_id: str
     generation: int
@@ -93,20 +95,21 @@ class InitialDelayOver(NamedTuple):
     remaining_ms: int
 
     def decide(self, context: GroupsContext) -> None:
-        """Wait longer if members have joined meanwhile, but never longer than their rebalance timeout."""
+        """Extend the delay if more members have joined, but never beyond their rebalance timeout."""
         group = _find_rebalancing(context, self.group_id, self.generation)
         if group is None:
             return
         if not group.new_member_added or self.remaining_ms == 0:
             context.keep(complete_join(context, group))
             return
+
         delay_ms = min(context.config.group_initial_rebalance_delay_ms, self.remaining_ms)
-        _delay_initial(context, group, delay_ms, max(self.remaining_ms - self.delay_ms, 0))
+        _start_initial_delay(context, group, delay_ms, max(self.remaining_ms - self.delay_ms, 0))
         context.keep(group._replace(new_member_added=False))
 
 
 class JoinTimedOut(NamedTuple):
-    """The rebalance timeout has passed. The next generation starts without the missing members."""
+    """Fires after the rebalance timeout, to start the next generation without the missing members."""
 
     group_id: str
     generation: int
@@ -118,7 +121,7 @@ class JoinTimedOut(NamedTuple):
 
 
 class SyncTimedOut(NamedTuple):
-    """Members of the generation that have not sent SyncGroup in time are removed."""
+    """Fires after the sync timeout, to remove the members that haven't sent SyncGroup."""
 
     group_id: str
     generation: int
@@ -130,6 +133,7 @@ class SyncTimedOut(NamedTuple):
         late = [member_id for member_id, _ in group.pending_sync.sorted_items()]
         if not late or not group.is_in(_S.COMPLETING_REBALANCE, _S.STABLE):
             return
+
         for member_id in late:
             group = group.without(member_id)
             end_session(context, group.id, member_id)
@@ -140,8 +144,8 @@ class SyncTimedOut(NamedTuple):
 def _find_rebalancing(context: GroupsContext, group_id: str, generation: int) -> ClassicGroup | None:
     """Return the group if it is preparing a rebalance and its generation is still `generation`.
 
-    Timer handlers need this check, because a timer can still fire in the same event-loop iteration in which
-    it is cancelled.
+    Timer handlers need this check because a timer that was cancelled during the current event loop iteration
+    can still fire.
     """
     group = context.find_classic_group(group_id)
     if group is None or group.generation != generation or not group.is_in(_S.PREPARING_REBALANCE):
@@ -152,7 +156,7 @@ def _find_rebalancing(context: GroupsContext, group_id: str, generation: int) ->
 def rebalance_or_complete_join(
     context: GroupsContext, group: ClassicGroup, reason: str, detail: str = ""
 ) -> ClassicGroup:
-    """Start a rebalance after the members have changed, or complete the one in progress if possible."""
+    """Start a rebalance after a membership change, or try to complete the one in progress."""
     if group.is_in(_S.PREPARING_REBALANCE):
         return complete_join_if_all_joined(context, group)
     return prepare_rebalance(context, group, reason, detail)
@@ -163,12 +167,13 @@ def prepare_rebalance(
 ) -> ClassicGroup:
     """Start a rebalance. An empty group first waits for more members (group.initial.rebalance.delay.ms).
 
-    Clients that ask for the reason also see `detail`, which Kafka's log line does not have.
+    `detail` is appended to the reason that clients can query, but not to Kafka's log line.
     """
     if group.is_in(_S.COMPLETING_REBALANCE):
         group = _without_assignments(context, group)
     group = group._replace(pending_sync=_NO_MEMBERS)
     context.cancel_timer(sync_timer(group.id))
+
     is_initial = group.is_in(_S.EMPTY)
     group = group.moved_to(_S.PREPARING_REBALANCE, context.now.wall_ms)
     context.log(
@@ -176,22 +181,25 @@ def prepare_rebalance(
         f"{group.generation} (reason: {reason})."
     )
     context.remember_rebalance(group.id, reason + detail)
+
     if is_initial:
         delay_ms = context.config.group_initial_rebalance_delay_ms
-        _delay_initial(context, group, delay_ms, max(group.rebalance_timeout_ms - delay_ms, 0))
+        _start_initial_delay(context, group, delay_ms, max(group.rebalance_timeout_ms - delay_ms, 0))
         return group
     if group.has_all_joined:
         return complete_join(context, group)
-    _limit_join(context, group)
+    _start_join_timer(context, group)
     return group
 
 
-def _limit_join(context: GroupsContext, group: ClassicGroup) -> None:
+def _start_join_timer(context: GroupsContext, group: ClassicGroup) -> None:
     event = JoinTimedOut(group.id, group.generation)
     context.set_timer(join_timer(group.id), group.rebalance_timeout_ms, event)
 
 
-def _delay_initial(context: GroupsContext, group: ClassicGroup, delay_ms: int, remaining_ms: int) -> None:
+def _start_initial_delay(
+    context: GroupsContext, group: ClassicGroup, delay_ms: int, remaining_ms: int
+) -> None:
     context.set_timer(
         join_timer(group.id), delay_ms, InitialDelayOver(group.id, group.generation, delay_ms, remaining_ms)
     )
@@ -205,9 +213,9 @@ def complete_join_if_all_joined(context: GroupsContext, group: ClassicGroup) -> 
 
 
 def _complete_join_if_last_missing(context: GroupsContext, group: ClassicGroup) -> ClassicGroup:
-    """After a member's removal, start the next generation if all remaining members have joined.
+    """After removing a member, start the next generation if all the remaining members have joined.
 
-    This also ends the initial delay.
+    This also cuts the initial delay short.
     """
     if group.is_in(_S.PREPARING_REBALANCE) and group.has_all_joined:
         return complete_join(context, group)
@@ -221,11 +229,12 @@ def complete_join(context: GroupsContext, group: ClassicGroup) -> ClassicGroup:
     group = _without_absent(context, group)
     if not len(group.members):
         return _become_empty(context, group)
+
     group, has_leader = _with_joined_leader(context, group)
     if not has_leader:
-        # Only static members are left, and none has joined. They stay until their sessions time out.
+        # Only static members remain, and none of them has rejoined. Keep them until their sessions expire.
         context.log(f"Group {group.id} could not complete rebalance because no members rejoined.")
-        _limit_join(context, group)
+        _start_join_timer(context, group)
         return group
     return _start_generation(context, group)
 
@@ -243,13 +252,14 @@ def _without_absent(context: GroupsContext, group: ClassicGroup) -> ClassicGroup
 
 
 def _with_joined_leader(context: GroupsContext, group: ClassicGroup) -> tuple[ClassicGroup, bool]:
-    """Ensure that the group's leader is a member that has rejoined. Return False if no member has."""
+    """Make sure that the leader is a member that has rejoined. The flag is False if none has."""
     assert group.leader is not None, "a group with members has a leader"
     if group.leader in group.joining:
         return group, True
     joined = group.joining.sorted_items()
     if not joined:
         return group, False
+
     leader, _ = joined[0]
     context.log(
         f"Group leader [memberId: {group.leader}, groupInstanceId: "
@@ -273,6 +283,7 @@ def _start_generation(context: GroupsContext, group: ClassicGroup) -> ClassicGro
     context.log(
         f"Stabilized group {group.id} generation {group.generation} with {len(group.members)} members."
     )
+
     pending_sync = _NO_MEMBERS
     for member in group.all_members():
         group = respond_to_join(context, group, member.id, joined(group, member))
@@ -280,6 +291,7 @@ def _start_generation(context: GroupsContext, group: ClassicGroup) -> ClassicGro
         if member.is_new:
             group = group.with_changed(member._replace(is_new=False))
         pending_sync = pending_sync.set(member.id, None)
+
     context.set_timer(
         sync_timer(group.id), group.rebalance_timeout_ms, SyncTimedOut(group.id, group.generation)
     )
@@ -287,7 +299,7 @@ def _start_generation(context: GroupsContext, group: ClassicGroup) -> ClassicGro
 
 
 def joined(group: ClassicGroup, member: Member) -> Joined:
-    """Return the JoinGroup response for a member of the generation. The leader gets all members."""
+    """Build a member's JoinGroup response. Only the leader's response lists all the members."""
     return Joined(
         member_id=member.id,
         generation=group.generation,
@@ -306,7 +318,7 @@ def members_for_leader(group: ClassicGroup) -> tuple[JoinedMember, ...]:
 
 
 def _without_assignments(context: GroupsContext, group: ClassicGroup) -> ClassicGroup:
-    """Discard the assignments of this generation. Members that wait for them must join again."""
+    """Discard this generation's assignments, and tell any members waiting for one to rejoin."""
     for member in group.all_members():
         if member.id in group.syncing:
             group = respond_to_sync(context, group, member.id, Synced(ErrorCode.REBALANCE_IN_PROGRESS))

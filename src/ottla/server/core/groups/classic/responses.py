@@ -1,4 +1,4 @@
-"""Responses to JoinGroup and SyncGroup. Often a later decision completes the request of a member."""
+"""JoinGroup and SyncGroup responses, which are often deferred until a later command."""
 
 from typing import NamedTuple
 
@@ -9,7 +9,7 @@ from ottla.server.core.groups.types.classic import ClassicGroup
 
 
 class JoinedMember(NamedTuple):
-    """A member, as described to the leader of the group."""
+    """A member's entry in the group leader's JoinGroup response."""
 
     id: str
     instance_id: str | None
@@ -26,7 +26,7 @@ class Joined(NamedTuple):
     protocol: str | None = None
     leader: str = ""
     members: tuple[JoinedMember, ...] = ()
-    """All members, for the leader only."""
+    """The full member list, which is sent only to the leader."""
     skip_assignment: bool = False
 
 
@@ -42,7 +42,7 @@ class Synced(NamedTuple):
 def wait_for_join(
     context: GroupsContext, group: ClassicGroup, member_id: str, ticket: Ticket
 ) -> ClassicGroup:
-    """Hold a JoinGroup until the next generation starts. Refuse the member's earlier JoinGroup."""
+    """Defer a JoinGroup until the next generation starts, rejecting the member's previous one."""
     response = Joined(ErrorCode.REBALANCE_IN_PROGRESS, member_id=member_id)
     group = respond_to_join(context, group, member_id, response)
     return group._replace(joining=group.joining.set(member_id, ticket))
@@ -51,7 +51,7 @@ def wait_for_join(
 def wait_for_sync(
     context: GroupsContext, group: ClassicGroup, member_id: str, ticket: Ticket
 ) -> ClassicGroup:
-    """Hold a SyncGroup until the assignments arrive. Refuse the member's earlier SyncGroup."""
+    """Defer a SyncGroup until the assignments arrive, rejecting the member's previous one."""
     group = respond_to_sync(context, group, member_id, Synced(ErrorCode.REBALANCE_IN_PROGRESS))
     return group._replace(syncing=group.syncing.set(member_id, ticket))
 
@@ -59,7 +59,7 @@ def wait_for_sync(
 def respond_to_join(
     context: GroupsContext, group: ClassicGroup, member_id: str, response: Joined
 ) -> ClassicGroup:
-    """Complete the pending JoinGroup of the member, if there is one."""
+    """Complete the member's pending JoinGroup request, if there is one."""
     ticket = group.joining.get(member_id)
     if ticket is None:
         return group
@@ -70,7 +70,7 @@ def respond_to_join(
 def respond_to_sync(
     context: GroupsContext, group: ClassicGroup, member_id: str, response: Synced
 ) -> ClassicGroup:
-    """Complete the pending SyncGroup of the member, if there is one."""
+    """Complete the member's pending SyncGroup request, if there is one."""
     ticket = group.syncing.get(member_id)
     if ticket is None:
         return group

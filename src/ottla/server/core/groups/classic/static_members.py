@@ -1,4 +1,4 @@
-"""Replaces the member id of a static member that has restarted (KIP-345)."""
+"""Gives a restarted static member its new member id (KIP-345)."""
 
 from typing import TYPE_CHECKING
 
@@ -31,20 +31,23 @@ _S = ClassicGroupState
 def replace_static_member(
     context: GroupsContext, group: ClassicGroup, command: "JoinGroup", old: Member
 ) -> ClassicGroup:
-    """Fence the old member id. A stable group keeps its generation if it keeps its protocol."""
+    """Replace and fence the old member id. A stable group rebalances only if its protocol changes."""
     assert not group.is_in(_S.EMPTY), "an empty group has no static members"
     context.log(
         f"Static member with groupInstanceId={old.instance_id} and unknown member id joins group {group.id} "
         f"in {group.state.value} state. Replacing previously mapped member {old.id} with this "
         "groupInstanceId."
     )
+
     old_leader = group.leader
     group = _fence(context, group, old).with_id_replaced(old, command.new_member_id)
     end_session(context, group.id, old.id)
-    # As in Kafka, the first session has the old timeout.
+    # As in Kafka, the first session still uses the old timeout.
     renew_session(context, group.id, group.members[command.new_member_id])
+
     member = command.updated(group.members[command.new_member_id])
     group = wait_for_join(context, group.with_changed(member), member.id, context.ticket)
+
     if group.is_in(_S.STABLE):
         if group.select_protocol() == group.protocol:
             return _keep_generation(context, group, command, member, old_leader)
@@ -55,7 +58,7 @@ def replace_static_member(
             f"{member.instance_id} joined with change of protocol; client reason: {command.client_reason}",
         )
     if group.is_in(_S.COMPLETING_REBALANCE):
-        # The leader may be computing assignments for the old id. So all members must join again.
+        # The leader may already be computing assignments for the old id, so everyone has to rejoin.
         return prepare_rebalance(
             context,
             group,
@@ -74,18 +77,19 @@ def _fence(context: GroupsContext, group: ClassicGroup, old: Member) -> ClassicG
 def _keep_generation(
     context: GroupsContext, group: ClassicGroup, command: "JoinGroup", member: Member, old_leader: str | None
 ) -> ClassicGroup:
-    """Write the new member id, and leave everything else as it is.
+    """Persist the new member id without starting a rebalance.
 
-    The leader must not compute assignments again. The response has a flag for this (KIP-814). Older clients
-    get the former member id as the leader id instead, so that they act as followers.
+    The leader must not recompute the assignments, and KIP-814 added a response flag to tell it so. Older
+    clients are instead sent the previous member id as the leader id, which makes them act as followers.
     """
     context.log(
         "Static member which joins during Stable stage and doesn't affect the selected protocol will not "
         "trigger a rebalance."
     )
     context.write(group_metadata(group.id, group.metadata()))
-    skips = command.supports_skipping_assignment
-    leads = skips and group.leader == member.id
+
+    can_skip = command.supports_skipping_assignment
+    is_leader = can_skip and group.leader == member.id
     return respond_to_join(
         context,
         group,
@@ -95,8 +99,8 @@ def _keep_generation(
             generation=group.generation,
             protocol_type=group.protocol_type,
             protocol=group.protocol,
-            leader=(group.leader if skips else old_leader) or "",
-            members=members_for_leader(group) if leads else (),
-            skip_assignment=leads,
+            leader=(group.leader if can_skip else old_leader) or "",
+            members=members_for_leader(group) if is_leader else (),
+            skip_assignment=is_leader,
         ),
     )

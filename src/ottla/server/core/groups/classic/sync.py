@@ -1,4 +1,4 @@
-"""SyncGroup: the leader sends the assignments of all members, and each member gets its own."""
+"""SyncGroup: the leader submits the group's assignments, and each member receives its own."""
 
 from typing import NamedTuple
 
@@ -13,7 +13,7 @@ _S = ClassicGroupState
 
 
 class SyncGroup(NamedTuple):
-    """Return the member's assignment when the leader has sent it."""
+    """Return the member's assignment, waiting for the leader to send it if necessary."""
 
     group_id: str
     generation: int
@@ -31,12 +31,15 @@ class SyncGroup(NamedTuple):
         error = self._error(group)
         if error is not None:
             return Synced(error)
+
         group = group._replace(pending_sync=group.pending_sync.remove(self.member_id))
         if not len(group.pending_sync):
             context.cancel_timer(sync_timer(group.id))
+
         if group.is_in(_S.STABLE):
             context.keep(group)
             return _sync_response(group, self.member_id)
+
         group = wait_for_sync(context, group, self.member_id, context.ticket)
         if group.leader == self.member_id:
             group = _assign(context, group, dict(self.assignments))
@@ -52,6 +55,7 @@ class SyncGroup(NamedTuple):
         error = group.member_error(self.member_id, self.instance_id)
         if error is not None:
             return error
+
         if self.generation != group.generation:
             return ErrorCode.ILLEGAL_GENERATION
         if _differ(self.protocol_type, group.protocol_type) or _differ(self.protocol, group.protocol):
@@ -65,20 +69,23 @@ def _differ(sent: str | None, known: str | None) -> bool:
 
 
 def _assign(context: GroupsContext, group: ClassicGroup, assignments: dict[str, bytes]) -> ClassicGroup:
-    """Write the generation with its assignments, and respond to all members that wait.
+    """Persist the generation with its assignments, and respond to every waiting member.
 
-    Members without an assignment get an empty one. Assignments of unknown members are ignored.
+    Members that the leader omitted receive an empty assignment, and assignments for unknown members are
+    ignored.
     """
     context.log(
         f"Assignment received from leader {group.leader} for group {group.id} for generation "
         f"{group.generation}. The group has {len(group.members)} members, {len(group.static_members)} of "
         "which are static."
     )
+
     for member in group.all_members():
         assignment = assignments.get(member.id, b"")
         if assignment != member.assignment:
             group = group.with_changed(member._replace(assignment=assignment))
     context.write(group_metadata(group.id, group.metadata()))
+
     for member in group.all_members():
         if member.id in group.syncing:
             group = respond_to_sync(context, group, member.id, _sync_response(group, member.id))

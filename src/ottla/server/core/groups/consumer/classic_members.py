@@ -1,7 +1,7 @@
-"""Members of consumer groups that use the classic protocol, until all consumers are upgraded (KIP-848).
+"""Supports classic protocol members in a consumer group during a rolling upgrade (KIP-848).
 
-The coordinator assigns partitions to classic members as to all others, but delivers the assignment through
-JoinGroup and SyncGroup.
+The coordinator assigns partitions to classic members just as it does to the others, but delivers the
+assignment through JoinGroup and SyncGroup.
 """
 
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -39,18 +39,20 @@ from ottla.server.core.groups.types.consumer import ClassicMetadata, ConsumerGro
 
 
 def join(context: GroupsContext, group: ConsumerGroup, command: JoinGroup) -> Joined:
-    """Join the group, or continue in its current epoch. Raises ApiError."""
+    """Handle a JoinGroup from a new or existing member. Raises ApiError if it is rejected."""
     _check_protocols(context, group, command)
     if not command.member_id and command.instance_id is None and command.requires_known_member_id:
         return Joined(ErrorCode.MEMBER_ID_REQUIRED, member_id=command.new_member_id)
     if command.member_id and command.instance_id is not None:
         check_instance(group.static_members, command.member_id, command.instance_id)
+
     try:
         subscription = decode_subscription(
             command.protocols[0].metadata, member_elements_max(context.image.topics)
         )
     except ProtocolError as error:
         raise ApiError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL) from error
+
     editor = edit(context, command.group_id, group)
     response = ConsumerHeartbeat(
         group_id=command.group_id,
@@ -67,14 +69,16 @@ def join(context: GroupsContext, group: ConsumerGroup, command: JoinGroup) -> Jo
         client_host=command.client_host,
         classic=ClassicMetadata(command.session_timeout_ms, command.protocols),
     ).run(editor)
+
     if can_downgrade(context, editor.group, ()):
-        # The last member with the new protocol was static, and has rejoined with the classic protocol.
+        # The last member on the new protocol was static, and has just rejoined using the classic protocol.
         is_stale = editor.group.state_name != "Stable"
         reason = f"Downgrade group {editor.id} from consumer to classic with stale assignment."
         downgrade(editor, (), reason if is_stale else None)
     else:
         stop_waiting_for_join(context, editor.id, response.member_id)
         limit_sync(context, editor.id, response.member_id, command.rebalance_timeout_ms)
+
     return Joined(
         member_id=response.member_id,
         generation=response.member_epoch,
@@ -92,33 +96,37 @@ def _check_protocols(context: GroupsContext, group: ConsumerGroup, command: Join
 
 
 def sync(context: GroupsContext, group: ConsumerGroup, command: SyncGroup) -> Synced:
-    """Return the partitions that the coordinator has assigned. Raises ApiError."""
+    """Return the partitions that the coordinator assigned. Raises ApiError if the request is invalid."""
     member_id = command.member_id
     classic = _find_member(group, command.group_id, member_id, command.instance_id)
     assignment = group.assignment(member_id)
     if command.generation != assignment.epoch:
         raise ApiError(ErrorCode.ILLEGAL_GENERATION)
+
     name, subscription = classic.protocols[0]
     if command.protocol_type not in (None, CONSUMER_PROTOCOL_TYPE) or command.protocol not in (None, name):
         raise ApiError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
     if assignment.epoch < group.target_epoch and assignment.state is not MemberState.UNREVOKED_PARTITIONS:
         limit_join(context, command.group_id, member_id, group)
         return Synced(ErrorCode.REBALANCE_IN_PROGRESS)
+
     stop_waiting_for_sync(context, command.group_id, member_id)
     start_session(context, command.group_id, member_id, group)
+
     partitions = partitions_by_name(frozenset(assignment.assigned), context.image.topics)
     encoded = encode_assignment(partitions, subscription)
     return Synced(protocol_type=command.protocol_type, protocol=command.protocol, assignment=encoded)
 
 
 def heartbeat(context: GroupsContext, group: ConsumerGroup, command: Heartbeat) -> ErrorCode:
-    """Renew the session. The response is REBALANCE_IN_PROGRESS if the member must join again."""
+    """Renew a member's session, responding with REBALANCE_IN_PROGRESS if it needs to rejoin."""
     group_id = command.group_id
     member_id = command.member_id
     _find_member(group, group_id, member_id, command.instance_id)
     assignment = group.assignment(member_id)
     if command.generation != assignment.epoch:
         raise ApiError(ErrorCode.ILLEGAL_GENERATION)
+
     start_session(context, group_id, member_id, group)
     if assignment.is_reconciled(group.target_epoch) or _waits_for_others(group, member_id):
         return ErrorCode.NONE
@@ -129,18 +137,19 @@ def heartbeat(context: GroupsContext, group: ConsumerGroup, command: Heartbeat) 
 def leave(context: GroupsContext, group: ConsumerGroup, command: LeaveGroup) -> tuple[ErrorCode, ...]:
     """Remove members, whichever protocol they use. The response has one error code per member."""
     errors: list[ErrorCode] = []
-    left: list[str] = []
+    departed: list[str] = []
     for leaving in command.members:
         member_id, error = _find_leaving(group, leaving)
         errors.append(error)
-        if error is ErrorCode.NONE and member_id not in left:
+        if error is ErrorCode.NONE and member_id not in departed:
             context.log(
                 f"[GroupId {command.group_id}] Member {member_id} has left group through explicit "
                 f"`LeaveGroup` request; client reason: {leaving.reason or 'not provided'}"
             )
-            left.append(member_id)
-    if left:
-        remove_members(edit(context, command.group_id, group), left)
+            departed.append(member_id)
+
+    if departed:
+        remove_members(edit(context, command.group_id, group), departed)
     return tuple(errors)
 
 
@@ -149,16 +158,17 @@ def _find_leaving(group: ConsumerGroup, leaving: LeavingMember) -> tuple[str, Er
     if leaving.instance_id is None:
         is_known = leaving.member_id in group.members
         return leaving.member_id, ErrorCode.NONE if is_known else ErrorCode.UNKNOWN_MEMBER_ID
-    known = group.static_members.get(leaving.instance_id)
-    if known is None:
+
+    static_id = group.static_members.get(leaving.instance_id)
+    if static_id is None:
         return "", ErrorCode.UNKNOWN_MEMBER_ID
-    return known, ErrorCode.NONE if leaving.member_id in ("", known) else ErrorCode.FENCED_INSTANCE_ID
+    return static_id, ErrorCode.NONE if leaving.member_id in ("", static_id) else ErrorCode.FENCED_INSTANCE_ID
 
 
 def _find_member(
     group: ConsumerGroup, group_id: str, member_id: str, instance_id: str | None
 ) -> ClassicMetadata:
-    """Return the classic fields of a member. Raises ApiError if there is no such member."""
+    """Return a member's classic protocol metadata. Raises ApiError if there is no such member."""
     if instance_id is not None:
         check_instance(group.static_members, member_id, instance_id)
     classic = group.member(group_id, member_id).classic

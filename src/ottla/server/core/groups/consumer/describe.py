@@ -1,4 +1,4 @@
-"""ConsumerGroupDescribe: returns a consumer group with its members and their assignments."""
+"""ConsumerGroupDescribe: describe a consumer group, its members and their assignments."""
 
 from typing import NamedTuple
 

@@ -1,4 +1,4 @@
-"""Turns a consumer group into a classic one, when its last consumer of the new protocol leaves (KIP-848)."""
+"""Converts a consumer group to a classic one when its last new-protocol member leaves (KIP-848)."""
 
 from collections.abc import Collection
 
@@ -20,7 +20,7 @@ from ottla.server.core.metadata.topics import TopicsImage
 
 
 def can_downgrade(context: GroupsContext, group: ConsumerGroup, leaving: Collection[str]) -> bool:
-    """Return whether the group can be downgraded to a classic group once the members `leaving` are gone."""
+    """Return whether the group can be downgraded once the members in `leaving` have gone."""
     remaining = len(group.members) - len(leaving)
     classic = group.classic_members - sum(
         group.members[member_id].classic is not None for member_id in leaving
@@ -33,9 +33,9 @@ def can_downgrade(context: GroupsContext, group: ConsumerGroup, leaving: Collect
 
 
 def downgrade(editor: GroupEditor[ConsumerGroup], leaving: Collection[str], reason: str | None) -> None:
-    """Replace the consumer group by a classic group.
+    """Replace the consumer group with a classic group.
 
-    The group epoch becomes the generation. If `reason` is given, the members rebalance.
+    The group epoch becomes the generation. Passing a `reason` also triggers a rebalance.
     """
     context = editor.context
     group = editor.group
@@ -46,12 +46,15 @@ def downgrade(editor: GroupEditor[ConsumerGroup], leaving: Collection[str], reas
         protocol_type=CONSUMER_PROTOCOL_TYPE,
         generation=group.epoch,
     )
+
     for member_id, _ in group.members.sorted_items():
         if member_id not in leaving:
             classic = classic.with_member(_convert(group, member_id, context.image.topics))
     classic = classic._replace(protocol=classic.select_protocol()).with_subscribed_topics()
+
     context.delete_group(editor.id, group)
     context.write(group_metadata(editor.id, classic.metadata()))
+
     for member in classic.all_members():
         renew_session(context, editor.id, member)
     if reason is not None:
@@ -61,17 +64,18 @@ def downgrade(editor: GroupEditor[ConsumerGroup], leaving: Collection[str], reas
 
 
 def partitions_by_name(partitions: Partitions, topics: TopicsImage) -> list[TopicPartition]:
-    """Return the partitions of existing topics by topic name."""
-    found = [(topics.by_id(topic_id), index) for topic_id, index in partitions]
-    return [TopicPartition(topic.name, index) for topic, index in found if topic is not None]
+    """Convert partitions from topic ids to topic names, skipping topics that no longer exist."""
+    resolved = [(topics.by_id(topic_id), index) for topic_id, index in partitions]
+    return [TopicPartition(topic.name, index) for topic, index in resolved if topic is not None]
 
 
 def _convert(group: ConsumerGroup, member_id: str, topics: TopicsImage) -> Member:
     consumer = group.members[member_id]
     assert consumer.classic is not None, "only members with the classic protocol stay"
     protocols = consumer.classic.protocols
-    # The member may still use partitions that it must revoke. If the group is upgraded again before the
-    # member has joined, other members must wait for these partitions.
+
+    # Include the partitions being revoked, because the member may still be using them. If the group is
+    # upgraded again before the member rejoins, the other members must wait for those partitions.
     current = group.assignment(member_id)
     partitions = partitions_by_name(frozenset((*current.assigned, *current.revoking)), topics)
     return Member(

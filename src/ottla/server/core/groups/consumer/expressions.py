@@ -1,7 +1,7 @@
-"""Regular expressions of consumers: which topics they match (`SubscribedTopicRegex`).
+"""Resolves consumers' regex subscriptions to topic names (`SubscribedTopicRegex`).
 
-Each heartbeat looks up at most one expression, which takes bounded time. So neither many
-expressions nor a bad one can delay other clients for long.
+Each heartbeat resolves at most one expression, in bounded time, so other clients can't be delayed for long by
+a large number of expressions or by a pathological one.
 """
 
 from typing import Final
@@ -16,7 +16,7 @@ from ottla.server.core.groups.types.consumer_records import expression_record
 from ottla.server.core.regular_expressions import compile_expression
 
 _REFRESH_MIN_MS: Final = 10_000
-"""Shortest time between two lookups of one expression.
+"""The minimum interval between lookups of the same expression.
 
 Without this limit, creating many topics in a row would cause a lookup for each topic.
 """
@@ -25,14 +25,16 @@ Without this limit, creating many topics in a row would cause a lookup for each 
 def refresh(editor: Editor, expression: str, authorize: PermissionCheck) -> bool:
     """Resolve a regular expression if its matches are missing or stale. Return whether they changed."""
     context = editor.context
-    known = editor.group.expressions.get(expression)
-    if known is not None and not _is_outdated(context, known):
+    previous = editor.group.expressions.get(expression)
+    if previous is not None and not _is_outdated(context, previous):
         return False
+
     topics = _matching_topics(context, expression, authorize)
     version = context.image.provenance.offset
     now_ms = context.now.wall_ms
     editor.write(expression_record(editor.id, expression, ResolvedExpression(topics, version, now_ms)))
-    if topics == (frozenset() if known is None else known.topics):
+
+    if topics == (frozenset() if previous is None else previous.topics):
         return False
     increment_epoch(editor)
     return True
@@ -45,6 +47,7 @@ def _is_outdated(context: GroupsContext, resolved: ResolvedExpression) -> bool:
     if names is None or names.ids is not ids:
         names = TopicNames(ids, context.image.provenance.offset)
         context.soft = context.soft._replace(topic_names=names)
+
     age_ms = context.now.wall_ms - resolved.resolved_at_ms
     if age_ms <= _REFRESH_MIN_MS:
         return False
@@ -52,7 +55,7 @@ def _is_outdated(context: GroupsContext, resolved: ResolvedExpression) -> bool:
 
 
 def _matching_topics(context: GroupsContext, expression: str, authorize: PermissionCheck) -> frozenset[str]:
-    """Return the topics whose whole name matches, and that the client may describe."""
+    """Return the topics that fully match the expression and that the client may describe."""
     try:
         pattern = compile_expression(expression)
     except ValueError as error:
@@ -60,6 +63,7 @@ def _matching_topics(context: GroupsContext, expression: str, authorize: Permiss
             ErrorCode.INVALID_REGULAR_EXPRESSION,
             f"SubscribedTopicRegex `{expression}` is not a valid regular expression: {error}.",
         ) from error
+
     matching = [name for name, _ in context.image.topics.ids.sorted_items() if pattern.fullmatch(name)]
     return frozenset(
         [name for name in matching if authorize(Operation.DESCRIBE, Resource(ResourceType.TOPIC, name))]

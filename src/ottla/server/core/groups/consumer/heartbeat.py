@@ -1,4 +1,4 @@
-"""ConsumerGroupHeartbeat: joins a consumer group, keeps the session, and returns the assignment."""
+"""ConsumerGroupHeartbeat: join a consumer group, renew the session and receive the assignment."""
 
 from typing import NamedTuple
 
@@ -38,23 +38,23 @@ from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class HeartbeatResponse(NamedTuple):
-    """The response to a heartbeat of a consumer."""
+    """The response to a consumer's heartbeat."""
 
     member_id: str
     member_epoch: int
     interval_ms: int = 0
-    """Time until the next heartbeat."""
+    """How long the member should wait before sending its next heartbeat."""
     assignment: Partitions | None = None
     """The member's partitions, or None if the member already knows them."""
 
 
 class ConsumerHeartbeat(NamedTuple):
-    """A heartbeat of a consumer. Fields are None if they have not changed since the previous heartbeat."""
+    """A consumer's heartbeat. Fields that haven't changed since the previous heartbeat are None."""
 
     group_id: str
     member_id: str
     member_epoch: int
-    """The last epoch that the member knows, or one of JOINING, LEAVING and LEAVING_FOR_RESTART."""
+    """The member's last known epoch, or one of JOINING, LEAVING and LEAVING_FOR_RESTART."""
     instance_id: str | None
     rack_id: str | None
     rebalance_timeout_ms: int | None
@@ -62,33 +62,36 @@ class ConsumerHeartbeat(NamedTuple):
     expression: str | None
     assignor: str | None
     owned: Partitions | None
-    """The partitions that the member still uses."""
+    """The partitions that the member currently owns."""
     client_id: str
     client_host: str
     authorize: PermissionCheck = allow_all
     classic: ClassicMetadata | None = None
-    """Set for members that use the classic protocol."""
+    """The classic protocol metadata, or None if the member uses the consumer protocol."""
 
     def decide(self, context: GroupsContext) -> HeartbeatResponse | CommandRefused:
         if self.member_epoch < JOINING:
             editor = edit(context, self.group_id, find_consumer_group(context, self.group_id))
             _leave(editor, self.member_id, self.instance_id, self.member_epoch)
             return HeartbeatResponse(self.member_id, self.member_epoch)
+
         group = context.state.groups.get(self.group_id)
         if isinstance(group, ConsumerGroup) and self._keeps_partitions(group, context):
             return self._renew(group, context)
         return self.run(self._find_or_create_group(context))
 
     def run(self, editor: Editor) -> HeartbeatResponse:
-        """Update the member and its assignment. Raises ApiError."""
+        """Update the member and its assignment. Raises ApiError if the heartbeat is rejected."""
         context = editor.context
         self._check_size(editor)
         self._find_or_replace_member(editor)
+
         before = editor.group.assignment(self.member_id)
         has_new_subscription = self._update_member(editor)
         _update_epoch(editor)
         update_target(editor)
         after = self._reconcile(editor, has_new_subscription)
+
         start_session(context, self.group_id, self.member_id, editor.group)
         return HeartbeatResponse(
             self.member_id,
@@ -106,7 +109,7 @@ class ConsumerHeartbeat(NamedTuple):
 
     @property
     def _is_complete(self) -> bool:
-        """Whether the member has sent all fields, as it does when it joins and after an error."""
+        """Whether this is a full heartbeat, which members send when joining and after an error."""
         return self.member_epoch == JOINING or (
             self.rebalance_timeout_ms is not None
             and (self.topics is not None or self.expression is not None)
@@ -114,7 +117,7 @@ class ConsumerHeartbeat(NamedTuple):
         )
 
     def _keeps_partitions(self, group: ConsumerGroup, context: GroupsContext) -> bool:
-        """Return whether the member stays the same, except maybe for its epoch. This is the usual case."""
+        """Return whether nothing changes for the member except perhaps its epoch, which is the usual case."""
         member = group.members.get(self.member_id)
         assignment = group.assignment(self.member_id)
         return (
@@ -132,11 +135,12 @@ class ConsumerHeartbeat(NamedTuple):
         )
 
     def _renew(self, group: ConsumerGroup, context: GroupsContext) -> HeartbeatResponse:
-        """Renew the session, and move the member to the epoch of the group."""
+        """Renew the session, and advance the member to the group's epoch."""
         if self.member_epoch != group.epoch:
             assigned = group.assignment(self.member_id).assigned
             assignment = MemberAssignment(group.epoch, self.member_epoch, MemberState.STABLE, assigned)
             context.write(assignment_record(self.group_id, self.member_id, assignment))
+
         start_session(context, self.group_id, self.member_id, group)
         interval_ms = context.setting(self.group_id, context.config.group_consumer.heartbeat_interval_ms)
         return HeartbeatResponse(self.member_id, group.epoch, interval_ms)
@@ -147,10 +151,12 @@ class ConsumerHeartbeat(NamedTuple):
             if self.member_epoch != JOINING:
                 raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Consumer group {self.group_id} not found.")
             return edit(context, self.group_id, ConsumerGroup())
+
         if self.member_epoch != JOINING or not isinstance(group, ClassicGroup):
             return edit(context, self.group_id, find_consumer_group(context, self.group_id))
         if not group.is_empty:
             return upgrade(context, group)
+
         context.delete_group(self.group_id, group)
         context.log(f"[GroupId {self.group_id}] Converted the empty classic group to a consumer group.")
         return edit(context, self.group_id, ConsumerGroup())
@@ -163,36 +169,38 @@ class ConsumerHeartbeat(NamedTuple):
     # Membership
 
     def _find_or_replace_member(self, editor: Editor) -> None:
-        """Check that the member may continue, or join. A static member that returns replaces its old id."""
+        """Check that the member may join or continue. A returning static member replaces its old id."""
         if self.instance_id is not None and self.member_epoch != JOINING:
             check_instance(editor.group.static_members, self.member_id, self.instance_id)
-        known = None if self.instance_id is None else editor.group.static_members.get(self.instance_id)
+
+        existing_id = None if self.instance_id is None else editor.group.static_members.get(self.instance_id)
         if self.member_epoch != JOINING:
             editor.group.member(self.group_id, self.member_id)
             self._check_epoch(editor.group.assignment(self.member_id))
-        elif known is None:
+        elif existing_id is None:
             instance = "" if self.instance_id is None else f" with instance id {self.instance_id}"
             static = "Member" if self.instance_id is None else "Static member"
             editor.log(
                 f"{static} {self.member_id}{instance} joins the consumer group using the "
                 f"{self._protocol} protocol."
             )
-        elif known != self.member_id or self.classic is None:
-            self._replace_static_member(editor, known)
+        elif existing_id != self.member_id or self.classic is None:
+            self._replace_static_member(editor, existing_id)
 
-    def _replace_static_member(self, editor: Editor, known: str) -> None:
-        uses_classic = self.classic is not None or editor.group.members[known].classic is not None
-        if not uses_classic and editor.group.assignment(known).epoch != LEAVING_FOR_RESTART:
+    def _replace_static_member(self, editor: Editor, existing_id: str) -> None:
+        uses_classic = self.classic is not None or editor.group.members[existing_id].classic is not None
+        if not uses_classic and editor.group.assignment(existing_id).epoch != LEAVING_FOR_RESTART:
             raise ApiError(
                 ErrorCode.UNRELEASED_INSTANCE_ID,
                 f"Static member {self.member_id} with instance id {self.instance_id} cannot join the group "
-                f"because the instance id is owned by {known} member.",
+                f"because the instance id is owned by {existing_id} member.",
             )
-        replace_member(editor, known, self.member_id)
+
+        replace_member(editor, existing_id, self.member_id)
         editor.log(
             f"Static member with instance id {self.instance_id} re-joins the consumer group using the "
             f"{self._protocol} protocol. Created a new member {self.member_id} to replace the existing "
-            f"member {known}."
+            f"member {existing_id}."
         )
 
     def _check_epoch(self, assignment: MemberAssignment) -> None:
@@ -213,6 +221,7 @@ class ConsumerHeartbeat(NamedTuple):
             before.assignor if self.assignor is None else self.assignor,
             self.classic,
         )
+
         if after != before:
             self._store_member(editor, before, after)
         has_new_matches = bool(after.expression) and refresh(editor, after.expression, self.authorize)
@@ -223,12 +232,15 @@ class ConsumerHeartbeat(NamedTuple):
         assignor = preferred_assignor(editor.group, default)
         topics = editor.group.topics_of(before)
         topic_count = len(editor.group.subscribers)
+
         editor.write(member_record(self.group_id, self.member_id, after))
         check_topic_count(topic_count, len(editor.group.subscribers), editor.context.image.topics)
+
         if after.topics != before.topics:
             editor.log(new_topics(self.member_id, after.topics))
         if after.expression != before.expression:
             editor.log(f"Member {self.member_id} updated its subscribed regex to: {after.expression}.")
+
         has_new_topics = editor.group.topics_of(after) != topics
         forget_unused(editor, {before.expression})
         if has_new_topics or preferred_assignor(editor.group, default) != assignor:
@@ -237,12 +249,13 @@ class ConsumerHeartbeat(NamedTuple):
     # Assignment
 
     def _reconcile(self, editor: Editor, has_new_subscription: bool) -> MemberAssignment:
-        """Move the member towards its target, and return its assignment."""
+        """Move the member towards its target, and return its new assignment."""
         group = editor.group
         member_id = self.member_id
         before = group.assignment(member_id)
         if before.is_reconciled(group.target_epoch) and not has_new_subscription:
             return before
+
         subscribed = topic_ids(group, group.members[member_id], editor.context.image.topics)
 
         def is_taken(partition: TopicIdPartition) -> bool:
@@ -260,14 +273,16 @@ class ConsumerHeartbeat(NamedTuple):
 
 
 def _update_epoch(editor: Editor) -> None:
-    """Increment the epoch if topics of the group have changed since its last heartbeat."""
+    """Bump the group epoch if the subscribed topics have changed since the last heartbeat."""
     context = editor.context
     topics = editor.context.image.topics
     if context.soft.checked_topics.get(editor.id) is topics:
         return
+
     topic_hash = hash_of_topics(editor.group.subscribed_topics(), context.image)
     if topic_hash != editor.group.topic_hash:
         increment_epoch(editor, topic_hash)
+
     checked = context.soft.checked_topics.set(editor.id, topics)
     context.soft = context.soft._replace(checked_topics=checked)
     if editor.group.has_old_metadata:
@@ -275,18 +290,20 @@ def _update_epoch(editor: Editor) -> None:
 
 
 def _leave(editor: Editor, member_id: str, instance_id: str | None, member_epoch: int) -> None:
-    """Remove the member. A static member that will return keeps its partitions until its session expires."""
+    """Remove a member. A restarting static member keeps its partitions until its session expires."""
     if instance_id is None:
         editor.group.member(editor.id, member_id)
         editor.log(f"Member {member_id} left the consumer group.")
         remove_members(editor, [member_id])
         return
+
     check_instance(editor.group.static_members, member_id, instance_id)
     member = f"Static member {member_id} with instance id {instance_id}"
     if member_epoch != LEAVING_FOR_RESTART:
         editor.log(f"{member} left the consumer group.")
         remove_members(editor, [member_id])
         return
+
     editor.log(f"{member} temporarily left the consumer group.")
     assignment = editor.group.assignment(member_id)
     kept = dict.fromkeys(assignment.assigned, 0)

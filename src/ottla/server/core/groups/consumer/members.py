@@ -1,4 +1,4 @@
-"""Members of consumer groups: their sessions, and how they are removed and replaced."""
+"""Manages consumer group members: their sessions, removal and replacement."""
 
 from collections.abc import Sequence
 
@@ -39,7 +39,7 @@ def edit(context: GroupsContext, group_id: str, group: ConsumerGroup) -> Editor:
 
 
 def find_consumer_group(context: GroupsContext, group_id: str) -> ConsumerGroup:
-    """Return the group. Raises ApiError if it does not exist or has another type."""
+    """Look up a consumer group. Raises ApiError if it doesn't exist or is of another type."""
     group = context.find_group(group_id)
     if group is None:
         raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
@@ -53,19 +53,20 @@ def revocation_timer(group_id: str, member_id: str) -> tuple[str, str, str]:
 
 
 def start_session(context: GroupsContext, group_id: str, member_id: str, group: ConsumerGroup) -> None:
-    """Remove the member unless it sends another heartbeat within the session timeout."""
+    """Start the timer that removes a member unless it sends a heartbeat within the session timeout."""
     classic = group.members[member_id].classic
     if classic is None:
         timeout_ms = context.setting(group_id, context.config.group_consumer.session_timeout_ms)
     else:
         timeout_ms = classic.session_timeout_ms
+
     context.set_timer(
         session_timer(group_id, member_id), timeout_ms, SessionExpired(group_id, member_id, fence_member)
     )
 
 
 def limit_revocation(context: GroupsContext, group_id: str, member_id: str, group: ConsumerGroup) -> None:
-    """Remove the member unless it revokes its partitions within its rebalance timeout."""
+    """Start the timer that removes a member unless it revokes its partitions in time."""
     timeout_ms = group.members[member_id].rebalance_timeout_ms
     epoch = group.assignment(member_id).epoch
     context.set_timer(
@@ -76,7 +77,7 @@ def limit_revocation(context: GroupsContext, group_id: str, member_id: str, grou
 
 
 def start_timers(context: GroupsContext, group_id: str, group: ConsumerGroup) -> None:
-    """Start the timers of all members after the group was loaded."""
+    """Start every member's timers after the group has been loaded."""
     for member_id, _ in group.members.sorted_items():
         start_session(context, group_id, member_id, group)
         if group.assignment(member_id).state is MemberState.UNREVOKED_PARTITIONS:
@@ -86,10 +87,11 @@ def start_timers(context: GroupsContext, group_id: str, group: ConsumerGroup) ->
 def fence_member(
     context: GroupsContext, group_id: str, member_id: str, reason: str, epoch: int | None = None
 ) -> None:
-    """Remove a member that has exceeded a time limit. See `FenceMember`."""
+    """Remove a member that has timed out. See `FenceMember`."""
     group = context.find_group(group_id)
     if not isinstance(group, ConsumerGroup) or member_id not in group.members:
         return
+
     if epoch in (None, group.assignment(member_id).epoch):
         editor = edit(context, group_id, group)
         editor.log(f"Member {member_id} fenced from the group because {reason}.")
@@ -97,28 +99,31 @@ def fence_member(
 
 
 def remove_members(editor: Editor, member_ids: Sequence[str]) -> None:
-    """Remove members. The remaining members get the freed partitions with the next target assignment."""
+    """Remove members. The next target assignment redistributes their partitions."""
     if can_downgrade(editor.context, editor.group, member_ids):
         for member_id in member_ids:
             _cancel_timers(editor, member_id)
         reason = f"Downgrade group {editor.id} from consumer to classic for member leaving."
         downgrade(editor, member_ids, reason)
         return
+
     expressions = {editor.group.members[member_id].expression for member_id in member_ids}
     for member_id in member_ids:
         _delete_records(editor, member_id)
         _cancel_timers(editor, member_id)
     forget_unused(editor, expressions)
+
     increment_epoch(editor)
     if editor.group.is_empty:
         editor.write(target_epoch_record(editor.id, editor.group.epoch, 0))
 
 
 def replace_member(editor: Editor, old_id: str, new_id: str) -> None:
-    """Give a static member that has restarted its new id. It keeps its partitions."""
+    """Move a restarted static member to its new id, keeping its partitions."""
     consumer = editor.group.members[old_id]
     target = editor.group.target(old_id)
     assignment = editor.group.assignment(old_id)
+
     _delete_records(editor, old_id)
     editor.write(
         member_record(editor.id, new_id, consumer),
@@ -139,6 +144,7 @@ def increment_epoch(editor: Editor, topic_hash: int | None = None) -> None:
     """Increment the group epoch, so that a new target assignment is computed."""
     if topic_hash is None:
         topic_hash = hash_of_topics(editor.group.subscribed_topics(), editor.context.image)
+
     epoch = editor.group.epoch + 1
     editor.write(epoch_record(editor.id, epoch, topic_hash))
     editor.remember_rebalance()

@@ -1,4 +1,4 @@
-"""Time limits for members with the classic protocol, which must join again to get new partitions."""
+"""Timeouts for classic protocol members, which have to rejoin to receive new partitions."""
 
 from typing import NamedTuple
 
@@ -8,11 +8,12 @@ from ottla.server.core.groups.types.consumer import ConsumerGroup
 
 
 def limit_join(context: GroupsContext, group_id: str, member_id: str, group: ConsumerGroup) -> None:
-    """Remove the member unless it rejoins within its rebalance timeout. Later calls keep the deadline."""
+    """Give the member its rebalance timeout to rejoin. Calling this again doesn't extend the deadline."""
     key = group_id, member_id
     if key in context.soft.rejoining:
         return
     context.soft = context.soft._replace(rejoining=context.soft.rejoining.set(key, None))
+
     reason = "the classic member failed to join within the rebalance timeout"
     timeout_ms = group.members[member_id].rebalance_timeout_ms
     context.set_timer(("join", *key), timeout_ms, MissedRebalance(*key, reason))
@@ -24,7 +25,7 @@ def stop_waiting_for_join(context: GroupsContext, group_id: str, member_id: str)
 
 
 def limit_sync(context: GroupsContext, group_id: str, member_id: str, timeout_ms: int) -> None:
-    """Remove the member unless it sends SyncGroup in time."""
+    """Start the timer that removes a member unless it sends SyncGroup within `timeout_ms`."""
     event = MissedRebalance(group_id, member_id, "the member failed to sync within timeout")
     context.set_timer(("sync", group_id, member_id), timeout_ms, event)
 
@@ -34,7 +35,7 @@ def stop_waiting_for_sync(context: GroupsContext, group_id: str, member_id: str)
 
 
 class MissedRebalance(NamedTuple):
-    """A member has not sent JoinGroup or SyncGroup in time."""
+    """Fires when a member hasn't sent JoinGroup or SyncGroup in time."""
 
     group_id: str
     member_id: str

@@ -1,4 +1,4 @@
-"""Computes the target assignments of a consumer group (`TargetAssignmentBuilder`)."""
+"""Computes a consumer group's target assignment (`TargetAssignmentBuilder`)."""
 
 from collections.abc import Mapping
 from operator import itemgetter
@@ -17,15 +17,15 @@ ASSIGNORS: Final[Mapping[str, Assignor]] = {"uniform": assign_uniformly, "range"
 
 
 def preferred_assignor(group: ConsumerGroup, default: str) -> str:
-    """Return the assignor that most members prefer. In a tie, the alphabetically first name wins."""
+    """Return the assignor that the most members prefer, breaking ties alphabetically."""
     votes = group.assignor_votes.sorted_items()
     return max(votes, key=itemgetter(1), default=(default, 0))[0]
 
 
 def topic_ids(group: ConsumerGroup, consumer: Consumer, topics: TopicsImage) -> frozenset[bytes]:
-    """Return the ids of the existing topics that a member reads."""
-    found = [topics.ids.get(name) for name in group.topics_of(consumer)]
-    return frozenset([topic_id for topic_id in found if topic_id is not None])
+    """Return the ids of the existing topics that a member subscribes to."""
+    ids = [topics.ids.get(name) for name in group.topics_of(consumer)]
+    return frozenset([topic_id for topic_id in ids if topic_id is not None])
 
 
 def update_target(editor: Editor) -> None:
@@ -37,6 +37,7 @@ def update_target(editor: Editor) -> None:
     interval_ms = context.setting(editor.id, context.config.group_consumer.assignment_interval_ms)
     if has_recent_target(group.target_since_ms, context.now.wall_ms, interval_ms):
         return
+
     topics = context.image.topics
     subscribers = [
         Subscriber(
@@ -44,10 +45,11 @@ def update_target(editor: Editor) -> None:
         )
         for member_id, consumer in group.members.sorted_items()
     ]
-    known = frozenset[bytes]().union(*{subscriber.topic_ids for subscriber in subscribers})
+    subscribed_ids = frozenset[bytes]().union(*{subscriber.topic_ids for subscriber in subscribers})
     partition_counts: dict[bytes, int] = {
-        topic.id: len(topic.partitions) for topic in map(topics.by_id, known) if topic
+        topic.id: len(topic.partitions) for topic in map(topics.by_id, subscribed_ids) if topic
     }
+
     name = preferred_assignor(group, context.config.group_consumer.assignors[0])
     targets = ASSIGNORS[name](subscribers, partition_counts)
     for subscriber in subscribers:
@@ -55,5 +57,6 @@ def update_target(editor: Editor) -> None:
         target = targets[subscriber.member_id]
         if target != group.targets.get(member_id):
             editor.write(target_record(editor.id, member_id, target))
+
     editor.write(target_epoch_record(editor.id, group.epoch, context.now.wall_ms))
     editor.log(f"Computed a new target assignment for epoch {group.epoch} with '{name}' assignor.")

@@ -1,4 +1,4 @@
-"""Turns a classic group into a consumer group, when a consumer of the new protocol joins (KIP-848)."""
+"""Converts a classic group to a consumer group when a new-protocol member joins (KIP-848)."""
 
 from collections.abc import Iterable
 
@@ -30,9 +30,12 @@ from ottla.server.core.metadata.topics import TopicsImage
 
 
 def upgrade(context: GroupsContext, classic: ClassicGroup) -> Editor:
-    """Replace the group. Its members keep their partitions and their generation, which becomes their epoch.
+    """Replace a classic group with a consumer group.
 
-    Raises ApiError if the group can't be replaced.
+    The members keep their partitions, and the generation becomes their member epoch.
+
+    Raises:
+        ApiError: If the group can't be upgraded.
     """
     _check(context, classic)
     elements_max = member_elements_max(context.image.topics)
@@ -40,17 +43,21 @@ def upgrade(context: GroupsContext, classic: ClassicGroup) -> Editor:
         (member, *_convert(classic.id, member, context.image.topics, elements_max))
         for member in classic.all_members()
     ]
+
     _end_rebalance(context, classic)
     context.delete_group(classic.id, classic)
     editor = edit(context, classic.id, ConsumerGroup())
     for member, consumer, _ in converted:
         editor.write(member_record(classic.id, member.id, consumer))
         check_topic_count(0, len(editor.group.subscribers), context.image.topics)
+
     topic_hash = hash_of_topics(editor.group.subscribed_topics(), context.image)
-    # If partitions are unassigned, because of a rebalance or a change of topics, the next epoch assigns them.
+    # A rebalance or a topic change may have left partitions unassigned. If so, bump the epoch so that they
+    # get assigned.
     is_complete = sum([len(partitions) for _, _, partitions in converted]) == _count_partitions(editor)
     epoch = classic.generation + (not is_complete)
     editor.write(epoch_record(classic.id, epoch, topic_hash))
+
     for member, _, partitions in converted:
         editor.write(target_record(classic.id, member.id, partitions))
     editor.write(target_epoch_record(classic.id, classic.generation, 0))
@@ -60,6 +67,7 @@ def upgrade(context: GroupsContext, classic: ClassicGroup) -> Editor:
         assignment = MemberAssignment(generation, generation, assigned=assigned)
         editor.write(assignment_record(classic.id, member.id, assignment))
         start_session(context, classic.id, member.id, editor.group)
+
     editor.log("Converted the classic group to a consumer group.")
     return editor
 
@@ -67,13 +75,15 @@ def upgrade(context: GroupsContext, classic: ClassicGroup) -> Editor:
 def partitions_by_id(
     partitions: Iterable[TopicPartition], topics: TopicsImage
 ) -> frozenset[TopicIdPartition]:
-    """Return the partitions of existing topics by topic id."""
-    found = [(topics.ids.get(topic), index) for topic, index in partitions]
-    return frozenset([TopicIdPartition(topic_id, index) for topic_id, index in found if topic_id is not None])
+    """Convert partitions from topic names to topic ids, skipping topics that don't exist."""
+    resolved = [(topics.ids.get(topic), index) for topic, index in partitions]
+    return frozenset(
+        [TopicIdPartition(topic_id, index) for topic_id, index in resolved if topic_id is not None]
+    )
 
 
 def _count_partitions(editor: Editor) -> int:
-    """Return the number of partitions that the group can read."""
+    """Return the total number of partitions in the group's subscribed topics."""
     topics = map(editor.context.image.topics.by_name, editor.group.subscribed_topics())
     return sum([len(topic.partitions) for topic in topics if topic is not None])
 
@@ -100,7 +110,7 @@ def _refusal(group_id: str, problem: str) -> ApiError:
 def _convert(
     group_id: str, member: Member, topics: TopicsImage, elements_max: int
 ) -> tuple[Consumer, frozenset[TopicIdPartition]]:
-    """Return the member and its partitions."""
+    """Convert a classic member to a consumer, and return it with its assigned partitions."""
     try:
         subscription = decode_subscription(member.protocols[0].metadata, elements_max)
         assignment = decode_assignment(member.assignment, elements_max)
@@ -112,6 +122,7 @@ def _convert(
             "an unsupported custom assignor is in use. Please refer to the documentation or switch to a "
             "default assignor before re-attempting the upgrade",
         )
+
     consumer = Consumer(
         instance_id=member.instance_id,
         rack_id=subscription.rack_id,
@@ -125,11 +136,12 @@ def _convert(
 
 
 def _end_rebalance(context: GroupsContext, classic: ClassicGroup) -> None:
-    """Complete the pending requests of the classic group's members, so that the members rejoin."""
-    again = ErrorCode.REBALANCE_IN_PROGRESS
+    """Fail the members' pending JoinGroup and SyncGroup requests, so that they rejoin."""
+    rebalancing = ErrorCode.REBALANCE_IN_PROGRESS
     for member in classic.all_members():
-        classic = respond_to_join(context, classic, member.id, Joined(again, member_id=member.id))
-        classic = respond_to_sync(context, classic, member.id, Synced(again))
+        classic = respond_to_join(context, classic, member.id, Joined(rebalancing, member_id=member.id))
+        classic = respond_to_sync(context, classic, member.id, Synced(rebalancing))
+
     for member_id, _ in classic.pending_join.sorted_items():
         end_session(context, classic.id, member_id)
     context.cancel_timer(join_timer(classic.id))

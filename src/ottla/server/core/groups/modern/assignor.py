@@ -1,4 +1,4 @@
-"""The interface of assignors, which compute the target assignment of a group."""
+"""The interface for assignors, which compute a group's target assignment."""
 
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol
@@ -12,22 +12,23 @@ class Subscriber(NamedTuple):
     member_id: str
     instance_id: str | None
     topic_ids: frozenset[bytes]
-    """Existing topics to which the member is subscribed."""
+    """The ids of the existing topics that the member subscribes to."""
     target: Partitions = NO_PARTITIONS
     """The member's previous target assignment. Assignors use it to move as few partitions as possible."""
 
 
 class Assignor(Protocol):
-    """Computes the target of each member.
+    """A function that computes each member's target assignment.
 
-    The result does not depend on hash values, so that it is the same in each process. As in Kafka 4.4, it
-    does not depend on racks either.
+    The result must not depend on hash values, so that every process computes the same one. As in Kafka 4.4,
+    racks aren't taken into account.
     """
 
     def __call__(
         self, subscribers: Sequence[Subscriber], partition_counts: Mapping[bytes, int]
     ) -> Mapping[str, Partitions]:
-        """Return the target by member id.
+        """Return the target assignments, keyed by member id.
 
-        `subscribers` are sorted by member id. `partition_counts` has the number of partitions of each topic.
+        `subscribers` must be sorted by member id. `partition_counts` maps each topic id to its partition
+        count.
         """

@@ -7,14 +7,14 @@ from ottla.server.core.metadata.topics import TopicsImage
 from ottla.server.core.state_machine.maps import PersistentMap
 
 _EXTRA_TOPICS_MAX: Final = 5_000
-"""A group may subscribe to at most this many more topic names than the cluster has topics.
+"""How far a group's number of subscribed topic names may exceed the number of topics in the cluster.
 
-The limit is necessary because each change of the group scans all subscribed names.
+The limit is needed because every change to the group scans all the subscribed names.
 """
 
 
 class _Assignment(Protocol):
-    """The current assignment of a member."""
+    """The epoch fields that every type of member assignment provides."""
 
     @property
     def epoch(self) -> int: ...
@@ -33,7 +33,7 @@ def check_size(group_type: str, size: int, size_max: int) -> None:
 
 
 def check_topic_count(before: int, after: int, topics: TopicsImage) -> None:
-    """Check that the number of topics which a group subscribes to may grow from `before` to `after`."""
+    """Check that a group's subscribed topic count may grow from `before` to `after`."""
     count_max = len(topics.ids) + _EXTRA_TOPICS_MAX
     if after > max(before, count_max):
         raise ApiError(ErrorCode.INVALID_REQUEST, f"A group may subscribe to at most {count_max} topics.")
@@ -41,21 +41,21 @@ def check_topic_count(before: int, after: int, topics: TopicsImage) -> None:
 
 def check_instance(static_members: PersistentMap[str, str], member_id: str, instance_id: str | None) -> None:
     """Check that `member_id` is the current member id of the static member `instance_id`."""
-    known = static_members.get(instance_id or "")
-    if known is None:
+    current_id = static_members.get(instance_id or "")
+    if current_id is None:
         raise ApiError(ErrorCode.UNKNOWN_MEMBER_ID, f"Instance id {instance_id} is unknown.")
-    if known != member_id:
+    if current_id != member_id:
         raise ApiError(
             ErrorCode.FENCED_INSTANCE_ID,
-            f"Static member {member_id} with instance id {instance_id} was fenced by member {known}.",
+            f"Static member {member_id} with instance id {instance_id} was fenced by member {current_id}.",
         )
 
 
 def check_epoch(group_type: str, member_epoch: int, assignment: _Assignment, *, owns_assigned: bool) -> None:
-    """Check the epoch that a member knows.
+    """Check the member epoch that was sent in a heartbeat.
 
-    The previous epoch is accepted if the member may have missed the response with the current epoch. This is
-    possible if the member owns only what is assigned to it (`owns_assigned`).
+    The previous epoch is also accepted if the member may simply have missed the response that carried the
+    current one. That is possible only if it owns nothing beyond its current assignment (`owns_assigned`).
     """
     has_missed_response = member_epoch == assignment.previous_epoch and owns_assigned
     is_greater = member_epoch > assignment.epoch

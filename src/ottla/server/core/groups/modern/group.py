@@ -17,14 +17,14 @@ _EMPTY: PersistentMap[str, Any] = PersistentMap()
 
 @dataclass(frozen=True, slots=True)
 class ModernGroup(Generic[Subscription]):
-    """The durable state of a group. Each field is rebuilt from one record type."""
+    """The base class for a group's durable state. Each field is rebuilt from one record type."""
 
     epoch: int = 1
-    """Incremented by each change that needs a new target assignment."""
+    """The group epoch, which is incremented by any change that requires a new target assignment."""
     topic_hash: int = 0
     """Hash of the subscribed topics when the group epoch was last incremented. See `topic_hash.py`."""
     target_epoch: int = 1
-    """The epoch of the group for which the targets were computed."""
+    """The group epoch for which the target assignments were computed."""
     target_since_ms: int = 0
     """Wall-clock time of the last target assignment, or 0 if the next assignment need not wait."""
     members: PersistentMap[str, Subscription] = _EMPTY

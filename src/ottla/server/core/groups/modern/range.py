@@ -1,4 +1,4 @@
-"""The assignor `range`: divides each topic into ranges, one for each member."""
+"""The `range` assignor, which splits each topic into one contiguous range per member."""
 
 from collections.abc import Mapping, Sequence
 
@@ -16,12 +16,13 @@ def assign_ranges(
     for subscriber in ordered:
         for topic_id in subscriber.topic_ids:
             members.setdefault(topic_id, []).append(subscriber.member_id)
+
     assigned: dict[str, list[TopicIdPartition]] = {subscriber.member_id: [] for subscriber in subscribers}
     for topic_id, member_ids in members.items():
-        quota, larger = divmod(partition_counts[topic_id], len(member_ids))
+        quota, remainder = divmod(partition_counts[topic_id], len(member_ids))
         start = 0
-        for at, member_id in enumerate(member_ids):
-            end = start + quota + (at < larger)
+        for position, member_id in enumerate(member_ids):
+            end = start + quota + (position < remainder)
             assigned[member_id] += [TopicIdPartition(topic_id, index) for index in range(start, end)]
             start = end
     return {member_id: frozenset(partitions) for member_id, partitions in assigned.items()}

@@ -1,6 +1,6 @@
 """Moves a member towards its target assignment (`CurrentAssignmentBuilder`).
 
-A member gets a partition only after the previous owner has released it, so a partition never has two owners.
+A partition is handed to a member only after its previous owner has released it, so it never has two owners.
 """
 
 from collections.abc import Callable, Collection
@@ -12,7 +12,7 @@ from ottla.server.core.groups.modern.member_assignment import MemberAssignment, 
 
 
 class TargetAssignment(NamedTuple):
-    """The partitions that a member should have, and the epoch in which it should have them."""
+    """The partitions that a member should end up with, and the epoch they were computed for."""
 
     epoch: int
     partitions: Partitions
@@ -22,13 +22,13 @@ class Heartbeat(NamedTuple):
     """The heartbeat fields that affect a member's next assignment."""
 
     topic_ids: Collection[bytes]
-    """Topics to which the member is subscribed."""
+    """The ids of the topics that the member subscribes to."""
     has_new_subscription: bool
     owned: Partitions | None
-    """The partitions that the member still uses, or None if it does not report them."""
+    """The partitions that the member currently owns, or None if it didn't report them."""
 
     def may_use(self, partitions: Collection[TopicIdPartition]) -> bool:
-        """Return whether the member may still use one of the partitions."""
+        """Return whether the member might still be using any of `partitions`."""
         return bool(partitions) and (self.owned is None or not self.owned.isdisjoint(partitions))
 
 
@@ -38,10 +38,12 @@ def reconcile(
     heartbeat: Heartbeat,
     is_taken: Callable[[TopicIdPartition], bool],
 ) -> MemberAssignment:
-    """Return the next assignment of a member.
+    """Compute a member's next assignment.
 
-    `is_taken` returns whether another member still has a partition. Raises ApiError if the member must join
-    again.
+    `is_taken` must return whether another member still owns a partition.
+
+    Raises:
+        ApiError: If the member has to rejoin.
     """
     if current.state is MemberState.UNKNOWN:
         if heartbeat.owned is None or heartbeat.owned:
@@ -59,13 +61,14 @@ def reconcile(
 
 
 def _revoke_unsubscribed(current: MemberAssignment, heartbeat: Heartbeat) -> MemberAssignment:
-    """Revoke the partitions of unsubscribed topics, without waiting for the next target assignment."""
+    """Revoke partitions from unsubscribed topics, without waiting for the next target assignment."""
     kept: dict[TopicIdPartition, int] = {}
     dropped: dict[TopicIdPartition, int] = {}
     for partition, epoch in current.assigned.items():
         (kept if partition.topic_id in heartbeat.topic_ids else dropped)[partition] = epoch
     if not dropped:
         return current
+
     changed = current._replace(previous_epoch=current.epoch, assigned=kept)
     revoking = {**current.revoking, **dropped}
     if not heartbeat.may_use(revoking):
@@ -79,13 +82,14 @@ def _follow(
     heartbeat: Heartbeat,
     is_taken: Callable[[TopicIdPartition], bool],
 ) -> MemberAssignment:
-    """Revoke partitions that are not in the target. If there are none, add the free target partitions."""
+    """Revoke any partitions outside the target or, failing that, add the target's free partitions."""
     wanted = {partition for partition in target.partitions if partition.topic_id in heartbeat.topic_ids}
     kept = {partition: epoch for partition, epoch in current.assigned.items() if partition in wanted}
     revoking = {partition: epoch for partition, epoch in current.assigned.items() if partition not in wanted}
     if heartbeat.may_use(revoking):
         unrevoked = MemberState.UNREVOKED_PARTITIONS
         return MemberAssignment(current.epoch, current.epoch, unrevoked, kept, revoking)
+
     missing = wanted - kept.keys()
     free = [partition for partition in missing if not is_taken(partition)]
     state = MemberState.STABLE if len(free) == len(missing) else MemberState.UNRELEASED_PARTITIONS

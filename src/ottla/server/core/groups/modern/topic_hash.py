@@ -1,7 +1,7 @@
-"""A hash of the topics that a group reads, to notice changes that need a new assignment (KIP-1101).
+"""Hashes a group's subscribed topics, to detect changes that require a new assignment (KIP-1101).
 
-Kafka stores the same value in the group's record, so a group does not rebalance when its coordinator moves
-between Ottla and Kafka.
+The hash matches the one that Kafka stores in the group's record, so a group doesn't rebalance when its
+coordinator moves between Ottla and Kafka.
 """
 
 from collections.abc import Iterable
@@ -20,7 +20,7 @@ _LONG = Struct("<Q")
 
 
 class _Identity(Generic[Value]):
-    """A cache key that compares immutable values by identity, because comparing topics takes long."""
+    """A cache key that compares immutable values by identity, because comparing topics is slow."""
 
     __slots__ = ("value",)
 
@@ -39,8 +39,9 @@ def hash_of_topics(names: Iterable[str], image: MetadataImage) -> int:
     topics = [topic for topic in map(image.topics.by_name, sorted(names)) if topic is not None]
     if not topics:
         return 0
+
     if _hash_of_topic.cache_info().currsize > 2 * len(image.topics.ids):
-        _hash_of_topic.cache_clear()  # most of its topics have since been changed or deleted
+        _hash_of_topic.cache_clear()  # most entries are for topics that have changed or been deleted
     brokers = _Identity(image.brokers)
     return _xxh3(b"".join([_LONG.pack(_hash_of_topic(_Identity(topic), brokers)) for topic in topics]))
 
@@ -58,7 +59,7 @@ def _hash_of_topic(topic: _Identity[Topic], brokers: _Identity[BrokersImage]) ->
 
 
 def _xxh3(data: bytes) -> int:
-    from xxhash import xxh3_64_intdigest  # a node does not need it to start
+    from xxhash import xxh3_64_intdigest  # imported lazily: not needed at startup
 
     return xxh3_64_intdigest(data)
 
@@ -68,5 +69,5 @@ def _text(text: str) -> tuple[bytes, bytes]:
 
 
 def _length(text: str) -> int:
-    """Return the length in UTF-16 units, as in Java."""
+    """Return the length in UTF-16 code units, as Java counts it."""
     return len(text.encode("utf-16-le")) // 2

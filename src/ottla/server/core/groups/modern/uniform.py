@@ -1,4 +1,4 @@
-"""The assignor `uniform`: spreads the partitions evenly, and moves as few as possible."""
+"""The `uniform` assignor, which spreads partitions evenly while moving as few as possible."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from heapq import heapify, heapreplace
@@ -8,7 +8,7 @@ from ottla.server.core.groups.modern.assignor import Subscriber
 from ottla.server.core.groups.modern.member_assignment import Partitions
 
 _ROUNDS_MAX = 16
-"""Maximum number of balancing rounds. With different subscriptions, a perfect balance may not exist."""
+"""The maximum number of balancing rounds. If subscriptions differ, a perfect balance may not exist."""
 
 
 def assign_uniformly(
@@ -17,7 +17,10 @@ def assign_uniformly(
     """Assign the partitions. See `Assignor`."""
     topic_ids = {subscriber.topic_ids for subscriber in subscribers}
     assign = _assign_same_topics if len(topic_ids) == 1 else _assign_different_topics
-    return {member_id: frozenset(has) for member_id, has in assign(subscribers, partition_counts).items()}
+    return {
+        member_id: frozenset(partitions)
+        for member_id, partitions in assign(subscribers, partition_counts).items()
+    }
 
 
 def _partitions(topic_ids: Iterable[bytes], counts: Mapping[bytes, int]) -> list[TopicIdPartition]:
@@ -31,31 +34,33 @@ def _partitions(topic_ids: Iterable[bytes], counts: Mapping[bytes, int]) -> list
 def _assign_same_topics(
     subscribers: Sequence[Subscriber], counts: Mapping[bytes, int]
 ) -> dict[str, list[TopicIdPartition]]:
-    """Give each member the same number of partitions, or one more. Takes linear time."""
+    """Balance members that share a subscription, to within one partition. Runs in linear time."""
     partitions = _partitions(subscribers[0].topic_ids, counts)
-    quota, larger = divmod(len(partitions), len(subscribers))
+    quota, remainder = divmod(len(partitions), len(subscribers))
     free = set(partitions)
     assigned: dict[str, list[TopicIdPartition]] = {}
+
     for subscriber in subscribers:
-        before = sorted(subscriber.target & free)
-        has_more = larger > 0 and len(before) > quota
-        larger -= has_more
-        assigned[subscriber.member_id] = before[: quota + has_more]
+        previous = sorted(subscriber.target & free)
+        keeps_extra = remainder > 0 and len(previous) > quota
+        remainder -= keeps_extra
+        assigned[subscriber.member_id] = previous[: quota + keeps_extra]
         free.difference_update(assigned[subscriber.member_id])
+
     unassigned = iter(sorted(free))
-    for has in assigned.values():
-        missing = quota - len(has)
-        if missing >= 0 and larger > 0:
+    for owned in assigned.values():
+        missing = quota - len(owned)
+        if missing >= 0 and remainder > 0:
             missing = missing + 1
-            larger = larger - 1
-        has += [next(unassigned) for _ in range(missing)]
+            remainder = remainder - 1
+        owned += [next(unassigned) for _ in range(missing)]
     return assigned
 
 
 def _assign_different_topics(
     subscribers: Sequence[Subscriber], counts: Mapping[bytes, int]
 ) -> dict[str, list[TopicIdPartition]]:
-    """Give each free partition to the least loaded subscriber, then balance topic by topic."""
+    """Give each free partition to the least loaded subscriber, then rebalance topic by topic."""
     members: dict[bytes, list[str]] = {}
     owners: dict[TopicIdPartition, str] = {}
     for subscriber in subscribers:
@@ -67,10 +72,12 @@ def _assign_different_topics(
                 and partition.partition < counts[partition.topic_id]
             ):
                 owners[partition] = subscriber.member_id
+
     sizes = dict.fromkeys([subscriber.member_id for subscriber in subscribers], 0)
     for owner in owners.values():
         sizes[owner] += 1
-    # Topics with few subscribers come first, because they have the least choice.
+
+    # Start with the topics that have the fewest subscribers, because they leave the least choice.
     topics = sorted(members, key=lambda topic_id: (len(members[topic_id]), topic_id))
     for _ in range(_ROUNDS_MAX):
         if not sum(
@@ -80,6 +87,7 @@ def _assign_different_topics(
             ]
         ):
             break
+
     assigned: dict[str, list[TopicIdPartition]] = {subscriber.member_id: [] for subscriber in subscribers}
     for partition, owner in owners.items():
         assigned[owner].append(partition)
@@ -93,19 +101,21 @@ def _balance_topic(
     owners: dict[TopicIdPartition, str],
     sizes: dict[str, int],
 ) -> int:
-    """Give partitions of one topic to the least loaded subscribers. Return how many changed their owner."""
-    least = [(sizes[member_id], member_id) for member_id in members]
-    heapify(least)
+    """Move a topic's partitions to its least loaded subscribers, and return how many moved."""
+    heap = [(sizes[member_id], member_id) for member_id in members]
+    heapify(heap)
+
     changed = 0
     for partition in _partitions([topic_id], {topic_id: count}):
         owner = owners.get(partition)
-        while sizes[least[0][1]] != least[0][0]:
-            heapreplace(least, (sizes[least[0][1]], least[0][1]))  # the member's load has changed
-        size, member_id = least[0]
+        while sizes[heap[0][1]] != heap[0][0]:
+            heapreplace(heap, (sizes[heap[0][1]], heap[0][1]))  # refresh a stale load
+        size, member_id = heap[0]
         if owner is not None:
             if sizes[owner] <= size + 1:
                 continue
             sizes[owner] -= 1
+
         owners[partition] = member_id
         sizes[member_id] += 1
         changed += 1

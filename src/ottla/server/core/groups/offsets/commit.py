@@ -1,4 +1,4 @@
-"""OffsetCommit: store the offsets of a group."""
+"""OffsetCommit: store a group's offsets."""
 
 from typing import NamedTuple
 
@@ -14,13 +14,13 @@ from ottla.server.core.state_machine.decision import CommandRefused
 _GROUP_ID_NOT_FOUND_FROM = 9
 _LONG_MAX = 2**63 - 1
 _GROUP_ID_BYTES_MAX = 16_000_000
-"""Limit for the group id's bytes in all records of one commit. Each record repeats the id."""
+"""The maximum bytes that the group id may take up in one commit, since every record repeats it."""
 _NOT_APPLIED = -1
-"""Offset of a record that is not in the log yet."""
+"""The placeholder offset for a record that hasn't been appended to the log yet."""
 
 
 class OffsetToCommit(NamedTuple):
-    """The offset for one partition. The caller has checked that the topic exists."""
+    """The offset to commit for one partition. The caller must have checked that the topic exists."""
 
     topic: str
     topic_id: bytes
@@ -31,20 +31,20 @@ class OffsetToCommit(NamedTuple):
 
 
 class CommitOffsets(NamedTuple):
-    """Write offsets. The response has one error code for each offset, in the same order."""
+    """Commit offsets. The response lists an error code per offset, in request order."""
 
     group_id: str
     generation: int
-    """The generation or the member epoch, or -1 from clients that are not members."""
+    """The generation or member epoch, or -1 if the client isn't a group member."""
     member_id: str
     instance_id: str | None
     retention_ms: int
-    """Retention that the client requests, or -1 to use the broker's retention."""
+    """The retention period requested by the client, or -1 to use the broker's."""
     offsets: tuple[OffsetToCommit, ...]
     version: int
-    """The version of the request, on which some errors depend."""
+    """The request version, which determines some of the error codes."""
     producer: ProducerIdAndEpoch = NO_PRODUCER
-    """The producer in whose transaction the offsets are committed."""
+    """The transactional producer that is committing the offsets, if any."""
 
     @property
     def is_transactional(self) -> bool:
@@ -54,10 +54,12 @@ class CommitOffsets(NamedTuple):
         group = context.find_group(self.group_id)
         self._check(group)
         if len(self.group_id.encode()) * len(self.offsets) > _GROUP_ID_BYTES_MAX:
-            raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)  # as for all records that are too large
+            raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)  # the usual error for oversized records
+
         session_ms = None if group is None else group.session_after_commit(self.member_id)
         if session_ms is not None and not self.is_transactional:
             start_session(context, self.group_id, self.member_id, session_ms)
+
         now_ms = context.now.wall_ms
         expires_at_ms = -1 if self.retention_ms == -1 else _bounded(now_ms + self.retention_ms)
         errors: list[ErrorCode] = []
@@ -79,14 +81,14 @@ class CommitOffsets(NamedTuple):
         if group is not None:
             group.check_commit(self)
         elif self.generation >= 0:
-            # Only clients that are not members create a group by committing.
+            # A commit can create a group only if the client isn't claiming to be a member.
             if self.version >= _GROUP_ID_NOT_FOUND_FROM or self.is_transactional:
                 raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {self.group_id} not found.")
             raise ApiError(ErrorCode.ILLEGAL_GENERATION)
 
 
 def _bounded(wall_ms: int) -> int:
-    """Clamp a timestamp to the range of its record field, because some clients request endless retention."""
+    """Clamp a timestamp to fit its record field, because some clients request infinite retention."""
     return min(max(0, wall_ms), _LONG_MAX)
 
 

@@ -1,4 +1,4 @@
-"""Ends a transaction: the offsets that were committed in it become valid, or are discarded."""
+"""Completes a transaction, which either publishes or discards the offsets committed in it."""
 
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 class CompleteTransaction(NamedTuple):
-    """Write the marker of a producer's transaction."""
+    """Write the commit or abort marker for a producer's transaction."""
 
     marker: TransactionMarker
 

@@ -1,4 +1,4 @@
-"""OffsetDelete: delete committed offsets of topics that a group does not read (KIP-496)."""
+"""OffsetDelete: delete a group's offsets for topics that it no longer subscribes to (KIP-496)."""
 
 from typing import NamedTuple
 
@@ -10,7 +10,7 @@ from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class DeleteOffsets(NamedTuple):
-    """Delete offsets. The response has one error code for each partition, in the same order."""
+    """Delete offsets. The response lists an error code per partition, in request order."""
 
     group_id: str
     partitions: tuple[tuple[str, int], ...]
@@ -20,6 +20,7 @@ class DeleteOffsets(NamedTuple):
         if group is None:
             raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {self.group_id} not found.")
         group.check_offset_delete(self.group_id)
+
         offsets = context.state.offsets_of(self.group_id)
         transactions = context.state.transactions_of(self.group_id)
         errors: list[ErrorCode] = []

@@ -1,4 +1,4 @@
-"""Deletes the offsets of deleted topics in all groups."""
+"""Cleans up every group's offsets after topics are deleted."""
 
 from typing import NamedTuple, Self
 
@@ -19,15 +19,15 @@ class DeletedTopic(NamedTuple):
 
 
 class DeleteOffsetsOfTopics(NamedTuple):
-    """Delete the offsets of deleted topics."""
+    """Delete the offsets that belong to deleted topics, a few groups at a time."""
 
     topics: tuple[DeletedTopic, ...]
     remaining: tuple[str, ...] | None = None
-    """Ids of the groups that the sweep has not visited yet, or None in its first step."""
+    """The ids of the groups that the sweep hasn't visited yet, or None on the first step."""
 
     @classmethod
     def after(cls, delta: MetadataDelta) -> Self | None:
-        """Return the event for the topics that were deleted with a change of the metadata, or None."""
+        """Return the event for the topics that `delta` deletes, or None if it doesn't delete any."""
         deleted = tuple(DeletedTopic(topic.id, topic.name) for topic in delta.deleted_topics())
         return cls(deleted) if deleted else None
 
@@ -41,16 +41,17 @@ class DeleteOffsetsOfTopics(NamedTuple):
             context.set_timer(("delete offsets of topics", self.topics), 0, event)
 
     def _partitions(self, state: GroupsState, group_id: str) -> list[TopicPartition]:
-        """Return the group's partitions of the deleted topics, not of new topics with the same names."""
+        """Return the partitions whose offsets belong to a deleted topic, rather than a recreated one."""
         ids = {topic.name: topic.id for topic in self.topics}
-        found = {
+        partitions = {
             partition
             for partition, committed in state.offsets_of(group_id).sorted_items()
             if partition.topic in ids and committed.topic_id in (ZERO, ids[partition.topic])
         }
+
         for partition, producer_ids in state.transactions_of(group_id).sorted_items():
             for producer_id in producer_ids:
                 pending = state.pending[producer_id][group_id, partition]
                 if partition.topic in ids and pending.topic_id in (ZERO, ids[partition.topic]):
-                    found.add(partition)
-        return sorted(found)
+                    partitions.add(partition)
+        return sorted(partitions)

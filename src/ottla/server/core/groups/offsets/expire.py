@@ -15,7 +15,7 @@ class ExpireOffsets(NamedTuple):
     """Delete expired offsets, and empty groups that have no offsets left."""
 
     remaining: tuple[str, ...] | None = None
-    """Ids of the groups that the sweep has not visited yet, or None in its first step."""
+    """The ids of the groups that the sweep hasn't visited yet, or None on the first step."""
 
     def decide(self, context: GroupsContext) -> None:
         group_ids, remaining = next_groups(context.state, self.remaining)
@@ -26,6 +26,7 @@ class ExpireOffsets(NamedTuple):
             has_offsets = _expire(context, group_id, group)
             if not has_offsets and group.is_empty:
                 context.delete_group(group_id, group)
+
         if remaining:
             context.set_timer(_TIMER, 0, ExpireOffsets(remaining))
         else:
@@ -33,7 +34,7 @@ class ExpireOffsets(NamedTuple):
 
 
 def schedule_expiry(context: GroupsContext) -> None:
-    """Set the timer for the next expiry."""
+    """Schedule the next check for expired offsets."""
     context.set_timer(_TIMER, context.config.offsets_retention_check_interval_ms, ExpireOffsets())
 
 

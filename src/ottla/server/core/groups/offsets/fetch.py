@@ -1,4 +1,4 @@
-"""OffsetFetch: return the committed offsets of a group."""
+"""OffsetFetch: return a group's committed offsets."""
 
 from typing import NamedTuple
 
@@ -11,7 +11,7 @@ from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class RequestedOffset(NamedTuple):
-    """One partition of an OffsetFetch request."""
+    """A partition in an OffsetFetch request."""
 
     topic: str
     topic_id: bytes
@@ -19,7 +19,7 @@ class RequestedOffset(NamedTuple):
 
 
 class FetchedOffset(NamedTuple):
-    """One partition of the response. The offset is -1 if none is committed."""
+    """A partition in the response. Its offset is -1 if nothing has been committed."""
 
     topic: str
     topic_id: bytes
@@ -37,7 +37,7 @@ class FetchOffsets(NamedTuple):
     member_id: str | None
     member_epoch: int
     requested: tuple[RequestedOffset, ...] | None
-    """The partitions to fetch offsets for, or None to fetch all offsets of the group."""
+    """The partitions to fetch offsets for, or None to fetch all of the group's offsets."""
     require_stable: bool
 
     def decide(self, context: GroupsContext) -> tuple[FetchedOffset, ...] | CommandRefused:
@@ -45,6 +45,7 @@ class FetchOffsets(NamedTuple):
         if group is None or not group.has_offsets:
             return tuple(FetchedOffset(*partition) for partition in self.requested or ())
         group.check_fetch(self)
+
         requested = self.requested
         if requested is None:
             offsets = context.state.offsets_of(self.group_id).sorted_items()

@@ -1,1 +1,1 @@
-"""Members of share groups, and the partitions that they read (KIP-932)."""
+"""Manages share group membership and partition assignment (KIP-932)."""

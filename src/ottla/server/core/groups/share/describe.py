@@ -1,4 +1,4 @@
-"""ShareGroupDescribe: returns a share group with its members and their assignments."""
+"""ShareGroupDescribe: describe a share group, its members and their assignments."""
 
 from typing import NamedTuple
 

@@ -1,4 +1,4 @@
-"""ShareGroupHeartbeat: joins a share group, keeps the session, and returns the partitions to read."""
+"""ShareGroupHeartbeat: join a share group, renew the session and receive the assignment."""
 
 from typing import NamedTuple
 
@@ -32,12 +32,12 @@ from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class ShareHeartbeatResponse(NamedTuple):
-    """The response to a heartbeat of a share consumer."""
+    """The response to a share consumer's heartbeat."""
 
     member_id: str
     member_epoch: int
     interval_ms: int = 0
-    """Time until the next heartbeat."""
+    """How long the member should wait before sending its next heartbeat."""
     assignment: Partitions | None = None
     """The member's partitions, or None if the member already knows them."""
     uninitialized: tuple[UninitializedPartition, ...] = ()
@@ -45,7 +45,7 @@ class ShareHeartbeatResponse(NamedTuple):
 
 
 class ShareHeartbeat(NamedTuple):
-    """A heartbeat of a share consumer.
+    """A share consumer's heartbeat.
 
     Fields are None if they have not changed since the previous heartbeat.
     """
@@ -53,7 +53,7 @@ class ShareHeartbeat(NamedTuple):
     group_id: str
     member_id: str
     member_epoch: int
-    """The last epoch that the member knows, or JOINING or LEAVING."""
+    """The member's last known epoch, or JOINING or LEAVING."""
     rack_id: str | None
     topics: frozenset[str] | None
     client_id: str
@@ -66,17 +66,21 @@ class ShareHeartbeat(NamedTuple):
             editor.log(f"Member {self.member_id} left the share group.")
             remove_member(editor, self.member_id)
             return ShareHeartbeatResponse(self.member_id, self.member_epoch)
+
         editor = edit(context, self.group_id, self._find_or_create_group(context))
         self._check_size(editor)
         self._check_member(editor)
+
         before = editor.group.assignment(self.member_id)
         has_new_topics = self._update_member(editor)
         _update_epoch(editor)
         uninitialized = uninitialized_partitions(editor)
         if not uninitialized:
             _update_target(editor)
+
         after = self._reconcile(editor, has_new_topics=has_new_topics)
         start_session(context, self.group_id, self.member_id)
+
         is_complete = self.member_epoch == JOINING or self.topics is not None
         return ShareHeartbeatResponse(
             self.member_id,
@@ -99,21 +103,22 @@ class ShareHeartbeat(NamedTuple):
             check_size("share", len(editor.group.members), editor.context.config.group_share.max_size)
 
     def _check_member(self, editor: ShareEditor) -> None:
-        """Accept the previous epoch, because the member may have missed the response with the current one."""
+        """Check the member's epoch, accepting the previous one in case the member missed a response."""
         if self.member_epoch == JOINING:
             editor.log(f"Member {self.member_id} joins the share group using the share protocol.")
             return
+
         editor.group.member(self.group_id, self.member_id)
         assignment = editor.group.assignment(self.member_id)
-        known = f"({self.member_epoch}) than the one known by the group coordinator ({assignment.epoch})"
+        comparison = f"({self.member_epoch}) than the one known by the group coordinator ({assignment.epoch})"
         rejoin = "The member must abandon all its partitions and rejoin."
         if self.member_epoch > assignment.epoch:
-            message = f"The share group member has a greater member epoch {known}. {rejoin}"
+            message = f"The share group member has a greater member epoch {comparison}. {rejoin}"
             raise ApiError(ErrorCode.FENCED_MEMBER_EPOCH, message)
         if self.member_epoch not in (assignment.epoch, assignment.previous_epoch):
             raise ApiError(
                 ErrorCode.FENCED_MEMBER_EPOCH,
-                f"The share group member has a smaller member epoch {known}, and it does not match the "
+                f"The share group member has a smaller member epoch {comparison}, and it does not match the "
                 f"previous member epoch ({assignment.previous_epoch}). {rejoin}",
             )
 
@@ -127,6 +132,7 @@ class ShareHeartbeat(NamedTuple):
             self.client_host,
             before.topics if self.topics is None else self.topics,
         )
+
         if after != before:
             editor.write(member_record(self.group_id, self.member_id, after))
         if after.topics != before.topics:
@@ -139,13 +145,14 @@ class ShareHeartbeat(NamedTuple):
     def _reconcile(self, editor: ShareEditor, *, has_new_topics: bool) -> MemberAssignment:
         """Give the member its target assignment immediately.
 
-        No other member must release a partition first, because members can share partitions.
+        Members can share partitions, so there is no need to wait for another member to release one.
         """
         group = editor.group
         member_id = self.member_id
         before = group.assignment(member_id)
         if before.epoch == group.target_epoch and not has_new_topics:
             return before
+
         topic_ids = _topic_ids(group.members[member_id], editor.context.image.topics)
         assigned = [partition for partition in group.target(member_id) if partition.topic_id in topic_ids]
         epoch = group.target_epoch
@@ -155,22 +162,24 @@ class ShareHeartbeat(NamedTuple):
 
 
 def _update_epoch(editor: ShareEditor) -> None:
-    """Increment the epoch if topics of the group have changed since its last heartbeat."""
+    """Bump the group epoch if the subscribed topics have changed since the last heartbeat."""
     context = editor.context
     topics = editor.context.image.topics
     if context.soft.checked_topics.get(editor.id) is topics:
         return
+
     topic_hash = hash_of_topics(editor.group.subscribed_topics(), context.image)
     if topic_hash != editor.group.topic_hash:
         increment_epoch(editor, topic_hash)
+
     checked = context.soft.checked_topics.set(editor.id, topics)
     context.soft = context.soft._replace(checked_topics=checked)
 
 
 def _topic_ids(member: ShareMember, topics: TopicsImage) -> frozenset[bytes]:
-    """Return the ids of the existing topics that a member reads."""
-    found = [topics.ids.get(name) for name in member.topics]
-    return frozenset([topic_id for topic_id in found if topic_id is not None])
+    """Return the ids of the existing topics that a member subscribes to."""
+    ids = [topics.ids.get(name) for name in member.topics]
+    return frozenset([topic_id for topic_id in ids if topic_id is not None])
 
 
 def _update_target(editor: ShareEditor) -> None:
@@ -182,6 +191,7 @@ def _update_target(editor: ShareEditor) -> None:
         group.target_since_ms, context.now.wall_ms, interval_ms
     ):
         return
+
     partition_counts = {
         topic_id: len(topic.partitions) for topic_id, topic in group.initialized.sorted_items()
     }
@@ -194,9 +204,11 @@ def _update_target(editor: ShareEditor) -> None:
         )
         for member_id, member in group.members.sorted_items()
     ]
+
     targets = assign_shared(subscribers, partition_counts)
     for member_id, _ in group.members.sorted_items():
         if targets[member_id] != group.targets.get(member_id):
             editor.write(target_record(editor.id, member_id, targets[member_id]))
+
     editor.write(target_epoch_record(editor.id, group.epoch, context.now.wall_ms))
     editor.log(f"Computed a new target assignment for epoch {group.epoch} with 'simple' assignor.")

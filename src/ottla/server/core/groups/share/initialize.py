@@ -1,4 +1,4 @@
-"""Finds partitions that the share coordinator must initialize before members of the group read them."""
+"""Finds the partitions that the share coordinator must initialize before a group can read them."""
 
 from typing import Final, NamedTuple
 
@@ -13,11 +13,11 @@ from ottla.server.core.groups.types.share_records import initialized_record
 
 _FROM_START: Final = 0
 _BY_POLICY: Final = -1
-"""The group starts where `share.auto.offset.reset` says, when the first member reads the partition."""
+"""Let `share.auto.offset.reset` choose the start offset when a member first reads the partition."""
 
 
 class UninitializedPartition(NamedTuple):
-    """A partition that has no state in the share coordinator yet, with its initial state."""
+    """A partition with no state in the share coordinator yet, and the state it should start with."""
 
     partition: TopicIdPartition
     state_epoch: int
@@ -25,46 +25,48 @@ class UninitializedPartition(NamedTuple):
 
 
 def uninitialized_partitions(editor: ShareEditor) -> list[UninitializedPartition]:
-    """Return the partitions of the group's topics that the caller must initialize.
+    """Return the group's subscribed partitions that the caller must initialize.
 
-    The result is empty while another request initializes partitions of the group.
+    The result is empty while another request is initializing partitions for the same group.
     """
     context = editor.context
     group = editor.group
     attempts = context.soft.initializing.get(editor.id, Initializing(group.epoch, 0))
     if attempts.busy_until_ms > context.now.mono_ms:
         return []
-    found = []
+
+    uninitialized = []
     for name in sorted(group.subscribed_topics()):
         topic = context.image.topics.by_name(name)
         if topic is not None:
-            known = group.initialized.get(topic.id)
-            # If a topic gets more partitions, the group reads them from the start.
-            start_offset = _BY_POLICY if known is None else _FROM_START
-            found += [
+            initialized = group.initialized.get(topic.id)
+            # Partitions that are added to a topic later are read from the beginning.
+            start_offset = _BY_POLICY if initialized is None else _FROM_START
+            uninitialized += [
                 UninitializedPartition(TopicIdPartition(topic.id, index), attempts.state_epoch, start_offset)
                 for index in range(len(topic.partitions))
-                if known is None or index not in known.partitions
+                if initialized is None or index not in initialized.partitions
             ]
-    if found:
+
+    if uninitialized:
         until_ms = context.now.mono_ms + context.config.group_share_initialize_retry_interval_ms
         initializing = context.soft.initializing.set(editor.id, attempts._replace(busy_until_ms=until_ms))
         context.soft = context.soft._replace(initializing=initializing)
     else:
         forget_attempts(context, editor.id)
-    return found
+    return uninitialized
 
 
 def forget_attempts(context: GroupsContext, group_id: str) -> None:
-    """Let the next initialization use the current epoch of the group."""
+    """Discard earlier attempts, so that the next initialization uses the current group epoch."""
     if group_id in context.soft.initializing:
         context.soft = context.soft._replace(initializing=context.soft.initializing.remove(group_id))
 
 
 class PartitionsInitialized(NamedTuple):
-    """The share coordinator has stored the states of these partitions.
+    """Record that the share coordinator has initialized these partitions.
 
-    Partitions whose initialization failed are retried.
+    Any partitions that failed to initialize will be retried.
     """
 
     group_id: str
@@ -75,21 +77,25 @@ class PartitionsInitialized(NamedTuple):
         if attempts is not None:
             initializing = context.soft.initializing.set(self.group_id, attempts._replace(busy_until_ms=0))
             context.soft = context.soft._replace(initializing=initializing)
+
         group = context.find_group(self.group_id)
         if isinstance(group, ShareGroup) and self.partitions:
             editor = edit(context, self.group_id, group)
             initialized = group.initialized
             deleting = group.deleting
+
             for topic_id, _ in initialized.sorted_items():
                 if context.image.topics.by_id(topic_id) is None:
                     initialized = initialized.remove(topic_id)
+
             for topic_id, index in sorted(self.partitions):
                 topic = context.image.topics.by_id(topic_id)
                 if topic is not None:
-                    known = initialized.get(topic_id, InitializedTopic(topic.name, frozenset()))
-                    known = known._replace(partitions=known.partitions | {index})
-                    initialized = initialized.set(topic_id, known)
+                    entry = initialized.get(topic_id, InitializedTopic(topic.name, frozenset()))
+                    entry = entry._replace(partitions=entry.partitions | {index})
+                    initialized = initialized.set(topic_id, entry)
                     deleting = deleting.remove(topic_id)
+
             editor.write(initialized_record(self.group_id, initialized, deleting))
             increment_epoch(editor)
         return ErrorCode.NONE

@@ -1,4 +1,4 @@
-"""Members of share groups: their sessions, and how they are removed."""
+"""Manages share group members: their sessions and removal."""
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.share_group_current_member_assignment_key import (
@@ -25,7 +25,7 @@ def edit(context: GroupsContext, group_id: str, group: ShareGroup) -> ShareEdito
 
 
 def find_share_group(context: GroupsContext, group_id: str) -> ShareGroup:
-    """Return the group. Raises ApiError if it does not exist or has another type."""
+    """Look up a share group. Raises ApiError if it doesn't exist or is of another type."""
     group = context.find_group(group_id)
     if group is None:
         raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
@@ -35,7 +35,7 @@ def find_share_group(context: GroupsContext, group_id: str) -> ShareGroup:
 
 
 def start_session(context: GroupsContext, group_id: str, member_id: str) -> None:
-    """Remove the member unless it sends another heartbeat within the session timeout."""
+    """Start the timer that removes a member unless it sends a heartbeat within the session timeout."""
     timeout_ms = context.setting(group_id, context.config.group_share.session_timeout_ms)
     context.set_timer(
         session_timer(group_id, member_id), timeout_ms, SessionExpired(group_id, member_id, fence_member)
@@ -43,7 +43,7 @@ def start_session(context: GroupsContext, group_id: str, member_id: str) -> None
 
 
 def start_sessions(context: GroupsContext, group_id: str, group: ShareGroup) -> None:
-    """Start the sessions of all members after the group was loaded."""
+    """Start every member's session after the group has been loaded."""
     for member_id, _ in group.members.sorted_items():
         start_session(context, group_id, member_id)
 
@@ -51,10 +51,11 @@ def start_sessions(context: GroupsContext, group_id: str, group: ShareGroup) -> 
 def fence_member(
     context: GroupsContext, group_id: str, member_id: str, reason: str, epoch: int | None = None
 ) -> None:
-    """Remove a member that has exceeded a time limit. See `FenceMember`."""
+    """Remove a member that has timed out. See `FenceMember`."""
     group = context.find_group(group_id)
     if not isinstance(group, ShareGroup) or member_id not in group.members:
         return
+
     if epoch in (None, group.assignment(member_id).epoch):
         editor = edit(context, group_id, group)
         editor.log(f"Member {member_id} fenced from the group because {reason}.")
@@ -62,7 +63,7 @@ def fence_member(
 
 
 def remove_member(editor: ShareEditor, member_id: str) -> None:
-    """Remove a member. The remaining members get its partitions with the next target assignment."""
+    """Remove a member. The next target assignment redistributes its partitions."""
     for type_ in (
         ShareGroupCurrentMemberAssignmentKey.KEY,
         ShareGroupTargetAssignmentMemberKey.KEY,
@@ -70,6 +71,7 @@ def remove_member(editor: ShareEditor, member_id: str) -> None:
     ):
         editor.write(tombstone(editor.id, type_, member_id))
     editor.context.cancel_timer(session_timer(editor.id, member_id))
+
     increment_epoch(editor)
     if editor.group.is_empty:
         editor.write(target_epoch_record(editor.id, editor.group.epoch, 0))
@@ -79,6 +81,7 @@ def increment_epoch(editor: ShareEditor, topic_hash: int | None = None) -> None:
     """Increment the group epoch, so that a new target assignment is computed."""
     if topic_hash is None:
         topic_hash = hash_of_topics(editor.group.subscribed_topics(), editor.context.image)
+
     epoch = editor.group.epoch + 1
     editor.write(epoch_record(editor.id, epoch, topic_hash))
     editor.remember_rebalance()

@@ -1,6 +1,7 @@
-"""Administrators change and delete the offsets of a share group without members (KIP-932).
+"""Lets administrators change or delete an empty share group's offsets (KIP-932).
 
-The share coordinator stores these offsets. The caller changes them there, after the group has agreed.
+The offsets themselves are stored by the share coordinator. The caller updates them there once the group
+coordinator has approved the change.
 """
 
 from collections.abc import Mapping
@@ -18,7 +19,7 @@ from ottla.server.core.state_machine.maps import PersistentMap
 
 
 class PrepareOffsetChange(NamedTuple):
-    """Return the state epoch for new offsets. The states of earlier epochs can't be changed any more."""
+    """Return a new state epoch for the offset change, which fences writes from earlier epochs."""
 
     group_id: str
 
@@ -26,6 +27,7 @@ class PrepareOffsetChange(NamedTuple):
         is_new = context.find_group(self.group_id) is None
         group = ShareGroup() if is_new else find_share_group(context, self.group_id)
         _check_empty(group)
+
         forget_attempts(context, self.group_id)
         editor = edit(context, self.group_id, group)
         increment_epoch(editor)
@@ -36,30 +38,34 @@ class PrepareOffsetChange(NamedTuple):
 
 
 class ForgetTopics(NamedTuple):
-    """Return the partitions of topics whose states must be deleted.
+    """Mark topics for deletion, and return the partitions whose share state must be deleted.
 
     The group loses its progress in these topics.
 
-    Repeated commands return the same topics until `StatesDeleted` confirms the deletion. Otherwise a state
-    could outlive its group and fence a new group with the same id, whose epochs are lower.
+    Repeating the command returns the same topics until `StatesDeleted` confirms the deletion. Otherwise,
+    leftover state could outlive its group and fence a new group with the same id, whose epochs would be
+    lower.
     """
 
     group_id: str
     names: frozenset[str] | None = None
-    """The topics to forget, or None for all topics of the group."""
+    """The topics to forget, or None for all of the group's topics."""
 
     def decide(self, context: GroupsContext) -> Mapping[bytes, frozenset[int]] | CommandRefused:
         group = find_share_group(context, self.group_id)
         _check_empty(group)
         forget_attempts(context, self.group_id)
+
         kept = group.initialized
         deleting = group.deleting
         for topic_id, initialized in group.initialized.sorted_items():
             if self._includes(initialized.name):
                 kept = kept.remove(topic_id)
                 deleting = deleting.set(topic_id, initialized.name)
+
         if len(kept) < len(group.initialized):
             edit(context, self.group_id, group).write(initialized_record(self.group_id, kept, deleting))
+
         return {
             topic_id: frozenset(range(len(topic.partitions)))
             for topic_id, name in deleting.sorted_items()
@@ -74,7 +80,7 @@ class ForgetTopics(NamedTuple):
 
 
 class StatesDeleted(NamedTuple):
-    """The share coordinator has deleted the states of all partitions of these topics."""
+    """Record that the share coordinator has deleted the state for every partition of these topics."""
 
     group_id: str
     topic_ids: frozenset[bytes]

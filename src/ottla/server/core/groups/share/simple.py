@@ -1,4 +1,7 @@
-"""The assignor `simple`: each partition has at least one member, and each member at least one partition."""
+"""The `simple` assignor for share groups.
+
+It gives every partition at least one member, and every member at least one partition.
+"""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence

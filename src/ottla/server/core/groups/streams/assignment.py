@@ -1,4 +1,4 @@
-"""Updates the current tasks of a member of a streams group."""
+"""Updates a streams group member's current task assignment."""
 
 from ottla.server.core.groups.consumer.members import revocation_timer
 from ottla.server.core.groups.streams.members import Editor, limit_revocation
@@ -13,17 +13,19 @@ from ottla.server.core.groups.types.streams_records import (
 
 
 def update_assignment(editor: Editor, member_id: str, owned: Tasks | None) -> TaskAssignment:
-    """Store and return the next assignment of a member. `owned` are the tasks that it reports to run."""
+    """Store and return a member's next assignment. `owned` is the set of tasks it reports running."""
     group = editor.group
     before = group.assignment(member_id)
     after = _next_assignment(editor, member_id, owned)
     if after == before:
         return before
+
     if _needs_new_epoch(before, after, group.target_epoch):
         if group.epoch > group.target_epoch:
-            return before  # the next target has a new epoch, and may leave the tasks where they are
+            return before  # wait for the next target, which may leave the tasks where they are
         _increment_target_epoch(editor, member_id)
         after = _next_assignment(editor, member_id, owned)
+
     editor.write(assignment_record(editor.id, member_id, after))
     if after.state is MemberState.UNREVOKED_TASKS:
         limit_revocation(editor.context, editor.id, member_id, editor.group)
@@ -45,15 +47,15 @@ def _next_assignment(editor: Editor, member_id: str, owned: Tasks | None) -> Tas
     target = refine_target(editor, member_id)
     after = reconcile(group.assignment(member_id), group.target_epoch, target, owned, is_taken)
     if after.state is MemberState.STABLE and target != group.target(member_id):
-        # In this state, a coordinator of Apache Kafka also continues towards the final target.
+        # Use the state in which an Apache Kafka coordinator would also continue towards the final target.
         return after._replace(state=MemberState.UNRELEASED_TASKS)
     return after
 
 
 def _needs_new_epoch(before: TaskAssignment, after: TaskAssignment, target_epoch: int) -> bool:
-    """Return whether a member loses tasks while it already has the target epoch.
+    """Return whether a member is losing tasks although it is already at the target epoch.
 
-    It then needs a higher epoch, so that the coordinator can fence its late commits.
+    Such a member needs a higher epoch, so that the coordinator can fence its late commits.
     """
     if after.state is MemberState.UNREVOKED_TASKS:
         return after.epoch >= target_epoch

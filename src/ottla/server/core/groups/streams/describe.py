@@ -1,4 +1,4 @@
-"""StreamsGroupDescribe: returns a streams group with its members and their tasks."""
+"""StreamsGroupDescribe: describe a streams group, its members and their tasks."""
 
 from typing import NamedTuple
 
@@ -11,14 +11,14 @@ from ottla.server.core.state_machine.decision import CommandRefused
 
 
 class DescribedStreamsGroup(NamedTuple):
-    """The group, and how far its members have restored their state."""
+    """A streams group, together with its members' state restoration progress."""
 
     group: StreamsGroup
     progress: StreamsProgress
 
 
 class DescribeStreamsGroup(NamedTuple):
-    """Return the streams group, with the restoration progress of its members."""
+    """Return the streams group along with its members' restoration progress."""
 
     group_id: str
 

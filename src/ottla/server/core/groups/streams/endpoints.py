@@ -1,4 +1,4 @@
-"""The addresses at which members serve queries. Other members use them to find the state of a key."""
+"""Tracks the interactive query endpoints that members use to find the instance holding a key."""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -8,11 +8,11 @@ from ottla.server.core.groups.types.streams import StreamsGroup
 from ottla.server.core.metadata.image import MetadataImage
 
 TopicPartitions = tuple[str, tuple[int, ...]]
-"""A topic with some of its partitions."""
+"""A topic name and a subset of its partitions."""
 
 
 class EndpointTasks(NamedTuple):
-    """The address of a member that serves queries, and the input partitions whose state it has."""
+    """A member's query endpoint, and the input partitions whose state it hosts."""
 
     host: str
     port: int
@@ -22,32 +22,33 @@ class EndpointTasks(NamedTuple):
 
 def endpoint_tasks(group: StreamsGroup, image: MetadataImage) -> tuple[EndpointTasks, ...]:
     """Return the addresses and partitions of all members that serve queries."""
-    found = []
+    endpoints = []
     for member_id, member in group.members.sorted_items():
         if member.endpoint is not None:
             active, standby, warmup = group.assignment(member_id).assigned
             replicas = _sources(standby | warmup, group, image)
-            found.append(EndpointTasks(*member.endpoint, _sources(active, group, image), replicas))
-    return tuple(found)
+            endpoints.append(EndpointTasks(*member.endpoint, _sources(active, group, image), replicas))
+    return tuple(endpoints)
 
 
 def _sources(
     tasks: Iterable[TaskId], group: StreamsGroup, image: MetadataImage
 ) -> tuple[TopicPartitions, ...]:
-    """Return the input partitions of tasks."""
+    """Return the input partitions that `tasks` read, grouped by topic."""
     assert group.topology is not None, "there are no tasks without a topology"
     subtopologies = {subtopology.id: subtopology for subtopology in group.topology.subtopologies}
-    found = []
+
+    inputs = []
     for subtopology_id, partitions in by_subtopology(tasks):
         for name in sorted(subtopologies[subtopology_id].sources):
             topic = image.topics.by_name(name)
-            read = tuple(
+            existing = tuple(
                 [
                     partition
                     for partition in partitions
                     if topic is not None and partition < len(topic.partitions)
                 ]
             )
-            if read:
-                found.append((name, read))
-    return tuple(found)
+            if existing:
+                inputs.append((name, existing))
+    return tuple(inputs)

@@ -1,4 +1,4 @@
-"""Members of streams groups: their sessions, and how they are removed and replaced."""
+"""Manages streams group members: their sessions, removal and replacement."""
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.wire.messages.streams_group_current_member_assignment_key import (
@@ -28,7 +28,7 @@ from ottla.server.core.groups.types.streams_records import (
 
 
 class Editor(GroupEditor[StreamsGroup]):
-    """Changes a streams group in several steps of one decision."""
+    """A group editor that also exposes the streams group's in-memory progress."""
 
     __slots__ = ()
 
@@ -47,7 +47,7 @@ def edit(context: GroupsContext, group_id: str, group: StreamsGroup) -> Editor:
 
 
 def find_streams_group(context: GroupsContext, group_id: str) -> StreamsGroup:
-    """Return the group. Raises ApiError if it does not exist or has another type."""
+    """Look up a streams group. Raises ApiError if it doesn't exist or is of another type."""
     group = context.find_group(group_id)
     if group is None:
         raise ApiError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
@@ -57,7 +57,7 @@ def find_streams_group(context: GroupsContext, group_id: str) -> StreamsGroup:
 
 
 def start_session(context: GroupsContext, group_id: str, member_id: str) -> None:
-    """Remove the member unless it sends another heartbeat within the session timeout."""
+    """Start the timer that removes a member unless it sends a heartbeat within the session timeout."""
     timeout_ms = context.setting(group_id, context.config.group_streams.session_timeout_ms)
     context.set_timer(
         session_timer(group_id, member_id), timeout_ms, SessionExpired(group_id, member_id, fence_member)
@@ -65,7 +65,7 @@ def start_session(context: GroupsContext, group_id: str, member_id: str) -> None
 
 
 def limit_revocation(context: GroupsContext, group_id: str, member_id: str, group: StreamsGroup) -> None:
-    """Remove the member unless it stops its revoked tasks within its rebalance timeout."""
+    """Start the timer that removes a member unless it stops its revoked tasks in time."""
     timeout_ms = group.members[member_id].rebalance_timeout_ms
     epoch = group.assignment(member_id).epoch
     context.set_timer(
@@ -76,7 +76,7 @@ def limit_revocation(context: GroupsContext, group_id: str, member_id: str, grou
 
 
 def start_timers(context: GroupsContext, group_id: str, group: StreamsGroup) -> None:
-    """Start the timers of all members after the group was loaded."""
+    """Start every member's timers after the group has been loaded."""
     for member_id, _ in group.members.sorted_items():
         start_session(context, group_id, member_id)
         if group.assignment(member_id).state is MemberState.UNREVOKED_TASKS:
@@ -86,10 +86,11 @@ def start_timers(context: GroupsContext, group_id: str, group: StreamsGroup) -> 
 def fence_member(
     context: GroupsContext, group_id: str, member_id: str, reason: str, epoch: int | None = None
 ) -> None:
-    """Remove a member that has exceeded a time limit. See `FenceMember`."""
+    """Remove a member that has timed out. See `FenceMember`."""
     group = context.find_group(group_id)
     if not isinstance(group, StreamsGroup) or member_id not in group.members:
         return
+
     if epoch in (None, group.assignment(member_id).epoch):
         editor = edit(context, group_id, group)
         editor.log(f"Member {member_id} fenced from the group because {reason}.")
@@ -97,7 +98,7 @@ def fence_member(
 
 
 def remove_member(editor: Editor, member_id: str) -> None:
-    """Remove a member. The remaining members get its tasks with the next target assignment."""
+    """Remove a member. The next target assignment redistributes its tasks."""
     _delete_records(editor, member_id)
     increment_epoch(editor, editor.group.epochs)
     if editor.group.is_empty:
@@ -106,10 +107,11 @@ def remove_member(editor: Editor, member_id: str) -> None:
 
 
 def replace_member(editor: Editor, old_id: str, new_id: str) -> None:
-    """Replace the member id of a static member that has restarted. The member keeps its tasks."""
+    """Move a restarted static member to its new id, keeping its tasks."""
     member = editor.group.members[old_id]
     target = editor.group.target(old_id)
     assignment = editor.group.assignment(old_id)
+
     _delete_records(editor, old_id)
     editor.write(
         member_record(editor.id, new_id, member),
@@ -136,6 +138,7 @@ def _delete_records(editor: Editor, member_id: str) -> None:
         StreamsGroupMemberMetadataKey.KEY,
     ):
         editor.write(tombstone(editor.id, type_, member_id))
+
     editor.context.cancel_timer(session_timer(editor.id, member_id))
     editor.context.cancel_timer(revocation_timer(editor.id, member_id))
     editor.progress = editor.progress._replace(offsets=editor.progress.offsets.remove(member_id))

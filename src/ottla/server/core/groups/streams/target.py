@@ -1,4 +1,4 @@
-"""Computes the target assignment of a streams group."""
+"""Computes a streams group's target assignment."""
 
 from typing import Final, NamedTuple
 
@@ -15,7 +15,7 @@ _DELAYED: Final = "Assignment delayed due to the configured "
 
 
 def delay_first_target(editor: Editor) -> None:
-    """Delay the first assignment of a new group until more members have joined, so that fewer tasks move."""
+    """Delay a new group's first assignment to let more members join, so that fewer tasks have to move."""
     delay_ms = editor.context.setting(
         editor.id, editor.context.config.group_streams.initial_rebalance_delay_ms
     )
@@ -25,7 +25,7 @@ def delay_first_target(editor: Editor) -> None:
 
 
 class FirstTarget(NamedTuple):
-    """The delay of the first assignment is over."""
+    """Fires when the initial rebalance delay is over, to compute the first assignment."""
 
     group_id: str
 
@@ -52,6 +52,7 @@ def update_target(editor: Editor) -> Problem | None:
     interval_ms = context.setting(editor.id, context.config.group_streams.assignment_interval_ms)
     if has_recent_target(group.target_since_ms, context.now.wall_ms, interval_ms):
         return Problem(StreamsStatusCode.ASSIGNMENT_DELAYED, f"{_DELAYED}assignment interval.")
+
     clients = [
         StreamsClient(member_id, member.process_id, group.assignment(member_id).assigned)
         for member_id, member in group.members.sorted_items()
@@ -61,13 +62,14 @@ def update_target(editor: Editor) -> Problem | None:
         target = targets.get(client.member_id, NO_TASKS)
         if target != group.targets.get(client.member_id):
             editor.write(target_record(editor.id, client.member_id, target))
+
     editor.write(target_epoch_record(editor.id, group.epoch, context.now.wall_ms))
     editor.log(f"Computed a new target assignment for epoch {group.epoch} with 'sticky' assignor.")
     return None
 
 
 def _demand(editor: Editor) -> Demand:
-    """Return the tasks of the topology, or none while its topics are missing."""
+    """Return the tasks to assign. There are none while the topology's topics are missing."""
     topology = editor.group.topology
     plan = editor.progress.plan
     assert topology is not None, "the first member has sent it"

@@ -1,7 +1,7 @@
-"""Descriptions of topologies: members send one when the coordinator asks for it (KIP-1331).
+"""Collects topology descriptions, which members send when the coordinator asks for one (KIP-1331).
 
-The coordinator keeps them in memory, like Apache Kafka's `InMemoryTopologyDescriptionPlugin`. After a
-restart, it asks again.
+Like Apache Kafka's `InMemoryTopologyDescriptionPlugin`, the coordinator keeps descriptions only in memory, so
+it asks for them again after a restart.
 """
 
 from itertools import chain
@@ -25,17 +25,19 @@ _BYTES_MAX: Final = 1024 * 1024
 
 
 def request_description(editor: Editor) -> bool:
-    """Return whether the response to this heartbeat should request the description.
+    """Return whether this heartbeat's response should ask for the topology description.
 
-    Only one member gets a request at a time. While no member sends the description, the interval doubles.
+    Only one member is asked at a time, and the interval between requests doubles until one of them responds.
     """
     context = editor.context
     topology = editor.group.topology
     last = editor.progress.description_request
     assert topology is not None, "members send it when they join"
+
     is_needed = context.config.group_streams.stores_topology_descriptions and not editor.progress.description
     if not is_needed or (last is not None and context.now.mono_ms < last.until_ms):
         return False
+
     attempts = 1 if last is None else last.attempts + 1
     # No jitter: the heartbeats that carry the requests are already spread over time.
     request = DescriptionRequest(context.now.mono_ms + _BACKOFF.without_jitter_ms(attempts), attempts)
@@ -47,7 +49,7 @@ def request_description(editor: Editor) -> bool:
 
 
 class UpdateTopologyDescription(NamedTuple):
-    """Store the description that a member has sent."""
+    """Store the topology description that a member has sent."""
 
     group_id: str
     member_id: str
@@ -64,6 +66,7 @@ class UpdateTopologyDescription(NamedTuple):
                 f"{epoch}."
             )
         _check(self.description)
+
         editor = edit(context, self.group_id, group)
         encoded = bytearray()
         self.description.write(encoded, StreamsGroupTopologyDescriptionUpdateRequest.VERSIONS[1])
@@ -72,6 +75,7 @@ class UpdateTopologyDescription(NamedTuple):
                 ErrorCode.STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED,
                 f"The topology description has {len(encoded)} bytes. Brokers store at most {_BYTES_MAX}.",
             )
+
         editor.progress = editor.progress._replace(description=bytes(encoded))
         context.log(f"Stored topology description for group {self.group_id} (epoch={epoch})")
         return ErrorCode.NONE
@@ -87,6 +91,7 @@ def _check(description: TopologyDescription) -> None:
     for node in chain(nodes, *stores):
         if node.node_type not in list(NodeType):
             raise _invalid(f"Unknown topology node type: {node.node_type}")
+
     if any(
         (source.node_type, processor.node_type) != (NodeType.SOURCE, NodeType.PROCESSOR)
         for source, processor in stores

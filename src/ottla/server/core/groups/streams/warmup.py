@@ -1,10 +1,10 @@
 """Moves stateful tasks between members without pausing them (KIP-1071).
 
-The successor of a task is the member whose target assignment has it as an active task. The owner keeps
-running the task while the successor restores the state as a warm-up task.
+A task's successor is the member whose target assignment lists it as active. The current owner keeps running
+the task while the successor restores its state as a warm-up task.
 
-The log has only the final targets. Each heartbeat derives the next step from them, so any coordinator can
-continue a move, with or without a warm-up.
+Only the final targets are stored in the log. Each heartbeat derives the next step from them, so any
+coordinator can continue a move, with or without a warm-up.
 """
 
 from ottla.server.core.groups.streams.members import Editor
@@ -13,12 +13,13 @@ from ottla.server.core.groups.tasks.task import TaskId, TaskIds, Tasks
 
 
 def refine_target(editor: Editor, member_id: str) -> Tasks:
-    """Return the target of a member, with the tasks that it must keep or warm up for now."""
+    """Return a member's target, adjusted for the tasks that it must keep or warm up for now."""
     group = editor.group
     assigned = group.assignment(member_id).assigned
     target = group.target(member_id)
     if assigned == target:
         return target
+
     limit = editor.context.setting(editor.id, editor.context.config.group_streams.warmup_replicas)
     if not limit:
         return target
@@ -27,12 +28,13 @@ def refine_target(editor: Editor, member_id: str) -> Tasks:
         return frozenset([task for task in tasks if _needs_warmup(editor, task)])
 
     kept_active = delayed(assigned.active - target.active)
-    # Standby tasks stay too, in case the owner fails before the move.
+    # Keep standby tasks too, in case the owner fails before the move.
     kept_standby = {
         task
         for task in delayed(assigned.standby - target.warmup)
         if not group.share_process(member_id, group.target_owners[task])
     }
+
     without_copy = sorted(delayed(target.active - assigned.active - assigned.copied))
     return Tasks(
         target.active | kept_active,
@@ -42,7 +44,7 @@ def refine_target(editor: Editor, member_id: str) -> Tasks:
 
 
 def _needs_warmup(editor: Editor, task: TaskId) -> bool:
-    """Return whether a task must stay at its owner, because its successor lacks too much of the state."""
+    """Return whether a task must stay with its owner because its successor is too far behind."""
     group = editor.group
     context = editor.context
     reports = editor.progress.offsets
@@ -51,27 +53,30 @@ def _needs_warmup(editor: Editor, task: TaskId) -> bool:
     successor = group.target_owners.get(task)
     if owner is None or successor is None or group.share_process(owner, successor):
         return False
+
     acceptable_lag = context.setting(editor.id, context.config.group_streams.acceptable_recovery_lag)
     size = reports.get(owner, NO_REPORT).end(task)
-    # The topology does not show state that is restored from an input topic.
+    # The topology doesn't reveal state that is restored from an input topic, so trust a reported size.
     if size is None and task.subtopology not in group.topology.stateful:
         return False
     if size is not None and size <= acceptable_lag:
         return False
+
     lag = reports.get(successor, NO_REPORT).lag(task)
     return _expects_lag(editor, successor) if lag is None else lag > acceptable_lag
 
 
 def _expects_lag(editor: Editor, member_id: str) -> bool:
-    """Return whether to wait for a member to report a lag."""
+    """Return whether it is worth waiting for a member to report its lag."""
     context = editor.context
     config = editor.context.config.group_streams
     report = editor.progress.offsets.get(member_id)
     if report is None:
-        return True  # it has sent no heartbeat to this coordinator yet
+        return True  # it hasn't sent this coordinator a heartbeat yet
     if report.restored is None or report.ends is None:
-        return False  # Kafka Streams reports offsets since version 4.4
+        return False  # Kafka Streams before 4.4 doesn't report offsets
     if report.unknown_since_ms is None:
         return True
+
     due_ms = report.unknown_since_ms + context.setting(editor.id, config.task_offset_interval_ms)
     return context.now.mono_ms < due_ms + context.setting(editor.id, config.session_timeout_ms)

@@ -1,4 +1,4 @@
-"""Tasks of Kafka Streams applications: which ones a topology has, and how they are assigned (KIP-1071).
+"""Models Kafka Streams tasks and assigns them to members (KIP-1071).
 
-Nothing here depends on the state of a group. The commands of members are in `streams`.
+Nothing here depends on a group's state. The commands that handle members' requests are in `streams`.
 """

@@ -1,4 +1,4 @@
-"""Volatile state of a Kafka Streams application, which the coordinator does not store in the log."""
+"""In-memory state for a Kafka Streams application, which the coordinator doesn't store in the log."""
 
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
@@ -9,28 +9,28 @@ from ottla.server.core.metadata.topics import TopicsImage
 from ottla.server.core.state_machine.maps import PersistentMap
 
 _UNKNOWN: Final = 2**63 - 1
-"""Kafka Streams reports this offset if it does not know the real one."""
+"""The offset that Kafka Streams reports when it doesn't know the real one."""
 
 
 class TaskOffsets(NamedTuple):
-    """How far a member has restored the state of its tasks, as sums of the offsets of their changelogs."""
+    """A member's state restoration progress, as the sum of each task's changelog offsets."""
 
     restored: Mapping[TaskId, int] | None = None
     ends: Mapping[TaskId, int] | None = None
-    """The end offsets of the changelogs. Like `restored`, None until the member reports them."""
+    """The changelog end offsets. Like `restored`, this is None until the member reports them."""
     unknown_since_ms: int | None = None
-    """Monotonic time since which the member has had warm-up tasks, but no known lag for any of them.
+    """The monotonic time at which the member started having warm-up tasks with no known lag.
 
-    None if the member is not in that situation.
+    None if it has no warm-up tasks, or if the lag is known for at least one of them.
     """
 
     def end(self, task: TaskId) -> int | None:
-        """Return the end of the changelogs of a task, or None if unknown."""
+        """Return the end offset of a task's changelogs, or None if it is unknown."""
         end = (self.ends or {}).get(task)
         return None if end == _UNKNOWN else end
 
     def lag(self, task: TaskId) -> int | None:
-        """Return how many offsets the member has not restored yet, or None if unknown."""
+        """Return how many offsets the member still has to restore, or None if that is unknown."""
         end = self.end(task)
         restored = (self.restored or {}).get(task, _UNKNOWN)
         return None if end is None or restored == _UNKNOWN else end - restored
@@ -42,7 +42,7 @@ class TaskOffsets(NamedTuple):
         warming_up: TaskIds,
         now_ms: int,
     ) -> "TaskOffsets":
-        """Return the offsets after a heartbeat. If `restored` or `ends` is None, it is unchanged."""
+        """Return the offsets updated from a heartbeat. Passing None keeps the previous value."""
         new = TaskOffsets(
             self.restored if restored is None else restored, self.ends if ends is None else ends
         )
@@ -57,10 +57,10 @@ NO_REPORT: Final = TaskOffsets()
 
 
 class DescriptionRequest(NamedTuple):
-    """The last request to a member for the description of the topology."""
+    """The most recent request for a member to send the topology description."""
 
     until_ms: int
-    """Monotonic time at which another member may be asked."""
+    """The monotonic time after which another member may be asked."""
     attempts: int
     """Number of requests so far."""
 
@@ -69,21 +69,21 @@ _EMPTY: PersistentMap[str, Any] = PersistentMap()
 
 
 class StreamsProgress(NamedTuple):
-    """The volatile state of one group."""
+    """A streams group's in-memory state."""
 
     topics: TopicsImage | None = None
-    """The topics of the cluster for which `topic_hash` and `plan` were computed."""
+    """The topic metadata from which `topic_hash` and `plan` were computed."""
     topic_hash: int = 0
     """Hash of the application's topics. See `modern/topic_hash.py`."""
     plan: TopicPlan = TopicPlan({})
     offsets: PersistentMap[str, TaskOffsets] = _EMPTY
     """The reported task offsets by member id, for members that have sent a heartbeat to this coordinator."""
     endpoint_epoch: int = 0
-    """Incremented when the tasks or addresses of members that serve queries have changed."""
+    """Incremented whenever a member that serves queries changes its tasks or address."""
     is_delayed: bool = False
-    """Whether the new group still waits for more members."""
+    """Whether the group is new and is still waiting for more members."""
     stopped_by: str | None = None
-    """Id of the member that has requested the shutdown of the whole application, or None."""
+    """The id of the member that asked to shut down the whole application, if any."""
     description: bytes | None = None
-    """The description of the topology, encoded as in requests and responses (KIP-1331)."""
+    """The topology description, in its wire format (KIP-1331)."""
     description_request: DescriptionRequest | None = None

@@ -1,7 +1,7 @@
-"""Moves a member towards its target tasks (`CurrentAssignmentBuilder` of streams groups).
+"""Moves a member towards its target tasks, like `CurrentAssignmentBuilder` for streams groups.
 
-A member starts a task only after the previous owner has stopped it. Two members of one process never have the
-same task in any role, because they would share its state directory.
+A member starts a task only after the previous owner has stopped it. Two members in the same process never
+hold the same task, in any role, because they would share its state directory.
 """
 
 from collections.abc import Callable
@@ -17,11 +17,14 @@ def reconcile(
     owned: Tasks | None,
     is_taken: Callable[[TaskId, bool], bool],
 ) -> TaskAssignment:
-    """Return the next assignment of a member.
+    """Compute a member's next assignment.
 
-    `owned` are the tasks that the member runs, or None if it did not report them. `is_taken(task, is_active)`
-    returns whether the member must wait for another member before it starts the task. Raises ApiError if the
-    member must join again.
+    `owned` is the set of tasks that the member is running, or None if it didn't report them.
+    `is_taken(task, is_active)` must return whether the member has to wait for another member before starting
+    the task.
+
+    Raises:
+        ApiError: If the member has to rejoin.
     """
     epoch = current.epoch
     match current.state:
@@ -39,11 +42,12 @@ def reconcile(
                     "and rejoin.",
                 )
             epoch = target_epoch
+
     return _next_assignment(current, epoch, target_epoch, target, owned, is_taken)
 
 
 def _may_run(tasks: Tasks, owned: Tasks | None) -> bool:
-    """Return whether the member may still run one of the tasks."""
+    """Return whether the member might still be running any of `tasks`."""
     return not tasks.is_empty and (owned is None or owned.contains_any(tasks))
 
 
@@ -55,7 +59,7 @@ def _next_assignment(
     owned: Tasks | None,
     is_taken: Callable[[TaskId, bool], bool],
 ) -> TaskAssignment:
-    """Revoke the tasks that are not in `target`. When the member has stopped them, assign new ones."""
+    """Revoke the tasks outside `target`, and assign new ones once the member has stopped them."""
     before = current.assigned
     missing = Tasks(*(wanted - has for wanted, has in zip(target, before, strict=True)))
     free = Tasks(
@@ -64,7 +68,8 @@ def _next_assignment(
             for tasks, is_active in zip(missing, (True, False, False), strict=True)
         )
     )
-    # A member that already has the state of a task can change its role immediately.
+
+    # A member that already holds a task's state can switch the task's role immediately.
     standby = (before.standby & target.standby) | (free.standby & (before.active | before.warmup))
     warmup = (before.warmup & target.warmup) | (free.warmup & before.standby)
     revoking = Tasks(
@@ -72,6 +77,7 @@ def _next_assignment(
         before.standby - target.standby - target.active - warmup,
         before.warmup - target.warmup - target.active - standby,
     )
+
     has_to_revoke = _may_run(revoking, owned)
     starting = frozenset[TaskId]() if has_to_revoke else free.active
     kept = Tasks(
@@ -79,9 +85,11 @@ def _next_assignment(
         standby | ((before.standby & target.active) - starting),
         warmup | ((before.warmup & target.active) - starting),
     )
+
     if has_to_revoke:
         epochs = {task: current.epochs[task] for task in kept.active | revoking.active}
         return TaskAssignment(epoch, current.epoch, MemberState.UNREVOKED_TASKS, kept, revoking, epochs)
+
     assigned = Tasks(*(has | new for has, new in zip(kept, free, strict=True)))
     state = MemberState.STABLE if free == missing else MemberState.UNRELEASED_TASKS
     epochs = {task: current.epochs[task] if task in kept.active else target_epoch for task in assigned.active}

@@ -1,4 +1,4 @@
-"""The `sticky` assignor: spreads tasks evenly, but prefers members that already have their state."""
+"""The `sticky` assignor, which spreads tasks evenly but favours members that hold their state."""
 
 import heapq
 from collections import defaultdict
@@ -13,21 +13,21 @@ class StreamsClient(NamedTuple):
 
     member_id: str
     process_id: str
-    """Id of the member's process.
+    """The id of the process that the member runs in.
 
-    Members of one process share a state directory, so they never get the same task.
+    Members in the same process share a state directory, so they are never assigned the same task.
     """
     tasks: Tasks = NO_TASKS
     """The member's current tasks."""
 
 
 class Demand(NamedTuple):
-    """The tasks of a topology."""
+    """The tasks that a topology needs to have assigned."""
 
     task_counts: Mapping[str, int]
     """Number of tasks by subtopology id."""
     stateful: frozenset[str]
-    """Ids of the subtopologies with state."""
+    """The ids of the stateful subtopologies."""
     standby_replicas: int
     """Number of standby replicas per task."""
 
@@ -40,7 +40,7 @@ class Demand(NamedTuple):
 
 
 def assign(clients: Sequence[StreamsClient], demand: Demand) -> dict[str, Tasks]:
-    """Return the target of each member by id."""
+    """Compute the target assignments, keyed by member id."""
     assignment = _Assignment(clients)
     active = demand.tasks(demand.task_counts)
     assignment.add_active(active)
@@ -51,7 +51,7 @@ def assign(clients: Sequence[StreamsClient], demand: Demand) -> dict[str, Tasks]
 
 
 class _Quota:
-    """Limits the tasks of each member, so that the task counts of two members differ by at most one."""
+    """Caps each member's task count, so that no two members differ by more than one task."""
 
     def __init__(self, tasks: int, members: int) -> None:
         self._per_member, self._with_one_more = divmod(tasks, max(1, members))
@@ -60,12 +60,12 @@ class _Quota:
         return load < self._per_member or (load == self._per_member and self._with_one_more > 0)
 
     def count_task(self, load: int) -> None:
-        """Called when a member with `load` tasks gets another one."""
+        """Record that a member that had `load` tasks has been given another."""
         self._with_one_more -= load == self._per_member
 
 
 class _Assignment:
-    """A target that is being computed."""
+    """A target assignment under construction."""
 
     def __init__(self, clients: Sequence[StreamsClient]) -> None:
         self._process_of = {client.member_id: client.process_id for client in clients}
@@ -75,6 +75,7 @@ class _Assignment:
         self._active: dict[str, set[TaskId]] = {client.member_id: set() for client in clients}
         self._standby: dict[str, set[TaskId]] = {client.member_id: set() for client in clients}
         self._tasks_of_process: dict[str, set[TaskId]] = defaultdict(set)
+
         for member_id, process_id, tasks in clients:
             self._members_of[process_id].append(member_id)
             self._last_active |= dict.fromkeys(tasks.active, member_id)
@@ -85,32 +86,36 @@ class _Assignment:
         return Tasks(frozenset(self._active[member_id]), frozenset(self._standby[member_id]))
 
     def add_active(self, tasks: Sequence[TaskId]) -> None:
-        """Assign active tasks: to the current owner, else to a member with the state, else by load."""
+        """Assign active tasks, preferring the current owner, then a member with the state, then by load."""
         quota = _Quota(len(tasks), len(self._active))
-        left = [
+        unassigned = [
             task for task in tasks if not self._give([self._last_active.get(task)], task, self._active, quota)
         ]
-        left = [task for task in left if not self._give(self._last_standby[task], task, self._active, quota)]
-        self._give_to_least_loaded(left, self._active)
+        unassigned = [
+            task for task in unassigned if not self._give(self._last_standby[task], task, self._active, quota)
+        ]
+        self._give_to_least_loaded(unassigned, self._active)
 
     def add_standby(self, tasks: Sequence[TaskId], replicas: int) -> None:
-        """Assign standby tasks to processes without the active task, if there are enough such processes."""
-        left = []
+        """Assign standby tasks to processes that don't hold the task yet, as long as there are enough."""
+        unassigned = []
         total = sum(map(len, self._active.values())) + len(tasks) * replicas
         quota = _Quota(total, len(self._active))
+
         for task in tasks:
             for _ in range(replicas):
-                last = [self._last_active.get(task), *self._last_standby[task]]
-                if not self._give(last, task, self._standby, quota):
-                    left.append(task)
-        self._give_to_least_loaded(left, self._standby)
+                previous_holders = [self._last_active.get(task), *self._last_standby[task]]
+                if not self._give(previous_holders, task, self._standby, quota):
+                    unassigned.append(task)
+
+        self._give_to_least_loaded(unassigned, self._standby)
 
     def _give(
         self, candidates: Iterable[str | None], task: TaskId, role: Mapping[str, set[TaskId]], quota: _Quota
     ) -> bool:
-        """Assign a task to the candidate with the fewest tasks. Return False if there is none.
+        """Assign a task to the least loaded candidate, and return False if none qualifies.
 
-        Candidates are skipped if their quota is full, or if their process already has the task.
+        A candidate is skipped if its quota is full, or if its process already holds the task.
         """
         free = [
             (self._load(member_id), member_id)
@@ -119,6 +124,7 @@ class _Assignment:
             and quota.allows_one_more(self._load(member_id))
             and task not in self._tasks_of_process[self._process_of[member_id]]
         ]
+
         if free:
             load, member_id = min(free)
             quota.count_task(load)
@@ -126,17 +132,20 @@ class _Assignment:
         return bool(free)
 
     def _give_to_least_loaded(self, tasks: Iterable[TaskId], role: Mapping[str, set[TaskId]]) -> None:
-        """Assign each task to the process with the fewest tasks per member that does not have it yet."""
+        """Assign each task to the process with the fewest tasks per member that doesn't already hold it."""
         processes = [(self._process_load(process_id), process_id) for process_id in self._members_of]
         heapq.heapify(processes)
+
         for task in tasks:
             skipped = []
             while processes and task in self._tasks_of_process[processes[0][1]]:
                 skipped.append(heapq.heappop(processes))
+
             if processes:
                 _, process_id = processes[0]
                 self._add(min(self._members_of[process_id], key=self._load), task, role)
                 heapq.heapreplace(processes, (self._process_load(process_id), process_id))
+
             for skipped_process in skipped:
                 heapq.heappush(processes, skipped_process)
 

@@ -1,4 +1,4 @@
-"""The tasks of a member: one for each partition of a subtopology."""
+"""Types that describe a member's tasks. There is one task for each partition of a subtopology."""
 
 from collections.abc import Iterable, Mapping
 from enum import IntEnum
@@ -18,22 +18,22 @@ TaskIds = frozenset[TaskId]
 
 
 class Tasks(NamedTuple):
-    """Tasks by role."""
+    """A member's tasks, grouped by role."""
 
     active: TaskIds = frozenset()
     """Tasks that process records."""
     standby: TaskIds = frozenset()
-    """Tasks that keep a copy of the state, to take over quickly."""
+    """Tasks that keep a copy of the state, so that the member can take over quickly."""
     warmup: TaskIds = frozenset()
-    """Tasks that restore the state, because the member will process them."""
+    """Tasks whose state is being restored because the member is due to take them over."""
 
     def contains_any(self, other: "Tasks") -> bool:
-        """Return whether a task has the same role in `self` and in `other`."""
+        """Return whether any task appears in the same role in both `self` and `other`."""
         return any(own & others for own, others in zip(self, other, strict=True))
 
     @property
     def copied(self) -> TaskIds:
-        """The standby and warm-up tasks. The member copies their state, but does not run them."""
+        """The standby and warm-up tasks, whose state the member replicates without running them."""
         return self.standby | self.warmup
 
     @property
@@ -45,16 +45,16 @@ NO_TASKS: Final = Tasks()
 
 
 class MemberState(IntEnum):
-    """A member's reconciliation state. The values are the numbers in Kafka's records."""
+    """A member's reconciliation state. The values match those stored in Kafka's records."""
 
     STABLE = 1
-    """The member has all tasks of its epoch."""
+    """The member owns all the tasks assigned to it in its current epoch."""
     UNREVOKED_TASKS = 2
     """The member must stop tasks before it moves to the next epoch."""
     UNRELEASED_TASKS = 3
-    """The member waits until other members release its tasks, or until a warm-up ends."""
+    """The member is waiting for other members to release its tasks, or for a warm-up to finish."""
     UNKNOWN = 127
-    """The record has a state that this version does not know, written by a newer version."""
+    """An unrecognized state, from a record that was written by a newer version."""
 
     @classmethod
     def _missing_(cls, value: object) -> "MemberState":
@@ -62,19 +62,19 @@ class MemberState(IntEnum):
 
 
 class TaskAssignment(NamedTuple):
-    """The current tasks of a member."""
+    """A member's current tasks and its progress towards the target."""
 
     epoch: int = 0
     previous_epoch: int = 0
     state: MemberState = MemberState.STABLE
     assigned: Tasks = NO_TASKS
     revoking: Tasks = NO_TASKS
-    """Tasks that the member has been asked to stop, and may still run."""
-    epochs: Mapping[TaskId, int] = {}  # a Mapping is not changed
+    """Tasks that the member has been asked to stop, but may still be running."""
+    epochs: Mapping[TaskId, int] = {}  # never mutated
     """The member epoch in which each active task was assigned. Includes the tasks in `revoking`."""
 
     def is_reconciled(self, target_epoch: int) -> bool:
-        """Return whether the member has its complete target assignment."""
+        """Return whether the member has fully converged on its target assignment."""
         return self.state is MemberState.STABLE and self.epoch == target_epoch
 
 
@@ -82,6 +82,6 @@ NOT_ASSIGNED: Final = TaskAssignment()
 
 
 def by_subtopology(tasks: Iterable[TaskId]) -> list[tuple[str, list[int]]]:
-    """Return the partitions by subtopology id. Both are sorted."""
+    """Group the partitions by subtopology id, with both in sorted order."""
     subtopologies = groupby(sorted(tasks), key=itemgetter(0))
     return [(name, [partition for _, partition in its_tasks]) for name, its_tasks in subtopologies]

@@ -1,5 +1,6 @@
-"""Group types. Each has a class with the interface `Group` (group.py), and replays its own records.
+"""The group types, and the records that persist them.
 
-To serve another type, add a module with `RECORD_TYPES`, `replay` and such a class, and list it in
-`groups/apply.py`.
+Each type has a class that implements the `Group` interface in `group.py`, and a `*_records.py` module that
+writes and replays its records. To support another type, add such a class and a module that defines
+`RECORD_TYPES` and `replay`, then list the module in `groups/apply.py`.
 """

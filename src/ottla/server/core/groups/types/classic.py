@@ -1,8 +1,8 @@
-"""Classic groups. The group's leader computes the assignments (JoinGroup, SyncGroup).
+"""Classic groups, in which the group leader computes the assignments (JoinGroup, SyncGroup).
 
-`ClassicGroup` is the group in memory, with everything that a rebalance in progress needs. Only the
-`GroupMetadata` of a complete generation is written. The rest is lost when the coordinator moves, and the
-members then rejoin.
+`ClassicGroup` is the in-memory group, including everything that an ongoing rebalance needs. Only a completed
+generation is persisted, as `GroupMetadata`. The rest is lost when the coordinator moves, and the members then
+rejoin.
 """
 
 from collections.abc import Collection
@@ -38,19 +38,19 @@ class Member(NamedTuple):
 
     id: str
     instance_id: str | None
-    """Set for static members (KIP-345)."""
+    """The instance id if this is a static member (KIP-345), otherwise None."""
     client_id: str
     client_host: str
     rebalance_timeout_ms: int
     session_timeout_ms: int
     protocols: tuple[Protocol, ...]
-    """The supported protocols, the most preferred first.
+    """The protocols that the member supports, in order of preference.
 
-    After loading, only the selected protocol is known.
+    For a group loaded from the log, only the selected protocol is known.
     """
     assignment: bytes = b""
     is_new: bool = False
-    """Whether the member has not been in a generation yet. Its client does not send heartbeats until then."""
+    """Whether the member has yet to join its first generation. Until then, it doesn't send heartbeats."""
 
     @property
     def is_static(self) -> bool:
@@ -69,7 +69,7 @@ class Member(NamedTuple):
 
 
 class GroupMetadata(NamedTuple):
-    """The last generation that was written, without a rebalance in progress (`GroupMetadataValue`).
+    """The last persisted generation, which excludes any ongoing rebalance (`GroupMetadataValue`).
 
     The defaults describe a simple group: one that only commits offsets and has no record of its own.
     """
@@ -79,9 +79,9 @@ class GroupMetadata(NamedTuple):
     generation: int = 0
     leader: str | None = None
     state_since_ms: int | None = None
-    """Wall-clock time of the last change of state. Old records don't have it."""
+    """The wall-clock time of the last state change, or None for old records that don't store it."""
     members: tuple[Member, ...] = ()
-    """The members. Each lists only the protocol that the group has selected."""
+    """The members, each of which lists only the group's selected protocol."""
 
     @property
     def type(self) -> str:
@@ -89,7 +89,7 @@ class GroupMetadata(NamedTuple):
 
     @property
     def state_name(self) -> str:
-        """Always Empty: a group with members is listed from the soft state instead."""
+        """Always "Empty", because a group with members is listed from the soft state instead."""
         return "Empty"
 
     @property
@@ -98,7 +98,7 @@ class GroupMetadata(NamedTuple):
 
 
 class ClassicGroupState(Enum):
-    """The values are Kafka's names of the states."""
+    """The state of a classic group. The values are the names that Kafka uses."""
 
     EMPTY = "Empty"
     PREPARING_REBALANCE = "PreparingRebalance"
@@ -119,13 +119,13 @@ _PREVIOUS_STATES = {
 
 
 class ClassicGroup(NamedTuple):
-    """A classic group. Immutable: methods return a changed copy."""
+    """An immutable classic group. Methods that change it return an updated copy."""
 
     id: str
     state: ClassicGroupState = ClassicGroupState.EMPTY
     previous_state: ClassicGroupState | None = None
     state_since_ms: int | None = None
-    """Wall-clock time, or None if the group was loaded from an old record."""
+    """The wall-clock time of the last state change, or None if the group was loaded from an old record."""
     protocol_type: str | None = None
     protocol: str | None = None
     generation: int = 0
@@ -136,21 +136,22 @@ class ClassicGroup(NamedTuple):
     supporters: PersistentMap[str, int] = _EMPTY
     """Number of members that support each protocol."""
     joining: Tickets = _EMPTY
-    """JoinGroup requests that wait for the next generation."""
+    """JoinGroup requests that are waiting for the next generation."""
     syncing: Tickets = _EMPTY
-    """SyncGroup requests that wait for the leader's assignments."""
+    """SyncGroup requests that are waiting for the leader's assignments."""
     pending_join: MemberIds = _EMPTY
     """Ids issued with MEMBER_ID_REQUIRED whose clients have not rejoined yet (KIP-394)."""
     pending_sync: MemberIds = _EMPTY
-    """Members of the generation that have not sent SyncGroup yet."""
+    """Members in the current generation that haven't sent SyncGroup yet."""
     subscribed_topics: frozenset[str] | None = None
-    """Topics of the generation, or None if the members don't use the consumer protocol."""
+    """The topics that this generation subscribes to, or None if the members don't use the consumer
+    protocol."""
     new_member_added: bool = False
-    """Whether a member joined during the current delay of the initial rebalance, which is then extended."""
+    """Whether a member joined during the current initial rebalance delay, which extends the delay."""
 
     @classmethod
     def loaded(cls, group_id: str, metadata: GroupMetadata) -> "ClassicGroup":
-        """Create the group from its record."""
+        """Rebuild a group from its persisted metadata."""
         group = cls(
             group_id,
             ClassicGroupState.STABLE if metadata.members else ClassicGroupState.EMPTY,
@@ -161,6 +162,7 @@ class ClassicGroup(NamedTuple):
             metadata.generation,
             metadata.leader if metadata.leader in [member.id for member in metadata.members] else None,
         )
+
         for member in metadata.members:
             group = group.with_member(member)
         return group.with_subscribed_topics()
@@ -183,7 +185,7 @@ class ClassicGroup(NamedTuple):
     # State
 
     def all_members(self) -> list[Member]:
-        """Return the members in the order of their ids."""
+        """Return the members, sorted by id."""
         return [member for _, member in self.members.sorted_items()]
 
     def is_in(self, *states: ClassicGroupState) -> bool:
@@ -202,7 +204,7 @@ class ClassicGroup(NamedTuple):
 
     @property
     def rebalance_timeout_ms(self) -> int:
-        """The longest rebalance timeout of all members."""
+        """The longest rebalance timeout of any member."""
         return max((member.rebalance_timeout_ms for member in self.all_members()), default=0)
 
     @property
@@ -210,12 +212,12 @@ class ClassicGroup(NamedTuple):
         return self.protocol_type == CONSUMER_PROTOCOL_TYPE
 
     def member_error(self, member_id: str, instance_id: str | None) -> ErrorCode | None:
-        """Return the error for a request that does not come from a current member (KIP-345), or None."""
+        """Return an error code if the sender isn't a current member (KIP-345), otherwise None."""
         if instance_id is not None:
-            known = self.static_members.get(instance_id)
-            if known is None:
+            current_id = self.static_members.get(instance_id)
+            if current_id is None:
                 return ErrorCode.UNKNOWN_MEMBER_ID
-            if known != member_id:
+            if current_id != member_id:
                 return ErrorCode.FENCED_INSTANCE_ID
         return None if member_id in self.members else ErrorCode.UNKNOWN_MEMBER_ID
 
@@ -230,17 +232,19 @@ class ClassicGroup(NamedTuple):
         )
 
     def select_protocol(self) -> str:
-        """Return the protocol with most votes. Each member votes for the first that all members support.
+        """Return the protocol with the most votes.
 
-        In a tie, the first by name wins. In Kafka, it depends on a hash function.
+        Each member votes for its first choice among the protocols that all members support. Ties are broken
+        alphabetically, whereas in Kafka they depend on hash order.
         """
         members = self.all_members()
         assert members, "an empty group has no protocol"
+
         candidates = {name for name, count in self.supporters.sorted_items() if count == len(members)}
         votes = [member.vote(candidates) for member in members]
         return max(sorted(set(votes)), key=votes.count)
 
-    # The interface of all group types
+    # The `Group` interface
 
     @property
     def type(self) -> str:
@@ -264,7 +268,7 @@ class ClassicGroup(NamedTuple):
 
     @property
     def has_expiring_offsets(self) -> bool:
-        """Whether offsets may expire. False with non-consumer members, whose topics are unknown."""
+        """Whether offsets may expire. They can't if the group has members whose topics are unknown."""
         if self.protocol_type is None or self.is_empty:
             return True
         return (
@@ -277,13 +281,13 @@ class ClassicGroup(NamedTuple):
     def empty_since_ms(self) -> int | None:
         """When the last member left.
 
-        Offset retention counts from this time and not from the last commit, because members may not commit
-        regularly.
+        Offset retention is measured from this time rather than from the last commit, because members might
+        not commit regularly.
         """
         return self.state_since_ms if self.is_empty and self.protocol_type is not None else None
 
     def is_subscribed_to(self, topic: str) -> bool:
-        """Return whether the group reads the topic. True for consumers whose subscription is not known."""
+        """Return whether the group reads `topic`, assuming so if the consumers' topics are unknown."""
         if self.subscribed_topics is None:
             return self.uses_consumer_protocol
         return topic in self.subscribed_topics
@@ -295,13 +299,14 @@ class ClassicGroup(NamedTuple):
         return member.session_timeout_ms
 
     def check_commit(self, command: "CommitOffsets") -> None:
-        """Check the generation of a member. Non-members may commit only while the group is empty."""
+        """Check the member's generation. Non-members may commit only while the group is empty."""
         if command.generation < 0 and self.is_empty:
             return
         if command.generation < 0 and not command.member_id and command.instance_id is None:
             if command.is_transactional:
                 return  # older producers don't send the member id
             raise ApiError(ErrorCode.UNKNOWN_MEMBER_ID)
+
         error = self.member_error(command.member_id, command.instance_id)
         if error is not None:
             raise ApiError(error)
@@ -315,7 +320,7 @@ class ClassicGroup(NamedTuple):
         """Accept the request, because any client may fetch the offsets of a classic group."""
 
     def check_offset_delete(self, group_id: str) -> None:
-        """Refuse to delete offsets while the group has members whose subscriptions are unknown."""
+        """Reject the deletion if the group has members whose subscriptions are unknown."""
         if not self.is_empty and not self.uses_consumer_protocol:
             raise ApiError(ErrorCode.NON_EMPTY_GROUP)
 
@@ -335,6 +340,7 @@ class ClassicGroup(NamedTuple):
         if member.instance_id is not None:
             assert member.instance_id not in static, "an instance has one member"
             static = static.set(member.instance_id, member.id)
+
         return self._replace(
             leader=self.leader if self.leader is not None else member.id,
             members=self.members.set(member.id, member),
@@ -344,7 +350,7 @@ class ClassicGroup(NamedTuple):
         )
 
     def with_changed(self, member: Member) -> "ClassicGroup":
-        """Replace a member by its changed value."""
+        """Replace an existing member with an updated version."""
         before = self.members[member.id]
         supporters = self.supporters
         if _names(member) != _names(before):
@@ -352,9 +358,10 @@ class ClassicGroup(NamedTuple):
         return self._replace(members=self.members.set(member.id, member), supporters=supporters)
 
     def without(self, member_id: str) -> "ClassicGroup":
-        """Remove a member, or a new one that has not joined yet. It must have no pending requests."""
+        """Remove a member, or an id that is still waiting to join. It must have no pending requests."""
         assert member_id not in self.joining, "a removed member has no pending requests"
         assert member_id not in self.syncing, "a removed member has no pending requests"
+
         group = self
         member = self.members.get(member_id)
         if member is not None:
@@ -366,6 +373,7 @@ class ClassicGroup(NamedTuple):
                 static_members=static,
                 supporters=_count_supporters(self.supporters, member, -1),
             )
+
         if group.leader == member_id:
             rest = group.all_members()
             group = group._replace(leader=rest[0].id if rest else None)
@@ -375,10 +383,11 @@ class ClassicGroup(NamedTuple):
         )
 
     def with_id_replaced(self, old: Member, new_id: str) -> "ClassicGroup":
-        """Give a static member that has restarted its new id."""
+        """Move a restarted static member to its new id."""
         assert old.instance_id is not None, "only static members keep their place"
         assert old.id not in self.joining, "a replaced member id has no pending requests"
         assert old.id not in self.syncing, "a replaced member id has no pending requests"
+
         pending_sync = self.pending_sync
         if old.id in pending_sync:
             pending_sync = pending_sync.remove(old.id).set(new_id, None)
@@ -399,9 +408,9 @@ class ClassicGroup(NamedTuple):
         return self._replace(state=state, previous_state=self.state, state_since_ms=wall_ms)
 
     def without_tickets(self, tickets: frozenset[Ticket]) -> "ClassicGroup":
-        """Return the group without the waiting JoinGroup and SyncGroup requests that have these tickets.
+        """Return the group without the pending JoinGroup and SyncGroup requests in `tickets`.
 
-        These requests have already got an error response. Returns `self` if nothing changes.
+        Those requests have already received an error response. If none of them matches, `self` is returned.
         """
         joining = _remove_tickets(self.joining, tickets)
         syncing = _remove_tickets(self.syncing, tickets)
@@ -415,13 +424,14 @@ class ClassicGroup(NamedTuple):
         members = self.all_members()
         if members and self.protocol is None:
             return None
-        found: set[str] = set()
+
+        subscribed: set[str] = set()
         for member in members:
             topics = topics_subscribed_to(member.metadata(self.protocol))
             if topics is None:
                 return None
-            found.update(topics)
-        return frozenset(found)
+            subscribed.update(topics)
+        return frozenset(subscribed)
 
 
 def _remove_tickets(waiting: Tickets, tickets: frozenset[Ticket]) -> Tickets:
@@ -438,7 +448,7 @@ def _names(member: Member) -> list[str]:
 def _count_supporters(
     supporters: PersistentMap[str, int], member: Member, by: int
 ) -> PersistentMap[str, int]:
-    for name in dict.fromkeys(_names(member)):  # a member may name a protocol twice
+    for name in dict.fromkeys(_names(member)):  # a member may list the same protocol twice
         count = supporters.get(name, 0) + by
         supporters = supporters.set(name, count) if count else supporters.remove(name)
     return supporters

@@ -1,4 +1,4 @@
-"""Records of classic groups."""
+"""Writes and replays the records for classic groups."""
 
 from typing import Any, Final, TypeVar
 
@@ -29,10 +29,11 @@ def group_metadata(group_id: str, metadata: GroupMetadata) -> GroupRecord:
 def replay(
     groups: PersistentMap[str, GroupMetadata | OtherGroup], record: GroupRecord
 ) -> PersistentMap[str, GroupMetadata | OtherGroup]:
-    """Apply the record of a classic group."""
+    """Apply a classic group's record."""
     key: Any = record.key
     if record.value is None:
         return groups.remove(key.group)
+
     assert isinstance(record.value, GroupMetadataValue), "the type of a key is the type of its value"
     metadata = _decode(record.value)
     instances = [member.instance_id for member in metadata.members if member.instance_id is not None]
@@ -40,6 +41,7 @@ def replay(
         len(set(instances)) < len(instances)
     ):
         raise IllegalReplay(f"Group {key.group} has a member twice")
+
     return groups.set(key.group, metadata)
 
 

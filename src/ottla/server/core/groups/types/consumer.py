@@ -1,4 +1,4 @@
-"""Consumer groups: the coordinator assigns the partitions (ConsumerGroupHeartbeat, KIP-848)."""
+"""Consumer groups, in which the coordinator assigns partitions (ConsumerGroupHeartbeat, KIP-848)."""
 
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
@@ -37,23 +37,23 @@ _COMMIT_BY_EPOCH_FROM = 9
 
 
 class ClassicMetadata(NamedTuple):
-    """Additional fields of a member that uses the classic protocol."""
+    """The extra fields stored for a member that uses the classic protocol."""
 
     session_timeout_ms: int
     protocols: tuple[Protocol, ...]
 
 
 class Consumer(NamedTuple):
-    """The metadata and subscription of a member, from its heartbeats."""
+    """A member's metadata and subscription, as sent in its heartbeats."""
 
     instance_id: str | None = None
-    """Set for static members (KIP-345)."""
+    """The instance id if this is a static member (KIP-345), otherwise None."""
     rack_id: str | None = None
     client_id: str = ""
     client_host: str = ""
     topics: frozenset[str] = frozenset()
     expression: str = ""
-    """A regular expression for the names of further topics, or empty."""
+    """A regular expression that subscribes to additional topics, or an empty string."""
     rebalance_timeout_ms: int = -1
     assignor: str | None = None
     """The assignor that the member prefers."""
@@ -65,39 +65,39 @@ class ResolvedExpression(NamedTuple):
 
     topics: frozenset[str]
     version: int
-    """Offset of the cluster metadata in which the topics were looked up."""
+    """The metadata offset at which the topics were matched."""
     resolved_at_ms: int
 
 
 @dataclass(frozen=True, slots=True)
 class ConsumerGroup(ModernGroup[Consumer]):
-    """A consumer group. Immutable: methods return a changed copy."""
+    """An immutable consumer group. Methods that change it return an updated copy."""
 
     expressions: PersistentMap[str, ResolvedExpression] = _EMPTY
     has_old_metadata: bool = False
-    """Whether the log has a record that Kafka wrote before 4.1, and that is deleted with the next change."""
+    """Whether the log contains an obsolete record from Kafka before 4.1, which the next change deletes."""
     static_members: PersistentMap[str, str] = _EMPTY
     """Member ids by instance id."""
     owners: PersistentMap[TopicIdPartition, str] = _EMPTY
-    """The member that has each partition, or has not released it yet."""
+    """The member that owns each partition, including partitions that it hasn't released yet."""
     subscribers: PersistentMap[str, int] = _EMPTY
-    """Number of members that have subscribed to each topic by its name."""
+    """The number of members that subscribe to each topic by name."""
     expression_users: PersistentMap[str, int] = _EMPTY
-    """Number of members with each regular expression."""
+    """The number of members that use each regular expression."""
     assignor_votes: PersistentMap[str, int] = _EMPTY
     """Number of members that prefer each assignor."""
     classic_members: int = 0
-    """Number of members with the classic protocol."""
+    """The number of members that use the classic protocol."""
     classic_protocols: PersistentMap[str, int] = _EMPTY
     """Number of classic members that support each client-side assignor."""
 
     def subscribed_topics(self) -> set[str]:
-        """Return the names of all topics that members read."""
+        """Return the names of all the topics that any member subscribes to."""
         names = {name for name, _ in self.subscribers.sorted_items()}
         return names.union(*[resolved.topics for _, resolved in self.expressions.sorted_items()])
 
     def topics_of(self, consumer: Consumer) -> frozenset[str]:
-        """Return the names of the topics that a member reads."""
+        """Return the names of the topics that a member subscribes to, by name or by regex."""
         resolved = self.expressions.get(consumer.expression)
         return consumer.topics if resolved is None else consumer.topics | resolved.topics
 
@@ -107,11 +107,13 @@ class ConsumerGroup(ModernGroup[Consumer]):
         group = super(ConsumerGroup, self).with_member(member_id, subscription)
         before = self.members.get(member_id, Consumer())
         after = subscription or Consumer()
+
         static = self.static_members
         if before.instance_id is not None and static.get(before.instance_id) == member_id:
             static = static.remove(before.instance_id)
         if after.instance_id is not None:
             static = static.set(after.instance_id, member_id)
+
         return replace(
             group,
             static_members=static,
@@ -132,6 +134,7 @@ class ConsumerGroup(ModernGroup[Consumer]):
         after = _held(assignment)
         if before == after:
             return group
+
         owners = self.owners
         for partition in before - after:
             if owners.get(partition) == member_id:
@@ -148,7 +151,7 @@ class ConsumerGroup(ModernGroup[Consumer]):
             return replace(self, expressions=expressions.remove(expression))
         return replace(self, expressions=expressions.set(expression, resolved))
 
-    # The interface of all group types
+    # The `Group` interface
 
     @property
     def type(self) -> str:
@@ -180,10 +183,10 @@ class ConsumerGroup(ModernGroup[Consumer]):
         )
 
     def session_after_commit(self, member_id: str) -> int | None:
-        """Return None: only heartbeats renew sessions."""
+        """Return None, because only heartbeats renew sessions."""
 
     def check_commit(self, command: "CommitOffsets") -> None:
-        """Check that the member owned the partitions in its epoch.
+        """Check that the member owned the partitions in the epoch that it is committing with.
 
         A client that is not a member may commit only while the group is empty.
         """
@@ -191,6 +194,7 @@ class ConsumerGroup(ModernGroup[Consumer]):
             return
         if command.is_transactional and command.generation < 0 and not command.member_id:
             return  # older producers don't send the member id
+
         member = self.member(command.group_id, command.member_id)
         if (
             command.version < _COMMIT_BY_EPOCH_FROM
@@ -201,33 +205,39 @@ class ConsumerGroup(ModernGroup[Consumer]):
                 ErrorCode.UNSUPPORTED_VERSION,
                 "OffsetCommit version 9 or above must be used by members using the consumer group protocol",
             )
+
         assignment = self.assignment(command.member_id)
         if command.generation == assignment.epoch:
             return
-        held = {**assignment.revoking, **assignment.assigned}
+        owned = {**assignment.revoking, **assignment.assigned}
         for offset in command.offsets:
-            since = held.get(TopicIdPartition(offset.topic_id, offset.partition))
-            if command.generation > assignment.epoch or since is None or command.generation < since:
+            assigned_in = owned.get(TopicIdPartition(offset.topic_id, offset.partition))
+            if (
+                command.generation > assignment.epoch
+                or assigned_in is None
+                or command.generation < assigned_in
+            ):
                 raise _stale(member)
 
     def check_fetch(self, command: "FetchOffsets") -> None:
         """Check the member epoch if the OffsetFetch request includes a member id."""
         if command.member_id is None and command.member_epoch < 0:
             return
+
         member_id = command.member_id or ""
         member = self.member(command.group_id, member_id)
         if command.member_epoch != self.assignment(member_id).epoch:
             raise _stale(member)
 
     def check_offset_delete(self, group_id: str) -> None:
-        """Accept the request, because offsets of unsubscribed topics can be deleted in any group state."""
+        """Accept the request, because offsets for unsubscribed topics can be deleted in any state."""
 
     def check_delete(self) -> None:
         if not self.is_empty:
             raise ApiError(ErrorCode.NON_EMPTY_GROUP)
 
     def tombstones(self, group_id: str) -> list[GroupRecord]:
-        """Return tombstones in the order that Kafka's replay needs."""
+        """Return the group's tombstones, in the order that Kafka needs to replay them."""
         members = [member_id for member_id, _ in self.members.sorted_items()]
         return [
             *[
@@ -249,7 +259,7 @@ class ConsumerGroup(ModernGroup[Consumer]):
         ]
 
     def member(self, group_id: str, member_id: str) -> Consumer:
-        """Return a member. Raises ApiError if it does not exist."""
+        """Look up a member. Raises ApiError if it doesn't exist."""
         member = self.members.get(member_id)
         if member is None:
             raise ApiError(
@@ -281,7 +291,7 @@ def _protocols(consumer: Consumer) -> frozenset[str]:
 def _recount(
     counts: PersistentMap[str, int], before: frozenset[str], after: frozenset[str]
 ) -> PersistentMap[str, int]:
-    """Return the number of members per name, after one member has changed from `before` to `after`."""
+    """Update the per-name member counts after one member changes from `before` to `after`."""
     for names, change in ((before - after, -1), (after - before, 1)):
         for name in names:
             count = counts.get(name, 0) + change

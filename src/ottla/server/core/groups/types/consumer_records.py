@@ -1,4 +1,4 @@
-"""Records of consumer groups: writing and replaying them."""
+"""Writes and replays the records for consumer groups."""
 
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
@@ -145,12 +145,12 @@ def _encode(partitions: PartitionEpochs) -> list[TopicPartitions]:
 
 
 def apply_record(group: ConsumerGroup, record: GroupRecord) -> ConsumerGroup:
-    """Apply a record to its group, and return the group. The record must not be the group's tombstone."""
+    """Apply a record to its group and return the result. The record must not be the group's tombstone."""
     return _APPLY[record.key.KEY](group, record.key, record.value)
 
 
 def replay(groups: PersistentMap[str, Any], record: GroupRecord) -> PersistentMap[str, Any]:
-    """Apply one record to all groups. Raises IllegalReplay if the group has another type."""
+    """Apply a record to the map of groups. Raises IllegalReplay if its group is of another type."""
     return replay_as(
         ConsumerGroup, groups, record, apply_record=apply_record, metadata_key=ConsumerGroupMetadataKey.KEY
     )
@@ -186,7 +186,7 @@ def _expression(group: ConsumerGroup, key: Any, value: Any) -> ConsumerGroup:
 
 
 def _decode(topics: Iterable[TopicPartitions], member_epoch: int) -> PartitionEpochs:
-    """Return the partitions with their epochs. Old records have none, so the member's epoch is used."""
+    """Return the partitions with their epochs, using the member epoch for old records that lack them."""
     partitions = {}
     for topic in topics:
         epochs = topic.assignment_epochs

@@ -15,18 +15,18 @@ class ListableGroup(Protocol):
 
     @property
     def type(self) -> str:
-        """Kafka's name of the type: classic, consumer, share or streams."""
+        """The group type as Kafka names it: classic, consumer, share or streams."""
 
     @property
     def protocol_type(self) -> str | None: ...
 
     @property
     def state_name(self) -> str:
-        """Kafka's name of the group's state."""
+        """The group's state, as Kafka names it."""
 
 
 class Group(ListableGroup, Protocol):
-    """A group of any type. The `check_` methods raise ApiError if the request must be refused."""
+    """A group of any type. The `check_` methods raise ApiError to reject a request."""
 
     @property
     def is_empty(self) -> bool:
@@ -34,7 +34,7 @@ class Group(ListableGroup, Protocol):
 
     @property
     def can_become_classic(self) -> bool:
-        """Whether the group is replaced by a classic group when a classic member joins."""
+        """Whether a classic group may replace this one when a classic member joins."""
 
     @property
     def has_offsets(self) -> bool:
@@ -46,7 +46,7 @@ class Group(ListableGroup, Protocol):
 
     @property
     def empty_since_ms(self) -> int | None:
-        """Wall-clock time from which offset retention counts, or None to count from each offset's commit."""
+        """The wall-clock time from which retention is measured, or None to use each offset's commit time."""
 
     def is_subscribed_to(self, topic: str) -> bool: ...
 
@@ -62,4 +62,4 @@ class Group(ListableGroup, Protocol):
     def check_delete(self) -> None: ...
 
     def tombstones(self, group_id: str) -> Sequence[GroupRecord]:
-        """Return the records that delete the group. Its offsets have tombstones of their own."""
+        """Return the records that delete the group, not including the tombstones for its offsets."""

@@ -1,4 +1,4 @@
-"""What the records of consumer, share and streams groups have in common."""
+"""Record handling that is shared by consumer, share and streams groups."""
 
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
@@ -16,7 +16,7 @@ Modern = TypeVar("Modern", bound=ModernGroup[Any])
 
 
 def signed_hash(topic_hash: int) -> int:
-    """Convert a hash of topics to the signed 64-bit integer that records have."""
+    """Convert a topic hash to the signed 64-bit integer that records store."""
     return (topic_hash + 2**63) % 2**64 - 2**63
 
 
@@ -28,21 +28,22 @@ def replay_as(
     apply_record: Callable[[Group, GroupRecord], Group],
     metadata_key: int,
 ) -> PersistentMap[str, Any]:
-    """Apply one record to a group of this kind. Raises IllegalReplay if the group has another type.
+    """Apply a record to a group of type `kind`. Raises IllegalReplay if it is of another type.
 
-    A tombstone of the record type `metadata_key` deletes the group.
+    A tombstone whose record type is `metadata_key` deletes the group.
     """
     key: Any = record.key
     group = groups.get(key.group_id)
     if not isinstance(group, kind):
         if record.value is None:
             return groups  # the group is already deleted
-        # If offset commits were replayed before the group's own records, they have created a simple
-        # (memberless classic) group with this id.
+        # Offset commits that were replayed before the group's own records will have created a simple
+        # (memberless classic) group with this id, which is safe to replace.
         if group is not None and not (isinstance(group, GroupMetadata) and group.is_simple):
             name = kind.__name__.removesuffix("Group").lower()
             raise IllegalReplay(f"Group {key.group_id} is not a {name} group")
         group = kind()
+
     if record.value is None and metadata_key == key.KEY:
         return groups.remove(key.group_id)
     return groups.set(key.group_id, apply_record(group, record))

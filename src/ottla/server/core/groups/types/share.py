@@ -1,4 +1,4 @@
-"""Share groups: members read the same partitions together, and acknowledge each record (KIP-932)."""
+"""Share groups, whose members consume the same partitions and acknowledge each record (KIP-932)."""
 
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
@@ -30,7 +30,7 @@ _EMPTY: PersistentMap[Any, Any] = PersistentMap()
 
 
 class ShareMember(NamedTuple):
-    """The metadata and subscription of a member, from its heartbeats."""
+    """A member's metadata and subscription, as sent in its heartbeats."""
 
     rack_id: str | None = None
     client_id: str = ""
@@ -39,7 +39,7 @@ class ShareMember(NamedTuple):
 
 
 class InitializedTopic(NamedTuple):
-    """The partitions of a topic for which the share coordinator has a state."""
+    """A topic's partitions whose state the share coordinator has initialized."""
 
     name: str
     partitions: frozenset[int]
@@ -47,15 +47,15 @@ class InitializedTopic(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ShareGroup(ModernGroup[ShareMember]):
-    """A share group. Immutable: methods return a changed copy."""
+    """An immutable share group. Methods that change it return an updated copy."""
 
     initialized: PersistentMap[bytes, InitializedTopic] = _EMPTY
     """The initialized partitions by topic id. Only these partitions are assigned to members."""
     deleting: PersistentMap[bytes, str] = _EMPTY
-    """Names of topics whose states the share coordinator may not have deleted yet, by topic id."""
+    """The names of topics whose share state may still be awaiting deletion, keyed by topic id."""
 
     def subscribed_topics(self) -> set[str]:
-        """Return the names of all topics that members read."""
+        """Return the names of all the topics that any member subscribes to."""
         return set().union(*[member.topics for _, member in self.members.sorted_items()])
 
     def with_topics(
@@ -64,7 +64,7 @@ class ShareGroup(ModernGroup[ShareMember]):
         return replace(self, initialized=initialized, deleting=deleting)
 
     def member(self, group_id: str, member_id: str) -> ShareMember:
-        """Return a member. Raises ApiError if it does not exist."""
+        """Look up a member. Raises ApiError if it doesn't exist."""
         member = self.members.get(member_id)
         if member is None:
             raise ApiError(
@@ -72,7 +72,7 @@ class ShareGroup(ModernGroup[ShareMember]):
             )
         return member
 
-    # The interface of all group types
+    # The `Group` interface
 
     @property
     def type(self) -> str:
@@ -103,12 +103,12 @@ class ShareGroup(ModernGroup[ShareMember]):
         return None
 
     def is_subscribed_to(self, topic: str) -> bool:
-        """Return False. Callers ask in order to protect committed offsets, and share groups have none."""
+        """Return False. This check exists to protect committed offsets, which share groups don't have."""
         del topic
         return False
 
     def session_after_commit(self, member_id: str) -> int | None:
-        """Return None: only heartbeats renew sessions."""
+        """Return None, because only heartbeats renew sessions."""
 
     def check_commit(self, command: "CommitOffsets") -> None:
         raise _not_a_consumer_group(command.group_id)
@@ -120,14 +120,14 @@ class ShareGroup(ModernGroup[ShareMember]):
         raise _not_a_consumer_group(group_id)
 
     def check_delete(self) -> None:
-        """Refuse to delete the group while the share coordinator still stores state for it."""
+        """Reject the deletion while the group has members or the share coordinator holds state for it."""
         if not self.is_empty:
             raise ApiError(ErrorCode.NON_EMPTY_GROUP)
         if len(self.initialized):
             raise ApiError(ErrorCode.INVALID_REQUEST)
 
     def tombstones(self, group_id: str) -> list[GroupRecord]:
-        """Return tombstones in the order that Kafka's replay needs."""
+        """Return the group's tombstones, in the order that Kafka needs to replay them."""
         members = [member_id for member_id, _ in self.members.sorted_items()]
         return [
             *[

@@ -1,4 +1,4 @@
-"""The records of share groups in `__consumer_offsets`."""
+"""Writes and replays the records for share groups."""
 
 from collections.abc import Callable, Mapping
 from typing import Any, Final
@@ -120,12 +120,12 @@ def initialized_record(
 
 
 def apply_record(group: ShareGroup, record: GroupRecord) -> ShareGroup:
-    """Apply a record to its group, and return the group. The record must not be the group's tombstone."""
+    """Apply a record to its group and return the result. The record must not be the group's tombstone."""
     return _APPLY[record.key.KEY](group, record.key, record.value)
 
 
 def replay(groups: PersistentMap[str, Any], record: GroupRecord) -> PersistentMap[str, Any]:
-    """Apply one record to all groups. Raises IllegalReplay if the group has another type."""
+    """Apply a record to the map of groups. Raises IllegalReplay if its group is of another type."""
     return replay_as(
         ShareGroup, groups, record, apply_record=apply_record, metadata_key=ShareGroupMetadataKey.KEY
     )

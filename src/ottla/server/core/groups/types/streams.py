@@ -1,4 +1,4 @@
-"""Streams groups: the coordinator assigns the tasks of a Kafka Streams application (KIP-1071)."""
+"""Streams groups, in which the coordinator assigns a Kafka Streams application's tasks (KIP-1071)."""
 
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Self
@@ -31,10 +31,10 @@ NO_EPOCH = -1
 
 
 class StreamsMember(NamedTuple):
-    """The metadata of a member, from its heartbeats."""
+    """A member's metadata, as sent in its heartbeats."""
 
     instance_id: str | None = None
-    """Set for static members (KIP-345)."""
+    """The instance id if this is a static member (KIP-345), otherwise None."""
     rack_id: str | None = None
     client_id: str = ""
     client_host: str = ""
@@ -42,22 +42,23 @@ class StreamsMember(NamedTuple):
     topology_epoch: int = NO_EPOCH
     process_id: str = ""
     endpoint: tuple[str, int] | None = None
-    """Host and port at which the member serves queries of other members."""
+    """The host and port on which the member serves interactive queries from other members."""
     client_tags: tuple[tuple[str, str], ...] = ()
 
 
 class Epochs(NamedTuple):
-    """The fields of the group's own record, except its epoch."""
+    """The fields stored in the group's metadata record, apart from the group epoch."""
 
     topic_hash: int = 0
-    """Hash of the topics at the last increment of the epoch. See `modern/topic_hash.py`."""
+    """The hash of the topics when the group epoch was last incremented. See `modern/topic_hash.py`."""
     validated_topology: int = NO_EPOCH
-    """Epoch of the topology for which all topics exist, or -1."""
+    """The topology epoch whose topics have all been confirmed to exist, or -1."""
     assignment_configs: tuple[tuple[str, str], ...] = ()
-    """The settings with which the target was computed."""
+    """The settings that were used to compute the target assignment."""
     stored_description: int = NO_EPOCH
     failed_description: int = NO_EPOCH
-    """Topology epochs of descriptions, which only Apache Kafka stores (KIP-1331)."""
+    """The topology epochs of the last stored and failed descriptions. Only Apache Kafka sets these two fields
+    (KIP-1331)."""
 
 
 NO_EPOCHS: Final = Epochs()
@@ -65,13 +66,13 @@ NO_EPOCHS: Final = Epochs()
 
 @dataclass(frozen=True, slots=True)
 class StreamsGroup:
-    """A streams group. Immutable: methods return a changed copy."""
+    """An immutable streams group. Methods that change it return an updated copy."""
 
     epoch: int = 1
-    """Incremented by each change that needs a new target assignment."""
+    """The group epoch, which is incremented by any change that requires a new target assignment."""
     epochs: Epochs = NO_EPOCHS
     target_epoch: int = 1
-    """The epoch of the group for which the targets were computed."""
+    """The group epoch for which the target assignments were computed."""
     target_since_ms: int = 0
     """Wall-clock time of the last target assignment, or 0 if the next assignment need not wait."""
     topology: Topology | None = None
@@ -81,11 +82,11 @@ class StreamsGroup:
     static_members: PersistentMap[str, str] = _EMPTY
     """Member ids by instance id."""
     holders: PersistentMap[TaskId, frozenset[str]] = _EMPTY
-    """The members that have each task in any role, or have not released it yet."""
+    """The members that hold each task in any role, including those that haven't released it yet."""
     target_owners: PersistentMap[TaskId, str] = _EMPTY
-    """For each task, the member whose target assignment has it as an active task."""
+    """For each task, the member whose target assignment lists it as active."""
     warming_members: frozenset[str] = frozenset()
-    """The members with warm-up tasks."""
+    """The ids of the members that have warm-up tasks."""
 
     def target(self, member_id: str) -> Tasks:
         return self.targets.get(member_id, NO_TASKS)
@@ -94,7 +95,7 @@ class StreamsGroup:
         return self.assignments.get(member_id, NOT_ASSIGNED)
 
     def member(self, group_id: str, member_id: str) -> StreamsMember:
-        """Return a member. Raises ApiError if it does not exist."""
+        """Look up a member. Raises ApiError if it doesn't exist."""
         member = self.members.get(member_id)
         if member is None:
             raise ApiError(
@@ -110,12 +111,12 @@ class StreamsGroup:
         )
 
     def share_process(self, member_id: str, other_id: str) -> bool:
-        """Return whether two members are in one process, and so have the same state directory."""
+        """Return whether two members run in the same process, and therefore share a state directory."""
         return self.members[member_id].process_id == self.members[other_id].process_id
 
     @property
     def warmup_count(self) -> int:
-        """Number of warm-up tasks, except permanent ones that another assignor has put into targets."""
+        """The number of warm-up tasks, excluding permanent ones that another assignor put in the targets."""
         return sum(
             len(self.assignment(member_id).assigned.warmup - self.target(member_id).warmup)
             for member_id in self.warming_members
@@ -135,14 +136,16 @@ class StreamsGroup:
     def with_target(self, member_id: str, target: Tasks | None) -> Self:
         """Set a member's target assignment, or remove it if `target` is None."""
         targets = self.targets.remove(member_id) if target is None else self.targets.set(member_id, target)
+
         before = self.target(member_id).active
         after = (target or NO_TASKS).active
         owners = self.target_owners
         for task in before - after:
-            if owners.get(task) == member_id:  # the target of the next owner may have been set first
+            if owners.get(task) == member_id:  # the next owner's target may already have been set
                 owners = owners.remove(task)
         for task in after:
             owners = owners.set(task, member_id)
+
         return replace(self, targets=targets, target_owners=owners)
 
     def with_member(self, member_id: str, member: StreamsMember | None) -> Self:
@@ -151,6 +154,7 @@ class StreamsGroup:
         before = self.members.get(member_id)
         if before is not None and before.instance_id and static.get(before.instance_id) == member_id:
             static = static.remove(before.instance_id)
+
         if member is None:
             return replace(self, members=self.members.remove(member_id), static_members=static)
         if member.instance_id:
@@ -161,21 +165,24 @@ class StreamsGroup:
         """Set a member's current tasks, or remove them if `assignment` is None."""
         before = _held(self.assignment(member_id))
         after = _held(assignment or NOT_ASSIGNED)
+
         holders = self.holders
         for task in before - after:
             others = holders[task] - {member_id}
             holders = holders.set(task, others) if others else holders.remove(task)
         for task in after - before:
             holders = holders.set(task, holders.get(task, frozenset()) | {member_id})
+
         assignments = self.assignments.remove(member_id)
         warming = self.warming_members - {member_id}
         if assignment is not None:
             assignments = assignments.set(member_id, assignment)
             if assignment.assigned.warmup:
                 warming |= {member_id}
+
         return replace(self, assignments=assignments, holders=holders, warming_members=warming)
 
-    # The interface of all group types
+    # The `Group` interface
 
     @property
     def type(self) -> str:
@@ -227,10 +234,10 @@ class StreamsGroup:
         )
 
     def session_after_commit(self, member_id: str) -> int | None:
-        """Return None: only heartbeats renew sessions."""
+        """Return None, because only heartbeats renew sessions."""
 
     def check_commit(self, command: "CommitOffsets") -> None:
-        """Check that the member owned the tasks in its epoch.
+        """Check that the member owned the tasks in the epoch that it is committing with.
 
         A client that is not a member may commit only while the group is empty.
         """
@@ -238,18 +245,24 @@ class StreamsGroup:
             return
         if command.is_transactional and command.generation < 0 and not command.member_id:
             return  # older producers don't send the member id
+
         self.member(command.group_id, command.member_id)
         if not command.is_transactional and command.version < _COMMIT_BY_EPOCH_FROM:
             raise ApiError(
                 ErrorCode.UNSUPPORTED_VERSION,
                 "OffsetCommit version 9 or above must be used by members using the streams group protocol",
             )
+
         assignment = self.assignment(command.member_id)
         if command.generation == assignment.epoch:
             return
         for offset in command.offsets:
-            since = assignment.epochs.get(TaskId(self._reader_of(offset.topic), offset.partition))
-            if command.generation > assignment.epoch or since is None or command.generation < since:
+            assigned_in = assignment.epochs.get(TaskId(self._reader_of(offset.topic), offset.partition))
+            if (
+                command.generation > assignment.epoch
+                or assigned_in is None
+                or command.generation < assigned_in
+            ):
                 raise ApiError(ErrorCode.STALE_MEMBER_EPOCH)
 
     def _reader_of(self, topic: str) -> str:
@@ -261,20 +274,21 @@ class StreamsGroup:
         """Check the member epoch if the OffsetFetch request includes a member id."""
         if command.member_id is None and command.member_epoch < 0:
             return
+
         member_id = command.member_id or ""
         self.member(command.group_id, member_id)
         if command.member_epoch != self.assignment(member_id).epoch:
             raise ApiError(ErrorCode.STALE_MEMBER_EPOCH)
 
     def check_offset_delete(self, group_id: str) -> None:
-        """Accept the request, because offsets of topics outside the topology can always be deleted."""
+        """Accept the request, because offsets for topics outside the topology can always be deleted."""
 
     def check_delete(self) -> None:
         if not self.is_empty:
             raise ApiError(ErrorCode.NON_EMPTY_GROUP)
 
     def tombstones(self, group_id: str) -> list[GroupRecord]:
-        """Return tombstones in the order that Kafka's replay needs."""
+        """Return the group's tombstones, in the order that Kafka needs to replay them."""
         members = [member_id for member_id, _ in self.members.sorted_items()]
         return [
             *[

@@ -1,4 +1,4 @@
-"""Records of streams groups: writing and replaying them."""
+"""Writes and replays the records for streams groups."""
 
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
@@ -184,12 +184,12 @@ def _with_epochs(tasks: TaskIds, epochs: Mapping[TaskId, int]) -> list[CurrentTa
 
 
 def apply_record(group: StreamsGroup, record: GroupRecord) -> StreamsGroup:
-    """Apply a record to its group, and return the group. The record must not be the group's tombstone."""
+    """Apply a record to its group and return the result. The record must not be the group's tombstone."""
     return _APPLY[record.key.KEY](group, record.key, record.value)
 
 
 def replay(groups: PersistentMap[str, Any], record: GroupRecord) -> PersistentMap[str, Any]:
-    """Apply one record to all groups. Raises IllegalReplay if the group has another type."""
+    """Apply a record to the map of groups. Raises IllegalReplay if its group is of another type."""
     return replay_as(
         StreamsGroup, groups, record, apply_record=apply_record, metadata_key=StreamsGroupMetadataKey.KEY
     )
@@ -228,6 +228,7 @@ def _target(group: StreamsGroup, key: Any, value: Any) -> StreamsGroup:
 def _assignment(group: StreamsGroup, key: Any, value: Any) -> StreamsGroup:
     if value is None:
         return group.with_assignment(key.member_id, None)
+
     revoking = Tasks(
         read_tasks(value.active_tasks_pending_revocation),
         read_tasks(value.standby_tasks_pending_revocation),
@@ -238,6 +239,7 @@ def _assignment(group: StreamsGroup, key: Any, value: Any) -> StreamsGroup:
         for task_ids in (*value.active_tasks, *value.active_tasks_pending_revocation)
         for partition, epoch in zip(task_ids.partitions, _epochs(task_ids, value.member_epoch), strict=True)
     }
+
     assignment = TaskAssignment(
         value.member_epoch,
         value.previous_member_epoch,
@@ -250,14 +252,14 @@ def _assignment(group: StreamsGroup, key: Any, value: Any) -> StreamsGroup:
 
 
 def _epochs(tasks: CurrentTaskIds, member_epoch: int) -> list[int]:
-    """Return the epochs of the tasks. Old records have none, so the member's epoch is used."""
+    """Return the tasks' assignment epochs, using the member epoch for old records that lack them."""
     epochs = tasks.assignment_epochs
     is_complete = epochs is not None and len(epochs) == len(tasks.partitions)
     return epochs or [] if is_complete else [max(member_epoch, 0)] * len(tasks.partitions)
 
 
 def tasks_of(message: Any) -> Tasks:
-    """Read the tasks by role in a request or record."""
+    """Read the active, standby and warm-up tasks from a request or record."""
     return Tasks(*map(read_tasks, (message.active_tasks, message.standby_tasks, message.warmup_tasks)))
 
 

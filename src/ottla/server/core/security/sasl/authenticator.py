@@ -1,4 +1,4 @@
-"""SASL authentication of one connection (`SaslServerAuthenticator`)."""
+"""Drives SASL authentication for one connection (`SaslServerAuthenticator`)."""
 
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
@@ -6,7 +6,7 @@ from typing import NamedTuple
 from ottla.server.core.security.sasl.mechanism import AuthenticationError, Identity, SaslServer
 
 _REPEAT_MIN_MS = 1_000
-"""The shortest time between two re-authentications of a client."""
+"""The minimum interval between a client's re-authentications."""
 
 
 class EnabledMechanism(NamedTuple):
@@ -18,30 +18,32 @@ class EnabledMechanism(NamedTuple):
 
 
 class SaslStep(NamedTuple):
-    """The response to a client's message."""
+    """The result of processing one SASL message from the client."""
 
     response: bytes
     session_ms: int | None = None
-    """The session lifetime. None if it is unlimited, or if authentication is not complete."""
+    """The session lifetime, or None if it is unlimited or authentication isn't complete yet."""
 
 
 class SaslServerAuthenticator:
-    """The authentication state of a client. It must re-authenticate before its session expires (KIP-368)."""
+    """Tracks a client's authentication, including re-authentication before expiry (KIP-368)."""
 
     def __init__(self, mechanisms: Mapping[str, EnabledMechanism]) -> None:
         self.mechanisms = mechanisms
         self.is_open = False
-        """Whether the client may send all requests, not only authentication requests."""
+        """Whether the client may send any request, rather than only authentication requests."""
         self.identity: Identity | None = None
-        """The authenticated user, or None before the first authentication. Kept during re-authentication."""
+        """The authenticated user, or None before the first authentication. It stays set during
+        re-authentication."""
         self.mechanism = ""
-        """The mechanism of the latest SaslHandshake."""
+        """The mechanism requested in the latest SaslHandshake."""
         self.takes_raw_tokens = False
-        """Whether the client sends raw SASL tokens without Kafka's request header (SaslHandshake 0)."""
+        """Whether the client sends raw SASL tokens, without a Kafka request header (SaslHandshake v0)."""
         self.early_requests = 0
-        """Number of requests before the first authentication."""
+        """The number of requests received before the first authentication."""
         self.is_refused = False
-        """Whether the client was sent a failure token that it should acknowledge. The failure is logged."""
+        """Whether the client has been sent a failure token to acknowledge. If so, the failure has already
+        been logged."""
         self._server: SaslServer | None = None
         self._first_mechanism = ""
         self._is_limited = False
@@ -54,7 +56,7 @@ class SaslServerAuthenticator:
 
     @property
     def claimed_user(self) -> str | None:
-        """The user name that the client has sent but not yet proved."""
+        """The user name that the client has claimed, but not yet proved."""
         return None if self._server is None else self._server.claimed_user
 
     def may_start(self, mono_ms: int) -> bool:
@@ -68,13 +70,14 @@ class SaslServerAuthenticator:
         assert self.may_start(mono_ms), "checked by the caller"
         if self.identity is not None:
             self._repeated_ms = mono_ms
+
         self.is_open = False
         self.takes_raw_tokens = not has_headers
         self._server = self.mechanisms[mechanism].create()
         self.mechanism = mechanism
 
     def respond(self, message: bytes, wall_ms: int) -> SaslStep:
-        """Return the response to a SASL token. Raises AuthenticationError."""
+        """Process a SASL token and return the response. Raises AuthenticationError on failure."""
         assert self._server is not None, "started by a SaslHandshake"
         before = self.identity
         if before is not None and self.mechanism != self._first_mechanism:
@@ -82,6 +85,7 @@ class SaslServerAuthenticator:
                 f"SASL mechanism '{self.mechanism}' requested by client is not supported for "
                 f"re-authentication of mechanism '{self._first_mechanism}'"
             )
+
         response = self._server.respond(message)
         identity = self._server.identity
         if identity is None:
@@ -91,12 +95,14 @@ class SaslServerAuthenticator:
                 "Cannot change principals during re-authentication from "
                 f"User.{before.user}: User.{identity.user}"
             )
+
         self.identity = identity
         self._first_mechanism = self.mechanism
         self._server = None
         self.is_open = True
         self.takes_raw_tokens = False
         self.is_refused = False
+
         session_ms = self._session_ms(identity, wall_ms)
         self._is_limited = session_ms is not None
         return SaslStep(response, session_ms)

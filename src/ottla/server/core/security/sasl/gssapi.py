@@ -1,4 +1,4 @@
-"""GSSAPI: the client has a ticket of a Kerberos realm (RFC 4752)."""
+"""The GSSAPI mechanism, in which the client presents a Kerberos ticket (RFC 4752)."""
 
 from collections.abc import Callable
 from typing import Protocol
@@ -8,25 +8,25 @@ from ottla.server.core.security.sasl.mechanism import AuthenticationError, Ident
 
 
 class TicketCheck(Protocol):
-    """Checks the ticket of one client."""
+    """The interface for verifying one client's Kerberos ticket."""
 
     client: str | None
-    """The client's principal, such as `ana@HOSPITAL.ORG`. None before the ticket is checked."""
+    """The client's principal, such as `ana@HOSPITAL.ORG`, or None until the ticket has been verified."""
 
     def accept(self, message: bytes) -> bytes:
-        """Return the response to a client's message. Raises ValueError."""
+        """Process a client message and return the response. Raises ValueError if it is invalid."""
 
     def sign(self, message: bytes) -> bytes: ...
 
     def verify(self, message: bytes) -> bytes:
-        """Return a message without its signature. Raises ValueError."""
+        """Verify a signed message and return its payload. Raises ValueError if it is invalid."""
 
 
 class GssapiServer:
-    """Checks the client's ticket, then negotiates that no SASL security layer is used."""
+    """Verifies the client's ticket, then negotiates to use no SASL security layer."""
 
     def __init__(self, ticket: TicketCheck, user_of: Callable[[str], str]) -> None:
-        """`user_of` returns the user for a principal. Raises AuthenticationError."""
+        """Create the server. `user_of` maps a principal to a user name, or raises AuthenticationError."""
         self._ticket = ticket
         self._user_of = user_of
         self._has_offered = False
@@ -44,10 +44,12 @@ class GssapiServer:
             response = self._ticket.accept(message)
             if response or self._ticket.client is None:
                 return response
+
         self.claimed_user = self._ticket.client
         if not self._has_offered:
             self._has_offered = True
             return self._ticket.sign(GSSAPI_NO_PROTECTION)
+
         if self._ticket.verify(message)[:1] != GSSAPI_NO_PROTECTION[:1]:
             raise ValueError("the client requires protection by Kerberos. Use TLS instead.")
         self.identity = Identity(self._user_of(self._ticket.client))

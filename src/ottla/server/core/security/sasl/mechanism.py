@@ -1,16 +1,16 @@
-"""The interface of all mechanisms."""
+"""The interface that every SASL mechanism implements."""
 
 from typing import Final, NamedTuple, Protocol
 
 SASL_NAME: Final = r"(?:[\x01-\x2b\x2d-\x3c\x3e-\x7f]++|=2C|=3D)++"
-"""A regular expression for names, in which commas and equals signs are encoded (RFC 5801 §4)."""
+"""A regular expression for SASL names, in which commas and equals signs are escaped (RFC 5801 §4)."""
 
 
 class AuthenticationError(Exception):
-    """The client did not prove its identity.
+    """Raised when a client fails to prove its identity.
 
-    The message is sent to the client. By default it is a generic message, which does not say whether the user
-    exists. `detail` is only for the log of this node.
+    The message is sent to the client. The default is a generic message that doesn't reveal whether the user
+    exists. `detail` is written only to this node's log.
     """
 
     def __init__(self, text: str = "", detail: str = "") -> None:
@@ -19,15 +19,15 @@ class AuthenticationError(Exception):
 
 
 class AuthenticationRefused(AuthenticationError):
-    """A failure that is sent as a SASL token. Authentication fails when the client acknowledges it."""
+    """A failure that is reported in a SASL token, and takes effect once the client acknowledges it."""
 
 
 class Identity(NamedTuple):
-    """The user of an authenticated client."""
+    """The user that a client has authenticated as."""
 
     user: str
     expires_ms: int | None = None
-    """When the credentials expire, in wall-clock milliseconds. None if they do not."""
+    """When the credentials expire, in wall-clock milliseconds, or None if they never do."""
     is_by_token: bool = False
     """Whether the client used a delegation token."""
 
@@ -38,7 +38,7 @@ class SaslServer(Protocol):
     identity: Identity | None
     """The authenticated user, or None until the client has proved its identity."""
     claimed_user: str | None
-    """The user name that the client has sent, whether or not its password is right."""
+    """The user name that the client sent, whether or not the password was correct."""
 
     def respond(self, message: bytes) -> bytes:
-        """Return the response to a client's message. Raises AuthenticationError."""
+        """Process a client message and return the response. Raises AuthenticationError on failure."""

@@ -1,4 +1,4 @@
-"""OAUTHBEARER: the client sends an access token (RFC 7628, KIP-255)."""
+"""The OAUTHBEARER mechanism, in which the client sends an access token (RFC 7628, KIP-255)."""
 
 import re
 from collections.abc import Callable
@@ -18,14 +18,14 @@ _REFUSAL = '{"status":"invalid_token"}'
 
 
 class InvalidToken(Exception):
-    """An access token is not accepted. The message is only for the log of this node."""
+    """Raised when an access token is rejected. The message is logged, but not sent to the client."""
 
 
 class OauthBearerServer:
-    """Checks the access token of a client (`OAuthBearerSaslServer`)."""
+    """Authenticates a client by its access token (`OAuthBearerSaslServer`)."""
 
     def __init__(self, validate: Callable[[str], Identity]) -> None:
-        """`validate` returns the user of a token. Raises InvalidToken."""
+        """Create the server. `validate` returns a token's identity, or raises InvalidToken."""
         self._validate = validate
         self._refusal: InvalidToken | None = None
         self.identity: Identity | None = None
@@ -34,21 +34,25 @@ class OauthBearerServer:
     def respond(self, message: bytes) -> bytes:
         if self._refusal is not None and message == _ACKNOWLEDGEMENT:
             raise AuthenticationError(_REFUSAL, detail=str(self._refusal))
-        found = _MESSAGE.fullmatch(message.decode(errors="replace"))
-        auth = [pair for pair in found["pairs"].split("\x01") if pair.startswith("auth=")] if found else []
+
+        match = _MESSAGE.fullmatch(message.decode(errors="replace"))
+        auth = [pair for pair in match["pairs"].split("\x01") if pair.startswith("auth=")] if match else []
         token = _AUTH.fullmatch(auth[0]) if len(auth) == 1 else None
-        if found is None or token is None:
+        if match is None or token is None:
             raise AuthenticationError
+
         try:
             identity = self._validate(token["token"])
         except InvalidToken as refusal:
             self._refusal = refusal
             raise AuthenticationRefused(_REFUSAL, detail=str(refusal)) from None
-        authorization_id = found["authorization_id"] or ""
+
+        authorization_id = match["authorization_id"] or ""
         if authorization_id not in ("", identity.user):
             raise AuthenticationError(
                 f"Authentication failed: Client requested an authorization id ({authorization_id}) that is "
                 f"different from the token's principal name ({identity.user})"
             )
+
         self.identity = identity
         return b""

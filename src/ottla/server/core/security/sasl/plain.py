@@ -1,4 +1,4 @@
-"""PLAIN: the client sends user name and password (RFC 4616). Use it with TLS only."""
+"""The PLAIN mechanism, which sends the password in the clear (RFC 4616). Use it only with TLS."""
 
 import hmac
 from collections.abc import Mapping
@@ -10,13 +10,13 @@ _USER = "user_"
 
 
 def users_of(module: LoginModule) -> dict[str, str]:
-    """Return the passwords by user: the options `user_NAME="PASSWORD"` of `PlainLoginModule`."""
+    """Return each user's password, from the `user_NAME="PASSWORD"` options of `PlainLoginModule`."""
     options = module.options.items()
     return {name.removeprefix(_USER): password for name, password in options if name.startswith(_USER)}
 
 
 class PlainServer:
-    """Compares passwords with those in the configuration (`PlainSaslServer`)."""
+    """Checks a client's password against the configured passwords (`PlainSaslServer`)."""
 
     def __init__(self, passwords: Mapping[str, str]) -> None:
         self._passwords = passwords
@@ -29,14 +29,16 @@ class PlainServer:
             raise AuthenticationError(
                 f"Invalid SASL/PLAIN response: expected 3 tokens, got {min(len(parts), 4)}"
             )
+
         authorization_id, user, password = parts
         self.claimed_user = user
         if not user:
             raise AuthenticationError("Authentication failed: username not specified")
         if not password:
             raise AuthenticationError("Authentication failed: password not specified")
-        # The time of the comparison depends only on the second argument, so it does not reveal whether the
-        # user exists.
+
+        # The comparison time depends only on the second argument, so it doesn't reveal whether the user
+        # exists.
         expected = self._passwords.get(user)
         is_equal = hmac.compare_digest((expected or "").encode(), password.encode())
         if expected is None or not is_equal:
@@ -45,5 +47,6 @@ class PlainServer:
             raise AuthenticationError(
                 "Authentication failed: Client requested an authorization id that is different from username"
             )
+
         self.identity = Identity(user)
         return b""

@@ -1,4 +1,4 @@
-"""SCRAM: the client proves that it knows the password, without sending it (RFC 5802, RFC 7677)."""
+"""The SCRAM mechanisms, which verify a password without transmitting it (RFC 5802, RFC 7677)."""
 
 import hmac
 import re
@@ -28,14 +28,14 @@ _REPEATED_NONCE = (
 
 
 class ScramUser(NamedTuple):
-    """A user, and the data that verifies its password."""
+    """A user's identity, and the credential that verifies their password."""
 
     credential: ScramCredential
     identity: Identity
 
 
 class _Exchange(NamedTuple):
-    """The first messages of both sides."""
+    """The state from the first round of the exchange, which is needed to verify the client's proof."""
 
     user: ScramUser
     client_first: re.Match[str]
@@ -44,14 +44,17 @@ class _Exchange(NamedTuple):
 
 
 class ScramServer:
-    """Verifies a password with the stored credential (`ScramSaslServer`)."""
+    """Verifies a client's password proof against the stored credential (`ScramSaslServer`)."""
 
     def __init__(self, mechanism: str, find: Callable[[str, bool], ScramUser], nonce: str) -> None:
         """Create the server for one SASL exchange.
 
-        `find` returns the credential for a user name or, if its second argument is true, for the id of a
-        delegation token. For an unknown name it returns a dummy credential, so that an attacker can't find
-        out which users exist. `nonce` is a random string without commas.
+        Args:
+            mechanism: The SASL mechanism name, such as `SCRAM-SHA-256`.
+            find: Looks up a user name or, if its second argument is true, a delegation token id. It must
+                return a dummy credential for unknown names, so that an attacker can't discover which users
+                exist.
+            nonce: A random string that contains no commas.
         """
         self._hash = SCRAM_HASHES[mechanism]
         self._find = find
@@ -68,6 +71,7 @@ class ScramServer:
         first = _FIRST.fullmatch(message)
         if first is None:
             raise AuthenticationError
+
         name = self.claimed_user = first["user"].replace("=2C", ",").replace("=3D", "=")
         is_by_token = ",tokenauth=true" in first["extensions"].lower()
         user = self._find(name, is_by_token)
@@ -75,6 +79,7 @@ class ScramServer:
             raise AuthenticationError(
                 "Authentication failed: Client requested an authorization id that is different from username"
             )
+
         salt = b64encode(user.credential.salt).decode()
         nonce = first["nonce"] + self._nonce
         response = f"r={nonce},s={salt},i={user.credential.iterations}"
@@ -89,6 +94,7 @@ class ScramServer:
             raise AuthenticationError(detail=_REPEATED_NONCE)
         if final is None or final["nonce"] != nonce:
             raise AuthenticationError
+
         credential = user.credential
         signed = f"{first['bare']},{server_first},{final['unproved']}".encode()
         proof = b64decode(final["proof"])
@@ -98,5 +104,6 @@ class ScramServer:
         client_key = bytes(byte ^ mask for byte, mask in zip(proof, signature, strict=True))
         if not hmac.compare_digest(self._hash.stored_key(client_key), credential.stored_key):
             raise AuthenticationError
+
         self.identity = user.identity
         return f"v={b64encode(self._hash.hmac(credential.server_key, signed)).decode()}"

@@ -1,4 +1,4 @@
-"""Finds the SCRAM credentials of users and delegation tokens in the metadata."""
+"""Looks up SCRAM credentials for users and delegation tokens in the metadata."""
 
 import hmac
 from base64 import b64encode
@@ -17,7 +17,7 @@ _TOKENS_CACHED_MAX: Final = 10_000
 
 
 class ScramUsers:
-    """The users of one mechanism."""
+    """The credential lookup for one SCRAM mechanism."""
 
     def __init__(
         self,
@@ -26,39 +26,43 @@ class ScramUsers:
         secret: str,
         token_secret: TokenSecret | None = None,
     ) -> None:
-        """Create the users.
+        """Create the lookup.
 
-        `secret`: a string that all nodes have, and that clients can't know before they authenticate. The
-        salts of unknown users are computed from it, and are therefore the same on all nodes. `token_secret`:
-        None if delegation tokens are disabled.
+        Args:
+            mechanism: The SASL mechanism name, such as `SCRAM-SHA-256`.
+            image: Returns the current metadata image.
+            secret: A string that all nodes share and that unauthenticated clients can't know. The salts for
+                unknown users are derived from it, so they are the same on every node.
+            token_secret: The delegation token key, or None if delegation tokens are disabled.
         """
         self._mechanism = ScramMechanism[mechanism.replace("-", "_")]
         self._image = image
         self._secret = secret.encode()
         self._token_secret = token_secret
-        # Computing a credential takes a few milliseconds, in which the node does nothing else.
+        # Cache these, because computing a credential blocks the node for a few milliseconds.
         self._token_credential = lru_cache(_TOKENS_CACHED_MAX)(self._compute_token_credential)
 
     def find(self, name: str, is_token: bool) -> ScramUser:
-        """Return the credential of a user or token. An unknown name gets a dummy that accepts no password."""
+        """Look up a user's or token's credential. Unknown names get a dummy that accepts no password."""
         image = self._image()
         if is_token:
             token = image.delegation_tokens.get(name)
             if token is not None and self._token_secret is not None:
                 credential = self._token_credential(name, self._token_secret)
                 return ScramUser(credential, Identity(token.owner.partition(":")[2], token.expiry_ms, True))
-            return ScramUser(self._invented(name), Identity(name))
-        credential = image.scram.get(ScramKey(self._mechanism, name)) or self._invented(name)
+            return ScramUser(self._dummy_credential(name), Identity(name))
+
+        credential = image.scram.get(ScramKey(self._mechanism, name)) or self._dummy_credential(name)
         return ScramUser(credential, Identity(name))
 
     def _compute_token_credential(self, token_id: str, secret: TokenSecret) -> ScramCredential:
-        """Return a credential that accepts the secret of a token as password."""
+        """Derive a credential that accepts a token's secret as its password."""
         password = b64encode(secret.hmac_of(token_id)).decode()
         salt = self._salt(token_id)
         salted = SCRAM_HASHES[self._mechanism.title].salted_password(password, salt, ITERATIONS_MIN)
         return credential_of(self._mechanism, salted, salt, ITERATIONS_MIN)
 
-    def _invented(self, name: str) -> ScramCredential:
+    def _dummy_credential(self, name: str) -> ScramCredential:
         """Return a dummy credential that accepts no password.
 
         The same name always gets the same salt, so that a client can't tell the dummy from a real user.

@@ -1,4 +1,4 @@
-"""The context of the share coordinator's decisions."""
+"""The context in which share coordinator commands run."""
 
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.protocol.ids import Ticket
@@ -14,7 +14,7 @@ from ottla.server.core.state_machine.now import Now
 
 
 class SharesContext(Context[ShareRecord, None]):
-    """The input of a decision (state, time, cluster metadata and configuration), and its results."""
+    """Provides a command with state, time, metadata and configuration, and collects its output."""
 
     __slots__ = ("config", "image", "state")
 
@@ -32,13 +32,13 @@ class SharesContext(Context[ShareRecord, None]):
         self.config = config
 
     def check_exists(self, key: SharePartitionKey) -> None:
-        """Raise ApiError unless the cluster has the partition."""
+        """Raise ApiError if the partition doesn't exist in the cluster."""
         topic = self.image.topics.by_id(key.topic_id)
         if topic is None or key.partition not in topic.partitions:
             raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 
     def find(self, key: SharePartitionKey, operation: str) -> StoredState:
-        """Return the state of the partition. Raises ApiError if the group has not initialized it."""
+        """Return a share partition's state. Raises ApiError if the group hasn't initialized it."""
         stored = self.state.partitions.get(key)
         if stored is None:
             raise ApiError(
@@ -48,7 +48,7 @@ class SharesContext(Context[ShareRecord, None]):
         return stored
 
     def write_snapshot(self, key: SharePartitionKey, state: StoredState) -> None:
-        """Write the whole state of a partition."""
+        """Write a snapshot record containing a share partition's full state."""
         value = ShareSnapshotValue(
             snapshot_epoch=state.snapshot_epoch,
             state_epoch=state.state_epoch,

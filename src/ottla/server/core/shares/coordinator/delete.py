@@ -1,4 +1,4 @@
-"""DeleteShareGroupState: a share group is deleted, or no longer reads a partition."""
+"""DeleteShareGroupState: delete the state for a partition that a share group no longer reads."""
 
 from typing import NamedTuple
 
@@ -11,7 +11,7 @@ from ottla.server.core.shares.partition_key import SharePartitionKey
 
 
 class DeleteState(NamedTuple):
-    """Delete the state of one partition, if it has any."""
+    """Delete a share partition's state, if there is any."""
 
     key: SharePartitionKey
     data: PartitionData

@@ -1,4 +1,4 @@
-"""InitializeShareGroupState: a group starts to read a partition, or an administrator moves its offset."""
+"""InitializeShareGroupState: set a share group's start offset, initially or on an admin reset."""
 
 from typing import NamedTuple
 
@@ -11,7 +11,7 @@ from ottla.server.core.shares.partition_key import SharePartitionKey
 
 
 class InitializeState(NamedTuple):
-    """Forget the state of all records, and start at the given offset."""
+    """Discard a share partition's delivery state, and start again at the given offset."""
 
     key: SharePartitionKey
     data: PartitionData
@@ -21,12 +21,14 @@ class InitializeState(NamedTuple):
         state_epoch = self.data.state_epoch
         start_offset = self.data.start_offset
         check_not_negative(partition_id=key.partition, state_epoch=state_epoch)
+
         before = context.state.partitions.get(key)
         if before is not None and before.state_epoch > state_epoch:
             raise ApiError(ErrorCode.FENCED_STATE_EPOCH)
         context.check_exists(key)
         if before is not None and self._is_repeat(before):
-            return PartitionResult(partition=key.partition)  # members may be reading already
+            return PartitionResult(partition=key.partition)  # members may already be reading
+
         now_ms = context.now.wall_ms
         context.write_snapshot(
             key,
@@ -44,10 +46,10 @@ class InitializeState(NamedTuple):
         return PartitionResult(partition=key.partition)
 
     def _is_repeat(self, before: StoredState) -> bool:
-        """Return whether this request has created the state already.
+        """Return whether the existing state was created by an earlier attempt of this request.
 
-        Added partitions start at 0. Apache Kafka also keeps the epoch when an administrator changes an
-        offset twice, but then no member has used the state in between.
+        Partitions that were added to a topic start at offset 0. Apache Kafka also reuses the epoch when an
+        administrator changes an offset twice, but in that case no member will have used the state in between.
         """
         is_used = before.update_count > 0 or bool(before.batches)
         start_offset = self.data.start_offset

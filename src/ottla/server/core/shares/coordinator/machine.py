@@ -1,4 +1,4 @@
-"""The share coordinator as a replicated state machine. Each command is in the file of its subject."""
+"""The share coordinator as a replicated state machine. The commands live in separate modules."""
 
 from collections.abc import Sequence
 from functools import reduce
@@ -16,7 +16,7 @@ from ottla.server.core.state_machine.now import Now
 
 
 class ShareMachine(NamedTuple):
-    """The state in one partition of `__share_group_state`."""
+    """The state machine for one partition of `__share_group_state`."""
 
     config: ShareCoordinatorConfig
     image: MetadataImage
@@ -26,33 +26,33 @@ class ShareMachine(NamedTuple):
 
     @property
     def overwriting_types(self) -> frozenset[int]:
-        """No record type overwrites earlier records, because an update builds on them."""
+        """An empty set: updates build on earlier records, so every record has to be replayed."""
         return frozenset()
 
     def initial_state(self, offset: int) -> ShareState:
-        """Return the state before the first record, which is at `offset` or later."""
+        """Return the empty state for a log whose first record is at or after `offset`."""
         return ShareState(next_offset=offset)
 
     def replay(
         self, state: ShareState, key: bytes, value: bytes | None, offset: int, producer_id: int
     ) -> ShareState:
-        """Apply a record of the log."""
+        """Decode and apply a record that was read from the log."""
         del producer_id
         return apply(state, decode_record(key, value), offset)
 
     def replay_marker(
         self, state: ShareState, producer_id: int, offset: int, *, is_committed: bool
     ) -> ShareState:
-        """Ignore markers: no producer writes to this topic in a transaction."""
+        """Skip a marker, since nothing writes to this topic transactionally."""
         del producer_id, is_committed
         return self.skip_to(state, offset + 1)
 
     def skip_to(self, state: ShareState, offset: int) -> ShareState:
-        """Advance the state to `offset`, over a range of the log that has no records."""
+        """Advance the state to `offset`, skipping a range of the log that contains no records."""
         return state._replace(next_offset=max(offset, state.next_offset))
 
     def start(self, state: ShareState, now: Now) -> SharesContext:
-        """Start the regular upkeep after loading."""
+        """Start the periodic maintenance timers once the partition has loaded."""
         context = SharesContext(state, NO_TICKET, now, self.image, self.config)
         context.set_timer(Prune, self.config.state_topic_prune_interval_ms, Prune())
         interval_ms = self.config.cold_partition_snapshot_interval_ms
@@ -69,7 +69,7 @@ class ShareMachine(NamedTuple):
         ticket: Ticket,
         now: Now,
     ) -> SharesContext:
-        """Run `command`, and return the context with its results."""
+        """Run `command`, and return the context that holds its results."""
         del soft
         context = SharesContext(state, ticket, now, self.image, self.config)
         context.run(command)
@@ -85,10 +85,10 @@ class ShareMachine(NamedTuple):
         return encode_record(record)
 
     def producer_of(self, record: ShareRecord) -> ProducerIdAndEpoch:
-        """Return no producer: the coordinator writes all records itself."""
+        """Return NO_PRODUCER, because the coordinator writes all the records itself."""
         del record
         return NO_PRODUCER
 
     def is_larger(self, record: ShareRecord, size_max: int) -> bool:
-        """Return whether a record may not fit into a batch."""
+        """Return whether a record might be too large to fit in a batch."""
         return len(encode_record(record)[1] or b"") > size_max

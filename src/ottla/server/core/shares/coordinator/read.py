@@ -1,4 +1,4 @@
-"""ReadShareGroupState: the new leader of a partition continues the deliveries."""
+"""ReadShareGroupState: let a new partition leader resume delivery from the stored state."""
 
 from typing import NamedTuple
 
@@ -12,7 +12,7 @@ from ottla.server.core.shares.partition_key import SharePartitionKey
 
 
 class ReadState(NamedTuple):
-    """Return the state of one partition. From now on, earlier leaders can't write to it."""
+    """Return a share partition's state, and fence writes from earlier leaders."""
 
     key: SharePartitionKey
     data: PartitionData
@@ -25,8 +25,10 @@ class ReadState(NamedTuple):
         if stored.leader_epoch > leader_epoch:
             raise ApiError(ErrorCode.FENCED_LEADER_EPOCH)
         context.check_exists(key)
+
         if stored.leader_epoch < leader_epoch:
             save_change(context, key, stored._replace(leader_epoch=leader_epoch), [])
+
         return PartitionResult(
             partition=key.partition,
             state_epoch=stored.state_epoch,

@@ -1,4 +1,4 @@
-"""The records of `__share_group_state`: snapshots, and updates of the last snapshot."""
+"""The records stored in `__share_group_state`: snapshots, and updates to the latest snapshot."""
 
 from typing import Final, NamedTuple
 
@@ -26,7 +26,7 @@ class ShareRecord(NamedTuple):
 
 
 def encode_record(record: ShareRecord) -> tuple[bytes, bytes | None]:
-    """Return key and value of a record in the log."""
+    """Encode a record's key and value for the log."""
     group_id, topic_id, partition = record.key
     key_class = ShareUpdateKey if isinstance(record.value, ShareUpdateValue) else ShareSnapshotKey
     key = encode_coordinator_key(key_class(group_id=group_id, topic_id=topic_id, partition=partition))
@@ -40,6 +40,8 @@ def decode_record(key: bytes, value: bytes | None) -> ShareRecord:
     """
     decoded = decode_coordinator_key(_FAMILY, key)
     assert isinstance(decoded, ShareSnapshotKey | ShareUpdateKey), "the family has no other types"
-    found = None if value is None else decode_coordinator_value(_FAMILY, decoded.KEY, value)[0]
-    assert found is None or isinstance(found, ShareSnapshotValue | ShareUpdateValue)
-    return ShareRecord(SharePartitionKey(decoded.group_id, decoded.topic_id, decoded.partition), found)
+    decoded_value = None if value is None else decode_coordinator_value(_FAMILY, decoded.KEY, value)[0]
+    assert decoded_value is None or isinstance(decoded_value, ShareSnapshotValue | ShareUpdateValue)
+    return ShareRecord(
+        SharePartitionKey(decoded.group_id, decoded.topic_id, decoded.partition), decoded_value
+    )

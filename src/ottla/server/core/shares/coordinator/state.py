@@ -1,4 +1,4 @@
-"""The stored delivery state of share groups in one partition of `__share_group_state`."""
+"""The share group delivery state that is stored in one partition of `__share_group_state`."""
 
 from collections.abc import Iterable
 from typing import NamedTuple, TypeVar
@@ -22,17 +22,17 @@ UNKNOWN = -1
 
 
 class StoredState(NamedTuple):
-    """The state of one partition for one share group."""
+    """The stored delivery state for one share group and partition."""
 
     snapshot_epoch: int
     state_epoch: int
-    """Increases when an administrator changes the offsets of the group."""
+    """Incremented when an administrator changes the group's offsets."""
     leader_epoch: int
-    """The highest leader epoch of a broker that has read this state."""
+    """The highest leader epoch with which a broker has read this state."""
     start_offset: int
-    """The offset below which all records are finished. UNKNOWN if the group has not started to read."""
+    """The offset below which all records are finished, or UNKNOWN if the group hasn't started reading."""
     delivery_complete_count: int
-    """Number of records from `start_offset` on that are not delivered again, or UNKNOWN."""
+    """The number of records at or after `start_offset` that won't be delivered again, or UNKNOWN."""
     batches: tuple[StateBatch, ...]
     created_ms: int = 0
     """Wall-clock time of the last snapshot, not counting rewrites of an unchanged snapshot."""
@@ -41,31 +41,32 @@ class StoredState(NamedTuple):
     snapshot_offset: int = 0
     """The offset of the last snapshot in the log."""
     update_count: int = 0
-    """Number of updates after the last snapshot."""
+    """The number of updates written since the last snapshot."""
 
 
 class ShareState(NamedTuple):
-    """Durable state. `apply` is its only writer."""
+    """The coordinator's durable state, which only `apply` may change."""
 
     partitions: PersistentMap[SharePartitionKey, StoredState] = PersistentMap()
     next_offset: int = 0
 
 
 def apply(state: ShareState, record: ShareRecord, offset: int | None = None) -> ShareState:
-    """Return the state after `record`, which is at `offset` (by default after the previous one)."""
-    at = state.next_offset if offset is None else offset
+    """Apply `record`, which is at `offset` in the log (by default, right after the previous record)."""
+    record_offset = state.next_offset if offset is None else offset
     partitions = state.partitions
     (key, value) = record
     before = partitions.get(key)
+
     if value is None:
-        return ShareState(partitions.remove(key), at + 1)
+        return ShareState(partitions.remove(key), record_offset + 1)
     if isinstance(value, ShareUpdateValue):
         after = _updated(before or StoredState(value.snapshot_epoch, 0, 0, UNKNOWN, UNKNOWN, ()), value)
     else:
-        after = _snapshot(value, at)
+        after = _snapshot(value, record_offset)
         if before is not None:
             after = after._replace(leader_epoch=max(before.leader_epoch, after.leader_epoch))
-    return ShareState(partitions.set(key, after), at + 1)
+    return ShareState(partitions.set(key, after), record_offset + 1)
 
 
 def _snapshot(value: ShareSnapshotValue, offset: int) -> StoredState:
@@ -103,7 +104,7 @@ EncodedBatch = (
 
 
 def decode_batches(batches: Iterable[EncodedBatch]) -> list[StateBatch]:
-    """Decode the state batches of a message. Raises ProtocolError for an unknown state."""
+    """Decode a message's state batches. Raises ProtocolError if a state is unknown."""
     try:
         return [
             StateBatch(
@@ -119,7 +120,7 @@ Encoded = TypeVar("Encoded", bound=EncodedBatch)
 
 
 def encode_batches(batch_class: type[Encoded], batches: Iterable[StateBatch]) -> list[Encoded]:
-    """Convert state batches to instances of `batch_class`, for a message."""
+    """Convert state batches to a message's own `batch_class` type."""
     return [
         batch_class(
             first_offset=batch.first,

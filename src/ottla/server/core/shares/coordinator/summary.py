@@ -1,4 +1,4 @@
-"""ReadShareGroupStateSummary: the progress of a share group, for descriptions of its offsets."""
+"""ReadShareGroupStateSummary: report a share group's progress, for describing its offsets."""
 
 from typing import NamedTuple
 
@@ -11,7 +11,7 @@ from ottla.server.core.shares.partition_key import SharePartitionKey
 
 
 class ReadSummary(NamedTuple):
-    """Return the start offset and epochs of one partition."""
+    """Return a share partition's start offset and epochs."""
 
     key: SharePartitionKey
     data: PartitionData
@@ -19,6 +19,7 @@ class ReadSummary(NamedTuple):
     def decide(self, context: SharesContext) -> PartitionResult:
         check_not_negative(partition_id=self.key.partition)
         context.check_exists(self.key)
+
         stored = context.state.partitions.get(self.key)
         if stored is None:
             return PartitionResult(

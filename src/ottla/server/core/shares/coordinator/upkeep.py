@@ -1,4 +1,4 @@
-"""Keeps `__share_group_state` small: records before the oldest snapshot are deleted."""
+"""Keeps `__share_group_state` small by deleting the records before the oldest live snapshot."""
 
 from typing import NamedTuple, Self
 
@@ -8,13 +8,13 @@ from ottla.server.core.shares.coordinator.records import ShareRecord
 
 
 class PruneLog(NamedTuple):
-    """An effect: delete the records before `offset`. The state does not depend on them."""
+    """An effect that deletes the records before `offset`, which the state no longer depends on."""
 
     offset: int
 
 
 class Prune(NamedTuple):
-    """Delete records that are not needed, at regular intervals."""
+    """Periodically delete the records that are no longer needed."""
 
     last_offset: int = 0
     """The offset up to which the log was last pruned."""
@@ -34,7 +34,7 @@ class SnapshotColdPartitions(NamedTuple):
         interval_ms = context.config.cold_partition_snapshot_interval_ms
         now_ms = context.now.wall_ms
         partitions = context.state.partitions.sorted_items()
-        # If nothing has changed since the last time, nothing can be deleted either.
+        # If nothing has changed since the last run, new snapshots wouldn't free up any records.
         if any(state.created_ms == state.written_ms for _, state in partitions):
             for key, state in partitions:
                 if now_ms - state.written_ms >= interval_ms:
@@ -44,13 +44,13 @@ class SnapshotColdPartitions(NamedTuple):
 
 
 class DeleteStateOfTopics(NamedTuple):
-    """Delete the state of deleted topics in all groups."""
+    """Delete every group's state for topics that have been deleted."""
 
     topic_ids: frozenset[bytes]
 
     @classmethod
     def after(cls, delta: MetadataDelta) -> Self | None:
-        """Return the event for the topics that were deleted with a change of the metadata, or None."""
+        """Return the event for the topics that `delta` deletes, or None if it doesn't delete any."""
         deleted = frozenset(topic.id for topic in delta.deleted_topics())
         return cls(deleted) if deleted else None
 

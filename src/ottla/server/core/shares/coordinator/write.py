@@ -1,4 +1,4 @@
-"""WriteShareGroupState: the leader of a partition stores the results of deliveries."""
+"""WriteShareGroupState: let a partition leader persist the outcome of deliveries."""
 
 from typing import NamedTuple
 
@@ -37,11 +37,13 @@ class WriteState(NamedTuple):
         context.check_exists(key)
         if not all(batch.delivery_state in _KNOWN for batch in data.state_batches):
             raise ApiError(ErrorCode.INVALID_REQUEST, "Unknown delivery state.")
+
         complete_count = data.delivery_complete_count
         if data.start_offset < stored.start_offset:
             complete_count = stored.delivery_complete_count
         elif data.start_offset == stored.start_offset:
             complete_count = max(complete_count, stored.delivery_complete_count)
+
         after = stored._replace(
             start_offset=max(data.start_offset, stored.start_offset), delivery_complete_count=complete_count
         )
@@ -55,9 +57,9 @@ class WriteState(NamedTuple):
 def save_change(
     context: SharesContext, key: SharePartitionKey, after: StoredState, changed: list[StateBatch]
 ) -> None:
-    """Write an update, or a snapshot if there were many updates.
+    """Write an update record, or a new snapshot if enough updates have accumulated.
 
-    The batches in `changed` are not merged into the state `after` yet.
+    `changed` holds the new batches, which haven't been merged into `after` yet.
     """
     if after.update_count >= context.config.snapshot_update_records_per_snapshot:
         now_ms = context.now.wall_ms
@@ -69,6 +71,7 @@ def save_change(
         )
         context.write_snapshot(key, snapshot)
         return
+
     value = ShareUpdateValue(
         snapshot_epoch=after.snapshot_epoch,
         leader_epoch=after.leader_epoch,
