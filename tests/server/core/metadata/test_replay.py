@@ -306,7 +306,7 @@ def test_scram_credentials_are_stored_by_mechanism() -> None:
     assert replayed(credential, RemoveUserScramCredentialRecord(name="alice", mechanism=1)) == EMPTY
     with pytest.raises(ReplayError, match="user alice has no credential for SCRAM_SHA_512"):
         replayed(credential, RemoveUserScramCredentialRecord(name="alice", mechanism=2))
-    with pytest.raises(ReplayError, match="3 is no SCRAM mechanism"):
+    with pytest.raises(ReplayError, match="3 is not a SCRAM mechanism"):
         replayed(UserScramCredentialRecord(name="alice", mechanism=3))
 
 
@@ -326,7 +326,9 @@ def test_removing_a_missing_token_changes_nothing() -> None:
 def test_a_replay_error_names_the_record_type_and_hides_the_fields() -> None:
     with pytest.raises(ReplayError) as stopped:
         apply(EMPTY, RemoveUserScramCredentialRecord(name="alice", mechanism=9))
-    assert str(stopped.value) == "Unable to replay RemoveUserScramCredentialRecord: 9 is no SCRAM mechanism"
+    assert (
+        str(stopped.value) == "Unable to replay RemoveUserScramCredentialRecord: 9 is not a SCRAM mechanism"
+    )
 
 
 def test_a_transaction_name_is_optional() -> None:

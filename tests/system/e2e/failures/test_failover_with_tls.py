@@ -48,7 +48,7 @@ def watched_broker(directory: Path, implementation: str, *overrides: str) -> Ite
 def test_a_killed_broker_is_fenced_before_its_session_ends(tmp_path: Path, implementation: str) -> None:
     with watched_broker(tmp_path, implementation) as cluster:
         cluster.nodes[1].kill()
-        wait_until(lambda: "it accepts no other" in cluster.nodes[101].output.read_text(), timeout_s=3)
+        wait_until(lambda: "isn't accepting new" in cluster.nodes[101].output.read_text(), timeout_s=3)
 
 
 @pytest.mark.parametrize("implementation", _BROKERS)
@@ -72,7 +72,7 @@ def test_a_broker_at_its_limit_of_connections_is_not_fenced(tmp_path: Path) -> N
     with watched_broker(tmp_path, "ottla", "max.connections.per.ip.overrides=127.0.0.1:0") as cluster:
         wait_until(lambda: "Rejected" in cluster.nodes[1].output.read_text(), timeout_s=10)
         cluster.nodes[1].stop()
-        assert "it accepts no other" not in cluster.nodes[101].output.read_text()
+        assert "isn't accepting new" not in cluster.nodes[101].output.read_text()
 
 
 def test_a_broker_whose_only_proxy_exits_is_fenced_once(tmp_path: Path) -> None:

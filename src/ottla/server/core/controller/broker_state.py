@@ -28,7 +28,7 @@ def transition_log_lines(
         case BrokerState.UNFENCED, BrokerState.SHUTDOWN_NOW:
             return (f"Unfenced {who} an immediate shutdown.",)
         case BrokerState.CONTROLLED_SHUTDOWN, BrokerState.SHUTDOWN_NOW:
-            reason = "all others know who leads in its place"
+            reason = "all other brokers have learned of its partitions' new leaders"
             return (f"The request from broker {broker_id} to shut down has been granted since {reason}.",)
         case _:
             return ()

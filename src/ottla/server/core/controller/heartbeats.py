@@ -134,7 +134,7 @@ class FenceDeadBroker(NamedTuple):
         if session.contact_ms is not None and session.contact_ms > self.since_ms:
             return
 
-        _expire(context, broker, session, "its connection is closed and it accepts no other")
+        _expire(context, broker, session, "its connection is closed and it isn't accepting new ones")
 
 
 def _expire(

@@ -95,4 +95,4 @@ def key_of(record: UserScramCredentialRecord | RemoveUserScramCredentialRecord) 
     try:
         return ScramKey(ScramMechanism(record.mechanism), record.name)
     except ValueError:
-        raise ReplayError(record, f"{record.mechanism} is no SCRAM mechanism") from None
+        raise ReplayError(record, f"{record.mechanism} is not a SCRAM mechanism") from None

@@ -96,11 +96,11 @@ class AccessTokens:
         valid_from_s = claims.get("nbf", 0)
 
         if not isinstance(user, str) or not user.strip():
-            raise InvalidToken(f"{self._rules.sub_claim_name} names no user")
+            raise InvalidToken(f"The {self._rules.sub_claim_name} claim does not contain a user name")
         if not all(
             isinstance(time, int | float) and time < _TIME_MAX_S for time in (expires_s, valid_from_s)
         ):
-            raise InvalidToken("exp or nbf is not a time")
+            raise InvalidToken("The exp or nbf claim is not a valid time")
 
         now_s = self._wall_ms() / 1000
         skew_s = self._rules.clock_skew_seconds
