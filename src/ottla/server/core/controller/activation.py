@@ -33,11 +33,10 @@ class Activate(NamedTuple):
         transaction = context.state.transaction
         # An unfinished transaction is about to be aborted, so ignore its changes.
         image = context.image if transaction is None else transaction.before.image
-        records = (
-            self._bootstrap_records(context)
-            if image.features.metadata_version is None
-            else _abort_open_transaction(context)
-        )
+        if image.features.metadata_version is None:
+            records = self._bootstrap_records(context)
+        else:
+            records = _abort_open_transaction(context)
         context.write(*records)
 
         context.soft = SoftState()

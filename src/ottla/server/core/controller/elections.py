@@ -96,7 +96,7 @@ def _elect(context: ControllerContext, name: str, partition_id: int, type_: Elec
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"No such partition as {name}-{partition_id}")
 
     preferred = type_ is ElectionType.PREFERRED
-    if partition.leader == partition.preferred_leader if preferred else partition.leader != NO_LEADER:
+    if (partition.leader == partition.preferred_leader) if preferred else (partition.leader != NO_LEADER):
         raise ApiError(ErrorCode.ELECTION_NOT_NEEDED)
 
     change = change_of(context, topic, partition_id)

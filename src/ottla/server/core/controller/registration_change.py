@@ -24,7 +24,7 @@ def registration_change(
     change = BrokerRegistrationChangeRecord(
         broker_id=broker.id,
         broker_epoch=broker.epoch,
-        fenced=0 if fenced is None else 1 if fenced else -1,
+        fenced={None: 0, True: 1, False: -1}[fenced],
         in_controlled_shutdown=int(in_controlled_shutdown),
         log_dirs=list(log_dirs),
         cordoned_log_dirs=None if cordoned_log_dirs is None else list(cordoned_log_dirs),

@@ -141,7 +141,8 @@ class StandardAuthorizer:
         allowed = set[_Pattern]()
         for acl in _of_client(self._by_principal, str(session.principal), session.client_host):
             if acl.resource_type == type_ and acl.operation in (operation, ALL_OPERATIONS):
-                (allowed if acl.permission_type == _ALLOW else denied).add(_pattern(acl))
+                patterns = allowed if acl.permission_type == _ALLOW else denied
+                patterns.add(_pattern(acl))
 
         everything = type_, _LITERAL, WILDCARD
         if everything in denied:

@@ -49,7 +49,9 @@ class _Rule(NamedTuple):
         )
         if re.search("[/@]", user):
             raise AuthenticationError(f"Non-simple name {user} after auth_to_local rule {self.text}")
-        return user.lower() if self.case == "L" else user.upper() if self.case == "U" else user
+        if self.case == "L":
+            return user.lower()
+        return user.upper() if self.case == "U" else user
 
 
 class KerberosNames:

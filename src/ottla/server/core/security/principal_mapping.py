@@ -46,7 +46,9 @@ class _Rule(NamedTuple):
         if self.pattern.fullmatch(subject) is None:
             return None
         user = self.pattern.sub(lambda found: expand_groups(self.replacement, found), subject)
-        return user.lower() if self.case == "L" else user.upper() if self.case == "U" else user
+        if self.case == "L":
+            return user.lower()
+        return user.upper() if self.case == "U" else user
 
 
 class PrincipalMapping:

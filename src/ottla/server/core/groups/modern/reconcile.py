@@ -65,7 +65,8 @@ def _revoke_unsubscribed(current: MemberAssignment, heartbeat: Heartbeat) -> Mem
     kept: dict[TopicIdPartition, int] = {}
     dropped: dict[TopicIdPartition, int] = {}
     for partition, epoch in current.assigned.items():
-        (kept if partition.topic_id in heartbeat.topic_ids else dropped)[partition] = epoch
+        destination = kept if partition.topic_id in heartbeat.topic_ids else dropped
+        destination[partition] = epoch
     if not dropped:
         return current
 

@@ -80,12 +80,11 @@ def _assign_different_topics(
     # Start with the topics that have the fewest subscribers, because they leave the least choice.
     topics = sorted(members, key=lambda topic_id: (len(members[topic_id]), topic_id))
     for _ in range(_ROUNDS_MAX):
-        if not sum(
-            [
-                _balance_topic(topic_id, members[topic_id], counts[topic_id], owners, sizes)
-                for topic_id in topics
-            ]
-        ):
+        moves = [
+            _balance_topic(topic_id, members[topic_id], counts[topic_id], owners, sizes)
+            for topic_id in topics
+        ]
+        if not sum(moves):
             break
 
     assigned: dict[str, list[TopicIdPartition]] = {subscriber.member_id: [] for subscriber in subscribers}

@@ -255,7 +255,7 @@ def _epochs(tasks: CurrentTaskIds, member_epoch: int) -> list[int]:
     """Return the tasks' assignment epochs, using the member epoch for old records that lack them."""
     epochs = tasks.assignment_epochs
     is_complete = epochs is not None and len(epochs) == len(tasks.partitions)
-    return epochs or [] if is_complete else [max(member_epoch, 0)] * len(tasks.partitions)
+    return (epochs or []) if is_complete else [max(member_epoch, 0)] * len(tasks.partitions)
 
 
 def tasks_of(message: Any) -> Tasks:
