@@ -39,7 +39,10 @@ def manual_partition(
 def check_manual_assignment(
     context: ControllerContext, replicas: Sequence[int], replication_factor: int | None
 ) -> None:
-    """Raise ApiError unless `replicas` lists exactly `replication_factor` distinct, usable brokers."""
+    """Raise ApiError unless `replicas` lists distinct, registered brokers that aren't fully cordoned.
+
+    If `replication_factor` is given, there must be exactly that many.
+    """
     if not replicas:
         raise _invalid_assignment("includes an empty replica list.")
 

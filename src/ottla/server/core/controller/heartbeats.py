@@ -119,7 +119,7 @@ class ExpireBrokerSession(NamedTuple):
 
 
 class FenceDeadBroker(NamedTuple):
-    """Fence a broker whose process has exited, so that its address no longer accepts connections."""
+    """Fence a broker whose process has exited, as shown by its address refusing connections."""
 
     broker_id: int
     epoch: int

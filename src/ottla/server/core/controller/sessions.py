@@ -1,4 +1,4 @@
-"""Broker sessions, which live only in the active controller's memory and are never logged."""
+"""Broker sessions, which live only in the active controller's memory, never in the metadata log."""
 
 from collections.abc import Collection
 from typing import Final, NamedTuple

@@ -1,7 +1,7 @@
 """Encodes and decodes the subscriptions and assignments that classic consumers exchange.
 
-The coordinator normally treats these as opaque bytes. It parses them only for display, and for groups whose
-members use a mix of both protocols.
+The coordinator normally treats these as opaque bytes. It parses them only for display, to find a group's
+subscribed topics, and for groups whose members use a mix of both protocols.
 """
 
 from collections.abc import Iterable

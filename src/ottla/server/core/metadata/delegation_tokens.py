@@ -1,6 +1,6 @@
 """The cluster's delegation tokens, keyed by id (KIP-900).
 
-Token secrets aren't stored in the log, because they can be derived from the token ids.
+Token secrets aren't stored in the log, because they are derived from the token ids and a cluster-wide key.
 """
 
 from __future__ import annotations

@@ -22,7 +22,11 @@ _PARAMETER = re.compile(r"\$(\d)")
 
 
 class _Rule(NamedTuple):
-    """A rule for principals with `components` names whose formatted name matches `condition`."""
+    """A rule that maps a principal to a user name.
+
+    It applies if the principal has `components` names before the realm, and the expanded `format` matches
+    `condition`.
+    """
 
     text: str
     components: int

@@ -34,7 +34,7 @@ def end_of_batch(log: Sequence[LogBatch], offset: int) -> int:
 def divide(
     first: int, last: int, delivery_count: int, log: Sequence[LogBatch], size: int
 ) -> list[StateBatch]:
-    """Split acquired records at log batch boundaries, into parts of roughly `size` records."""
+    """Split acquired records at log batch boundaries. All but the last part have at least `size` records."""
     divided: list[StateBatch] = []
     for batch in log:
         if first < batch.first <= last and batch.first - first >= size:

@@ -47,6 +47,8 @@ class ShareSessions:
     def find(self, group_id: str, member_id: str, epoch: int) -> ShareSession:
         """Return the session for a request after the initial one, and advance its epoch.
 
+        FINAL_EPOCH is always accepted, and leaves the session's epoch unchanged.
+
         Raises:
             ApiError: If the session doesn't exist, or `epoch` isn't the expected one.
         """

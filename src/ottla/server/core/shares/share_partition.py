@@ -177,7 +177,7 @@ class SharePartition:
     def acknowledge(
         self, member_id: str, acknowledgements: Sequence[Acknowledgement], now_ms: int
     ) -> StateWrite | None:
-        """Apply a member's acknowledgements in offset order, and return the state to store, if any.
+        """Apply a member's acknowledgements, which must be in offset order, and return any state to store.
 
         Raises:
             ApiError: If the member doesn't hold one of the records. In that case, nothing changes.

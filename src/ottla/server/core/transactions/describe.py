@@ -30,7 +30,7 @@ class ListTransactions(NamedTuple):
     producer_ids: frozenset[int]
     statuses: frozenset[TransactionStatus] | None
     running_longer_than_ms: int
-    """List only the transactions that have been running for longer than this, or -1 to disable the filter."""
+    """Only transactions that have been running for longer than this are listed. -1 disables the filter."""
 
     def decide(self, context: TransactionsContext) -> Sequence[tuple[str, TransactionMetadata]] | ErrorCode:
         return [

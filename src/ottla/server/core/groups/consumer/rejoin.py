@@ -8,7 +8,10 @@ from ottla.server.core.groups.types.consumer import ConsumerGroup
 
 
 def limit_join(context: GroupsContext, group_id: str, member_id: str, group: ConsumerGroup) -> None:
-    """Give the member its rebalance timeout to rejoin. Calling this again doesn't extend the deadline."""
+    """Start the timer that removes a member unless it rejoins within its rebalance timeout.
+
+    Calling this again doesn't extend the deadline.
+    """
     key = group_id, member_id
     if key in context.soft.rejoining:
         return

@@ -132,7 +132,7 @@ class _Assignment:
         return bool(free)
 
     def _give_to_least_loaded(self, tasks: Iterable[TaskId], role: Mapping[str, set[TaskId]]) -> None:
-        """Assign each task to the process with the fewest tasks per member that doesn't already hold it."""
+        """Assign each task to the process with the fewest tasks per member, skipping those that hold it."""
         processes = [(self._process_load(process_id), process_id) for process_id in self._members_of]
         heapq.heapify(processes)
 

@@ -268,7 +268,7 @@ class ClassicGroup(NamedTuple):
 
     @property
     def has_expiring_offsets(self) -> bool:
-        """Whether offsets may expire. They can't if the group has members whose topics are unknown."""
+        """Whether offsets may expire. A group with members must be stable, and its topics must be known."""
         if self.protocol_type is None or self.is_empty:
             return True
         return (
