@@ -1,4 +1,4 @@
-"""`python -m ottla`: the same as the command `ottla`."""
+"""Entry point for `python -m ottla`, which is equivalent to the `ottla` command."""
 
 from ottla.cli.main import main
 

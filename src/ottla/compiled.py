@@ -1,8 +1,8 @@
-"""Imports the modules that touch every record in their compiled form, if there is one.
+"""Loads compiled builds of the per-record modules, when they are available.
 
-`tools/compile.py` compiles them with mypyc, into `ottla/_compiled/` of a wheel, or `build/compiled/` of a
-checkout or the image. The name of the result contains a hash of the sources, so a stale one is never found.
-With `OTTLA_INTERPRETED=1` in the environment, all modules run interpreted.
+`tools/compile.py` compiles these modules with mypyc. The output goes to `ottla/_compiled/` in a wheel, and to
+`build/compiled/` in a checkout or the container image. Each build's name contains a hash of its sources, so a
+stale build is never loaded. Set `OTTLA_INTERPRETED=1` to run every module interpreted.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ MODULES = (
     "ottla.client.core.producer.partition_queue",
     "ottla.client.core.producer.partitioner",
 )
-"""CONTRIBUTING.md has the rules for their code."""
+"""The modules to compile. See CONTRIBUTING.md for the rules that their code must follow."""
 ROOT = __file__.rsplit(os.sep, 2)[0]
 _FOLDERS = (f"{ROOT}/ottla/_compiled", f"{ROOT}/../build/compiled")
 _LOADED: dict[str, ModuleType] = vars(sys).setdefault("_ottla_compiled_modules", {})
@@ -37,13 +37,13 @@ _LOADED: dict[str, ModuleType] = vars(sys).setdefault("_ottla_compiled_modules",
 
 
 def source_of(module: str, root: str = ROOT) -> str:
-    """Return the path of a module's source."""
+    """Return the path to a module's source file."""
     return f"{root}/{module.replace('.', '/')}.py"
 
 
 @cache
 def build_name(root: str = ROOT) -> str:
-    """Return the name for the result of compiling the sources in `root` as they are now.
+    """Return the build name that matches the current sources in `root`.
 
     The hash also covers imported modules, because the compiler inlines their constants.
     """
@@ -56,9 +56,9 @@ def build_name(root: str = ROOT) -> str:
 
 @cache
 def _builds() -> list[str]:
-    """Return the builds that exist at the first import.
+    """Return the build directories that existed when the first compiled module was imported.
 
-    A build that is finished later must stay unused: compiled modules can't call interpreted ones.
+    A build that finishes later must be ignored, because compiled modules can't call interpreted ones.
     """
     return list(filter(os.path.isdir, (f"{folder}/{build_name()}" for folder in _FOLDERS)))
 
@@ -66,7 +66,7 @@ def _builds() -> list[str]:
 def _read(path: str) -> bytes:
     try:
         return SourceFileLoader("", path).get_data(path)
-    except OSError:  # a program that was packed without its sources
+    except OSError:  # the program was packaged without its sources
         return b""
 
 
@@ -77,10 +77,11 @@ class _Loader(ExtensionFileLoader):
 
 
 class CompiledFinder:
-    """Finds the compiled modules, and the library that has their code.
+    """An import finder for the compiled modules and the shared library that contains their code.
 
-    Test tools remove modules from `sys.modules`, and import them again. Compiled code can be loaded only
-    once, and would keep using the old classes. So all later imports are interpreted.
+    Some test tools remove modules from `sys.modules` and import them again. Compiled code can only be loaded
+    once and would keep using the old classes, so from then on all imports fall back to the interpreted
+    modules.
     """
 
     @staticmethod
@@ -89,6 +90,7 @@ class CompiledFinder:
             return None
         if any(sys.modules.get(loaded) is not module for loaded, module in list(_LOADED.items())):
             return None
+
         package = name.rpartition(".")[0].replace(".", "/")
         spec = PathFinder.find_spec(name, [f"{build}/{package}" for build in _builds()])
         if spec is not None and spec.origin is not None:

@@ -1,4 +1,4 @@
-"""Says which extra of the package, such as `ottla[server]`, is missing, and how to install it."""
+"""Reports a missing optional dependency (an extra such as `ottla[server]`), and how to install it."""
 
 import os
 import sys
@@ -11,11 +11,11 @@ from ottla.ottla_command import is_checkout, shell_command, uv_cache_bucket
 
 _CHECKOUT: Final = os.path.abspath(f"{__file__}/../../..")
 _INSTALLED_BY_MAKE: Final = ("streams", "connect", "server", "schemas")
-"""The extras that each environment of a checkout has."""
+"""The extras that `make` installs in every environment in a checkout."""
 
 
 class MissingExtra(ModuleNotFoundError):
-    """An extra's package is not installed. The message is one line, and ends with the remedy."""
+    """A package from an extra isn't installed. The one-line message ends with how to install it."""
 
     def __init__(self, package: str | None, extra: str, arguments: Sequence[str] | None = None) -> None:
         advice = install_advice(extra, arguments)
@@ -25,7 +25,10 @@ class MissingExtra(ModuleNotFoundError):
 
 @contextmanager
 def needs_extra(extra: str) -> Iterator[None]:
-    """Raise MissingExtra if an import in the `with` block finds no package. The innermost block counts."""
+    """Turn a failed import inside the `with` block into MissingExtra.
+
+    If blocks are nested, the innermost one determines which extra is reported.
+    """
     try:
         yield
     except MissingExtra:
@@ -42,7 +45,7 @@ def check_server_is_installed() -> None:
 
 
 def install_advice(extra: str, arguments: Sequence[str] | None = None) -> str:
-    """Return a sentence that says how to get an extra. It ends with text that can be pasted.
+    """Return a sentence explaining how to install an extra, ending with text that the user can paste.
 
     Args:
         arguments: The arguments of the `ottla` command that needs the extra. They may contain secrets, so
@@ -50,9 +53,11 @@ def install_advice(extra: str, arguments: Sequence[str] | None = None) -> str:
     """
     if is_checkout() or uv_cache_bucket() is None:
         return f"Install the extra `{extra}` with: {_install_command(extra)}"
+
     # uv shares its cached environments and may delete them, so ask it for another one instead.
     if arguments is None:
         return "Add this option to `uvx` or `uv run`: " + shell_command("--with", f"ottla[{extra}]")
+
     # The new environment starts empty, and most commands need `server`.
     requirement = "ottla[server]" if extra == "server" else f"ottla[server,{extra}]"
     if url := _source_url():
@@ -76,10 +81,10 @@ def _source_url() -> str | None:
 
 
 def _install_command(extra: str) -> str:
-    """Return the command that installs the libraries of an extra such as `mqtt` for this Python."""
+    """Return the command that installs an extra's packages (such as `mqtt`) for this interpreter."""
     if is_checkout() and extra in _INSTALLED_BY_MAKE:
         return shell_command("make", "-C", _CHECKOUT, ".venv/run")
-    # An installer takes the extra from the installed Ottla. In a checkout, Ottla is not installed.
+    # Installers read the extra from Ottla's installed metadata, which a checkout doesn't have.
     packages = _packages_of(extra) if is_checkout() else [f"ottla[{extra}]"]
     if find_spec("pip") is None:
         return shell_command("uv", "pip", "install", "-p", sys.executable, *packages)
@@ -87,13 +92,14 @@ def _install_command(extra: str) -> str:
 
 
 def _packages_of(extra: str) -> list[str]:
-    """Return the requirements that an extra adds to the environment of a checkout."""
+    """Return the requirements that an extra adds to a checkout's environment."""
     import tomllib
 
     if extra in _INSTALLED_BY_MAKE:
         return []
     with open(f"{_CHECKOUT}/pyproject.toml", "rb") as file:
         requirements = tomllib.load(file)["project"]["optional-dependencies"][extra]
+
     packages = []
     for requirement in requirements:
         if requirement.startswith("ottla["):

@@ -1,4 +1,4 @@
-"""`ottla` commands in messages and help texts, in a form that the reader can paste into a shell."""
+"""Formats `ottla` commands for messages and help, so that users can paste them into a shell."""
 
 import os
 import re
@@ -8,48 +8,50 @@ from shutil import which
 from typing import Final
 
 _LAUNCHER: Final = os.path.abspath(f"{__file__}/../../../bin/ottla")
-"""The script in a checkout and in the image. An installed package does not have it."""
+"""The launcher script, which exists in a checkout and in the image but not in an installed package."""
 _OTTLA: Final = re.compile(r"(?<![\w/-])ottla(?= [\w-])")
 
 
 def ottla_command(*words: str) -> str:
     """Return the `ottla` command with these arguments, to be run in the current directory."""
     program, *rest = launcher()
-    return shell_command(_shortest(program) if program == _LAUNCHER else program, *rest, *words)
+    return shell_command(_shortest_path(program) if program == _LAUNCHER else program, *rest, *words)
 
 
 def portable_command(*words: str) -> str:
-    """Return the `ottla` command without a path, for a reader in another directory or on another machine."""
+    """Return the `ottla` command without a path, for use in another directory or on another machine."""
     return shell_command("ottla", *words)
 
 
 def tool_command(tool: str, *words: str) -> str:
-    """Return the command of a Kafka tool: `bin/kafka-features.sh` in a checkout, else `ottla features`."""
+    """Return the command for a Kafka tool: `bin/kafka-features.sh` in a checkout, or `ottla features`."""
     if launcher() != (_LAUNCHER,):
         return ottla_command(tool, *words)
-    return shlex.join((_shortest(f"{os.path.dirname(_LAUNCHER)}/kafka-{tool}.sh"), *words))
+    return shlex.join((_shortest_path(f"{os.path.dirname(_LAUNCHER)}/kafka-{tool}.sh"), *words))
 
 
 def shell_command(*words: str) -> str:
-    """Return a command line for the shell of this system."""
+    """Quote and join `words` into a command line for this platform's shell."""
     if sys.platform == "win32":
-        line = " ".join(map(_quoted_for_windows, words))
-        return f"& {line}" if line.startswith('"') else line  # PowerShell would take it for a string
-    return " ".join(map(_quoted, words))
+        line = " ".join(map(_quote_for_windows, words))
+        # Without `&`, PowerShell would treat it as a string.
+        return f"& {line}" if line.startswith('"') else line
+    return " ".join(map(_quote, words))
 
 
 def with_runnable_commands(text: str) -> str:
-    """Replace `ottla` in each command of `text` by what starts it in the current directory."""
+    """Rewrite each `ottla` command in `text` so that it can be run from the current directory."""
     return _OTTLA.sub(lambda _: ottla_command(), text)
 
 
 def launcher() -> tuple[str, ...]:
-    """Return the words that start `ottla` in any directory: its name if it is on the PATH, else its path."""
+    """Return the arguments that start `ottla` from any directory: its name if on the PATH, or its path."""
     on_path = which("ottla")
     if not is_checkout():
-        # uvx adds its environment to the PATH of this process, but not to that of the user's shell.
+        # uvx adds its environment to this process's PATH, but the user's shell doesn't see it.
         is_uvx = uv_cache_bucket() == "archive"
         return ("ottla",) if on_path and not is_uvx else (sys.executable, "-m", "ottla")
+
     is_found = on_path is not None and os.path.samefile(on_path, _LAUNCHER)
     return ("ottla",) if is_found else (_LAUNCHER,)
 
@@ -70,25 +72,26 @@ def uv_cache_bucket() -> str | None:
     return bucket[1] if bucket and os.path.exists(f"{cache}/CACHEDIR.TAG") else None
 
 
-def _quoted(word: str) -> str:
+def _quote(word: str) -> str:
     """Quote a word for the shell, with `$'...'` for unprintable characters.
 
-    NUL, which truncates, is replaced.
+    NUL is replaced, because it would truncate the word.
     """
     if word.isprintable():
         return shlex.quote(word)
     data = word.replace("\0", "\ufffd").encode(errors="surrogateescape")
-    escaped = re.sub(rb"[^ -~]|['\\]", lambda found: b"\\x%02x" % found[0][0], data)
+    escaped = re.sub(rb"[^ -~]|['\\]", lambda match: b"\\x%02x" % match[0][0], data)
     return f"$'{escaped.decode()}'"
 
 
-def _quoted_for_windows(word: str) -> str:
+def _quote_for_windows(word: str) -> str:
     """Quote a word for PowerShell and cmd.exe.
 
-    A character that either shell interprets even in quotes is written as an expression of PowerShell.
+    Characters that either shell interprets even inside quotes are written as PowerShell expressions.
     """
     if re.fullmatch(r"[\w+=:./\\-]+", word):
         return word
+
     parts = [
         character
         if character.isprintable() and character not in '"$%!`\u201c\u201d\u201e'
@@ -98,7 +101,7 @@ def _quoted_for_windows(word: str) -> str:
     return f'"{"".join(parts)}"'
 
 
-def _shortest(path: str) -> str:
+def _shortest_path(path: str) -> str:
     """Return the relative path of a script, or its absolute path if that is shorter."""
     relative = os.path.relpath(path)
     return min(relative if "/" in relative else f"./{relative}", path, key=len)

@@ -1,4 +1,4 @@
-"""The entries of the audit trail. The console and the commands write the same format."""
+"""Formats audit log entries, so that the console and the CLI write the same format."""
 
 import json
 from collections.abc import Mapping
@@ -8,7 +8,7 @@ from ottla.client.runtime.ports import wall_ms
 
 
 def audit_line(user: str, address: str, action: str, details: Mapping[str, object]) -> str:
-    """Return an entry as one line of JSON. `details` must have no content of records, and no secrets."""
+    """Format an entry as one line of JSON. `details` must not contain record contents or secrets."""
     time = datetime.fromtimestamp(wall_ms() / 1000, UTC).isoformat(timespec="milliseconds")
     return json.dumps(
         {"time": time, "user": user, "address": address, "action": action, **details}, default=str

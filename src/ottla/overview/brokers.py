@@ -1,4 +1,4 @@
-"""Calls with short timeouts, so that an unavailable broker does not delay results from other brokers."""
+"""Broker calls with short timeouts, so that one unavailable broker doesn't delay the other results."""
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
@@ -26,16 +26,17 @@ _ANSWER_S: Final = 5.0
 
 
 class Brokers(NamedTuple):
-    """The ids of the brokers that the metadata lists. Fenced brokers are not among them."""
+    """The ids of the brokers listed in the metadata, which doesn't include fenced brokers."""
 
     responding: frozenset[int]
     silent: frozenset[int]
 
 
 async def call_once(cluster: Cluster, call: Call[Result], timeout_s: float = _ANSWER_S) -> Result:
-    """Make a call without retries. Raises ApiError, CallTimedOut, UnsupportedVersion.
+    """Make a call without retrying. Raises ApiError, CallTimedOut or UnsupportedVersion.
 
-    A timeout closes the connection, so that later calls to any broker do not choose the frozen broker.
+    A timeout closes the connection, so that later calls that can go to any broker won't pick the unresponsive
+    one.
     """
     try:
         async with asyncio.timeout(timeout_s):
@@ -49,7 +50,7 @@ async def call_once(cluster: Cluster, call: Call[Result], timeout_s: float = _AN
 
 
 async def call_or_none(cluster: Cluster, call: Call[Result], timeout_s: float = _ANSWER_S) -> Result | None:
-    """Make a call whose result is optional. Returns None if the broker refuses it or does not respond."""
+    """Make an optional call, returning None if the broker rejects it or doesn't respond."""
     try:
         return await call_once(cluster, call, timeout_s)
     except FAILURES:
@@ -66,7 +67,7 @@ async def call_each(cluster: Cluster, calls: Iterable[Call[Result]]) -> list[Res
 
 
 async def validate(cluster: Cluster, call: Call[Any]) -> None:
-    """Let the cluster check a request without carrying it out. Raises ApiError."""
+    """Ask the cluster to validate a request without executing it. Raises ApiError."""
     request: Any = call.request
     request.validate_only = True
     await cluster.call(call)
@@ -78,12 +79,13 @@ async def probe_brokers(cluster: Cluster) -> Brokers:
 
     Raises CallTimedOut if no broker responds.
     """
-    # The connection to a bootstrap address may lead to a frozen broker too.
+    # Probe the bootstrap connection as well, because it may also lead to an unresponsive broker.
     probed, _ = await asyncio.gather(
         _probe(cluster, list(cluster.view.nodes.values())), _responds(cluster, ANYONE)
     )
     if not any(probed.values()):
         probed = {}
+
     await cluster.refresh([])
     probed |= await _probe(cluster, [node for node in cluster.view.nodes.values() if node.id not in probed])
     responding = frozenset(node for node in cluster.view.nodes if probed.get(node))
@@ -108,17 +110,18 @@ async def _responds(cluster: Cluster, target: CallTarget) -> bool:
     except AuthenticationFailed:
         if target is ANYONE:
             raise
-        return False  # for example, the certificate of only this broker has expired
+        return False  # for example, this one broker's certificate has expired
 
 
 async def broker_with_controller(cluster: Cluster, brokers: Sequence[int]) -> NodeAddress | None:
-    """Return the first of these brokers that gets a response from an active controller, if any does."""
+    """Return the first of these brokers that can reach an active controller, or None."""
 
     async def reaches_controller(broker: int) -> bool:
         try:
             await call_once(cluster, replace(describe_quorum(), to=Node(broker)), _CONTROLLER_S)
         except FAILURES as error:
-            return isinstance(error, ApiError) and not error.code.retriable  # the controller has refused
+            # A rejection proves that it got through.
+            return isinstance(error, ApiError) and not error.code.retriable
         return True
 
     results = await asyncio.gather(*map(reaches_controller, brokers))
@@ -126,10 +129,10 @@ async def broker_with_controller(cluster: Cluster, brokers: Sequence[int]) -> No
 
 
 def may_have_leader(partition: PartitionView) -> bool:
-    """Return whether a replica in sync is online.
+    """Return whether any in-sync replica is online.
 
-    A broker leaves a leader out of its metadata as soon as it has lost its own connection to that leader.
-    So a missing leader is the controller's report only if no replica could lead.
+    A broker omits a leader from its metadata as soon as it loses its own connection to that leader. A missing
+    leader therefore only reflects the controller's view if no replica could take over.
     """
     return not set(partition.isr) <= set(partition.offline)
 
@@ -142,18 +145,22 @@ async def known_offsets(
     *,
     read_committed: bool = False,
 ) -> dict[TopicPartition, int]:
-    """Look up offsets with one request to each leader that the cached metadata names.
+    """Look up offsets, sending one request to each leader in the cached metadata.
 
-    Partitions without a response are left out.
+    Partitions whose leader doesn't return an offset are omitted.
     """
     led: dict[int, dict[TopicPartition, int]] = {}
     for partition in partitions:
         if (leader := cluster.view.leader(partition)) in brokers.responding:
             led.setdefault(leader, {})[partition] = timestamp
 
-    async def of_leader(leader: int, wanted: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
-        found = await call_or_none(cluster, list_offsets(leader, wanted, read_committed=read_committed)) or {}
-        return {name: result.offset for name, result in found.items() if result.error is ErrorCode.NONE}
+    async def fetch_from_leader(
+        leader: int, wanted: Mapping[TopicPartition, int]
+    ) -> dict[TopicPartition, int]:
+        results = (
+            await call_or_none(cluster, list_offsets(leader, wanted, read_committed=read_committed)) or {}
+        )
+        return {name: result.offset for name, result in results.items() if result.error is ErrorCode.NONE}
 
-    answers = await asyncio.gather(*(of_leader(*entry) for entry in led.items()))
+    answers = await asyncio.gather(*(fetch_from_leader(*entry) for entry in led.items()))
     return {name: offset for answer in answers for name, offset in answer.items()}

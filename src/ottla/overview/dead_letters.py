@@ -1,4 +1,4 @@
-"""Finds the open dead letters of a cluster, and requests their replay or discards them."""
+"""Finds a cluster's open dead letters, and replays or discards them."""
 
 import asyncio
 import re
@@ -72,42 +72,44 @@ OBSTACLES: Final = {
 _ALREADY_WAITING: Final = Text("A replay has already been requested.")
 _TOO_MANY: Final = Text("Too many replays are waiting. Try again when the consumer has handled them.")
 _WAITING_MAX: Final = 50_000
-"""The maximum number of requested replays per topic. Each process of a reader keeps them in memory."""
+"""The maximum number of pending replays per topic, because every reader process keeps them in memory."""
 _USUAL_NAME: Final = re.compile(r"dead|dlq|dlt|fail|error", re.IGNORECASE)
 _RETRY_NAME: Final = re.compile(r"-retry(-\d+)*$")
-"""Spring's retry topics. Their records have the headers of dead letters, but are still being processed."""
+"""Matches Spring's retry topics, whose records carry dead-letter headers but are still being processed."""
 
 
 class OpenLetter(NamedTuple):
-    """The description of a dead letter that is neither replayed nor discarded."""
+    """A dead letter that hasn't been replayed or discarded yet."""
 
     id: LetterId
     reader: str
     origin: TopicPartition
     origin_offset: int | None
     source_position: str
-    """Where a source connector has read the record. Like `message`, it can contain personal data."""
+    """The position at which a source connector read the record. Like `message`, it may contain personal
+    data."""
     failed_at_ms: int
     attempts: int | None
     error_class: str
     message: str
     response_code: str
     response: str
-    """The start of the response of a sink's receiver. Unlike its code, it can contain personal data."""
+    """The beginning of the response that a sink received. Unlike `response_code`, it may contain personal
+    data."""
     state: State
     obstacle: Text | None
-    """Why it can't be replayed, or why the reader has refused the last replay."""
+    """Why the dead letter can't be replayed, or why the reader rejected the last replay."""
     can_replay: bool
     key_record: RawRecord
-    """The dead letter with only its key, and the headers that are needed to decode and mask it."""
+    """The dead letter, stripped down to its key and the headers needed to decode and mask that key."""
 
 
 class Requested(NamedTuple):
-    """The result of a request for replays."""
+    """The result of a replay request."""
 
     accepted: int
     refused: Counter[Text]
-    """The number of dead letters for each reason."""
+    """How many dead letters were rejected for each reason."""
 
 
 class DeadLetterTopic:
@@ -124,19 +126,21 @@ class DeadLetterTopic:
         self.id = self._states.letters_id
         self._by_reader = defaultdict[str, IdSet](IdSet)
         self._origins: dict[int, dict[TopicPartition, array[int]]] = defaultdict(dict)
-        """By dead-letter partition and origin: the offset of each dead letter, followed by its origin's."""
+        """Flattened (dead letter offset, original offset) pairs, keyed by dead-letter partition and then by
+        origin."""
         self._starts: dict[int, int] = {}
         self.ends: dict[int, int] = {}
         """For each partition, the offset up to which the index is complete."""
 
     async def refresh(self) -> None:
-        """Read what is new. After a cancellation, the next call continues. Raises NotFound."""
+        """Index any new records. If cancelled, the next call resumes where it left off. Raises NotFound."""
         async with self._refreshing:
             await self._states.read_to_end()
             if self.id != self._states.letters_id:
                 self._reset()
             if not self.id:
                 raise NotFound(Text("There is no topic {name}.", name=self.name))
+
             for partition in self._cluster.view.partitions_of(self.name):
                 await self._read_partition(partition)
 
@@ -154,52 +158,55 @@ class DeadLetterTopic:
             self._starts[partition] = fetched.log_start_offset
             self.ends[partition] = fetched.next_offset
             end = fetched.last_stable_offset if end is None else min(end, fetched.last_stable_offset)
+
         for ids in self._by_reader.values():
             ids.discard_before(LetterId(partition, self._starts[partition]))
         for pairs in self._origins[partition].values():
             del pairs[: 2 * bisect_left(pairs[::2], self._starts[partition])]
 
     def letters_of(self, origin: TopicPartition, offset: int) -> dict[LetterId, str]:
-        """Return the open and closed dead letters of one record, each with its reader."""
-        found = [
+        """Return a record's dead letters, both open and closed, mapped to their readers."""
+        letter_ids = [
             LetterId(partition, pairs[index])
             for partition, origins in sorted(self._origins.items())
             if (pairs := origins.get(origin))
             for index in range(0, len(pairs), 2)
             if pairs[index + 1] == offset
         ]
-        return {id_: reader for id_ in found for reader, ids in self._by_reader.items() if id_ in ids}
+        return {id_: reader for id_ in letter_ids for reader, ids in self._by_reader.items() if id_ in ids}
 
     def is_open(self, id_: LetterId) -> bool:
         return id_ not in self._states.closed
 
     def open_counts(self) -> dict[str, int]:
-        """Return the number of open dead letters of each reader. They include the waiting replays."""
+        """Return each reader's number of open dead letters, including those with a pending replay."""
         return {
             reader: len(self._by_reader[reader] - self._states.closed) for reader in sorted(self._by_reader)
         }
 
     def open_ids(self, reader: str | None = None) -> Iterator[LetterId]:
-        """Iterate over the open dead letters of one reader or of all, by partition and offset."""
+        """Iterate over the open dead letters, optionally for one reader, in partition and offset order."""
         closed = self._states.closed
         return merge(*(ids - closed for name, ids in self._by_reader.items() if reader in (None, name)))
 
     async def expiries_ms(self) -> dict[str, int]:
-        """Return for each reader when `retention.ms` may delete its oldest open dead letter.
+        """Return, for each reader, when `retention.ms` may delete its oldest open dead letter.
 
-        The times are milliseconds since 1970. Without the permission to read the retention, it counts as 0.
+        Times are in milliseconds since the epoch. If the user isn't allowed to read the retention setting, it
+        is assumed to be 0.
         """
         retention_ms = await self._retention_ms()
-        found: dict[str, int] = {}
+
+        expiries: dict[str, int] = {}
         for reader, ids in list(self._by_reader.items()) if retention_ms >= 0 else ():
             remaining = ids - self._states.closed
             while (first := next(iter(remaining), None)) is not None:
                 async for _, letter in fetch_letters(self._cluster, self.name, [first]):
                     if letter is not None:
                         expiry_ms = letter.stored.timestamp + retention_ms
-                        found[reader] = min(expiry_ms, found.get(reader, expiry_ms))
+                        expiries[reader] = min(expiry_ms, expiries.get(reader, expiry_ms))
                 remaining.discard_before(LetterId(first.partition, 2**63))
-        return found
+        return expiries
 
     async def _retention_ms(self) -> int:
         resource = ConfigResource(ConfigResourceType.TOPIC, self.name)
@@ -211,9 +218,9 @@ class DeadLetterTopic:
         return int(configs["retention.ms"]) if "delete" in configs["cleanup.policy"] else -1
 
     def parse_ids(self, texts: Iterable[str], reader: str | None = None) -> list[LetterId]:
-        """Return the open dead letters with ids such as `0@17`. Raises NotFound for any other text."""
+        """Parse ids such as `0@17`, raising NotFound for any that isn't an open dead letter."""
         sets = [ids for name, ids in self._by_reader.items() if reader in (None, name)]
-        found = set()
+        parsed = set()
         for text in texts:
             id_ = LetterId.parse(text)
             if id_ is None or id_ in self._states.closed or not any(id_ in ids for ids in sets):
@@ -222,20 +229,20 @@ class DeadLetterTopic:
                         "{topic} has no open dead letter {id}. Nothing was changed.", topic=self.name, id=text
                     )
                 )
-            found.add(id_)
-        return sorted(found)
+            parsed.add(id_)
+        return sorted(parsed)
 
     async def describe(self, ids: Iterable[LetterId]) -> AsyncIterator[OpenLetter]:
-        """Yield the descriptions of open dead letters."""
+        """Fetch and describe the given open dead letters."""
         async for id_, letter in fetch_letters(self._cluster, self.name, ids):
             if letter is not None:
-                yield _described(letter, self._states.unclosed.get(id_, DeadLetterStatus(State.OPEN)))
+                yield _describe_letter(letter, self._states.unclosed.get(id_, DeadLetterStatus(State.OPEN)))
             else:  # removed by compaction or retention
-                for known in self._by_reader.values():
-                    known.discard(id_)
+                for reader_ids in self._by_reader.values():
+                    reader_ids.discard(id_)
 
     async def replay(self, ids: Iterable[LetterId]) -> Requested:
-        """Ask the readers that failed to handle open dead letters again."""
+        """Request that these open dead letters be redelivered to the readers that failed on them."""
         room = _WAITING_MAX - sum(status.is_waiting for status in self._states.unclosed.values())
         requests: list[StateRecord] = []
         refused = Counter[Text]()
@@ -247,14 +254,15 @@ class DeadLetterTopic:
             else:
                 status = DeadLetterStatus(State.REQUESTED, letter.reader, letter.origin)
                 requests.append(self._states.record(letter.id, status))
+
         if requests:
             await self._write(requests)
         return Requested(len(requests), refused)
 
     async def discard(self, ids: Iterable[LetterId]) -> bool:
-        """Close dead letters without a replay. Their records stay in the topic until its retention ends.
+        """Close dead letters without replaying them. The records stay in the topic until they expire.
 
-        Returns whether a replay of one of them was requested, so that DISCARD_WARNING applies.
+        Returns whether any of them had a pending replay, in which case DISCARD_WARNING applies.
         """
         requested = {id_ for id_, status in self._states.unclosed.items() if status.is_waiting}
         was_requested = False
@@ -268,7 +276,7 @@ class DeadLetterTopic:
         return was_requested
 
     async def _write(self, records: Iterable[StateRecord]) -> None:
-        """Write states, and remove the states of the dead letters that retention has deleted."""
+        """Write state records, plus tombstones for any dead letters that retention has deleted."""
         states = self._states
         known = chain(states.closed, list(states.unclosed))
         expired = (id_ for id_ in known if id_.offset < self._starts.get(id_.partition, 0))
@@ -276,31 +284,32 @@ class DeadLetterTopic:
 
 
 class Summary(NamedTuple):
-    """The open dead letters of a cluster."""
+    """A summary of a cluster's open dead letters."""
 
     counts: Mapping[str, Mapping[str, int]]
     """The number of open dead letters by topic and reader."""
     unread: Mapping[str, str]
-    """The topics that could not be counted, each with the reason."""
+    """The topics that couldn't be counted, mapped to the reason."""
     expiries_ms: Mapping[str, Mapping[str, int]]
-    """By topic and reader: when retention may delete the first open dead letter."""
+    """When retention may delete the oldest open dead letter, by topic and reader."""
 
 
 class DeadLetterTopics:
-    """The dead-letter topics of a cluster, with their indexes.
+    """Discovers and indexes a cluster's dead-letter topics.
 
-    Ottla's readers mark such a topic by creating its state topic. Brokers and Java programs do not. Their
-    topics are found if they have a usual name and begin with a dead letter. No other topic is read.
+    Ottla's readers mark a dead-letter topic by creating a state topic for it, but brokers and Java clients
+    don't. Their topics are recognized by a conventional name and a dead letter as the first record. Other
+    topics are never read.
     """
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._topics: dict[str, DeadLetterTopic] = {}
         self._has_letters: dict[bytes, bool] = {}
-        """By topic id, whether the topic begins with a dead letter."""
+        """Whether each topic's first record is a dead letter, by topic id."""
 
     async def open(self, name: str) -> DeadLetterTopic:
-        """Return the current index of any topic. Raises NotFound and KafkaError."""
+        """Return an up-to-date index for any topic. Raises NotFound or KafkaError."""
         topic = self._topics.setdefault(name, DeadLetterTopic(self._cluster, name))
         try:
             await topic.refresh()
@@ -310,7 +319,7 @@ class DeadLetterTopics:
         return topic
 
     async def summary(self, timeout_s: float | None = None) -> Summary:
-        """Count the open dead letters. After a timeout, the next call continues. Raises KafkaError."""
+        """Count the open dead letters. After a timeout, the next call resumes. Raises KafkaError."""
         names = set((await self._cluster.refresh(None)).topics)
         self._topics = {name: topic for name, topic in self._topics.items() if name in names}
         counts = {}
@@ -335,15 +344,16 @@ class DeadLetterTopics:
         return Summary(dict(sorted(counts.items())), dict(sorted(unread.items())), expiries_ms)
 
     async def findings(self, timeout_s: float) -> list[Finding]:
-        """Return a finding for each topic with open dead letters, and one if some are not counted."""
+        """Return a finding for each topic with open dead letters, plus one if the count is incomplete."""
         why = Suggestion(Text("To find out why:"), ("dead-letters", self._cluster.address))
         unknown = Finding(Severity.INFO, Text("Some dead letters could not be counted."), why)
         try:
             summary = await self.summary(timeout_s)
         except KafkaError:
             return [unknown]
+
         advice = Text("Fix the cause, then replay or discard them. To list them:")
-        found = [
+        findings = [
             Finding(
                 Severity.INFO,
                 Text(
@@ -356,7 +366,7 @@ class DeadLetterTopics:
             for name, counts in summary.counts.items()
             if (count := sum(counts.values()))
         ]
-        return [*found, unknown] if summary.unread else found
+        return [*findings, unknown] if summary.unread else findings
 
     async def _begins_with_letter(self, name: str) -> bool:
         topic_id = self._cluster.view.topic_id(name)
@@ -372,12 +382,13 @@ def _has_usual_name(topic: str) -> bool:
     return bool(_USUAL_NAME.search(topic)) and not _RETRY_NAME.search(topic)
 
 
-def _described(letter: DeadLetter, status: DeadLetterStatus) -> OpenLetter:
+def _describe_letter(letter: DeadLetter, status: DeadLetterStatus) -> OpenLetter:
     obstacle = letter.obstacle or status.obstacle
     position = (letter.context.get(name, "null") for name in ("source.partition", "source.offset"))
     key_headers = [
         (name, data) for name, data in letter.stored.headers if name in ORIGIN_HEADERS or name == KEY_HEADER
     ]
+
     return OpenLetter(
         id=letter.id,
         reader=letter.reader,

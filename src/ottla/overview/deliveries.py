@@ -1,4 +1,4 @@
-"""Finds out what each reader of a topic has done with one record."""
+"""Works out what each of a topic's readers has done with a particular record."""
 
 from collections.abc import Iterable, Mapping
 from typing import Literal, NamedTuple
@@ -10,7 +10,10 @@ from ottla.protocol.ids import TopicPartition
 
 
 class Delivery(NamedTuple):
-    """The outcome of one record for one reader. "closed": its dead letter was replayed or discarded."""
+    """What happened to one record at one reader.
+
+    The outcome "closed" means that the record's dead letter was replayed or discarded.
+    """
 
     outcome: Literal["passed", "waiting", "failed", "closed"]
     topic: DeadLetterTopic | None = None
@@ -24,21 +27,23 @@ async def deliveries(
     groups: Mapping[str, GroupProgress],
     dead_letter_topics: Iterable[DeadLetterTopic],
 ) -> dict[str, Delivery]:
-    """Return the outcomes by reader. Raises KafkaError.
+    """Return each reader's outcome for the record at `offset`. Raises KafkaError.
 
-    The dead-letter topics must have been read after the offsets of the groups. A reader writes a dead letter
-    before it commits, so a failed record then never counts as passed.
+    Read the dead-letter topics after fetching the group offsets. Readers write a dead letter before they
+    commit, so this order ensures that a failed record is never reported as passed.
     """
-    found = {}
+    outcomes = {}
     for group in groups.values():
         if any(topic == partition.topic for topic, _ in group.partitions):
             progress = group.partitions.get(partition)
             is_passed = progress is not None and (progress.committed or 0) > offset
-            found[reader_of(group.listing)] = Delivery("passed" if is_passed else "waiting")
+            outcomes[reader_of(group.listing)] = Delivery("passed" if is_passed else "waiting")
+
     failed = {}
     for topic in dead_letter_topics:
         letters = topic.letters_of(partition, offset)
-        found |= dict.fromkeys(letters.values(), Delivery("closed"))
+        outcomes |= dict.fromkeys(letters.values(), Delivery("closed"))
         async for letter in topic.describe(filter(topic.is_open, letters)):
             failed[letter.reader] = Delivery("failed", topic, letter)
-    return dict(sorted((found | failed).items()))
+
+    return dict(sorted((outcomes | failed).items()))

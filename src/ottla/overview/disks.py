@@ -1,4 +1,4 @@
-"""The log directories of brokers: their space, and the sizes of their replicas."""
+"""Reports the free space and replica sizes in brokers' log directories."""
 
 import asyncio
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -20,7 +20,7 @@ _NEARLY_FULL: Final = 0.9
 
 
 class Disk(NamedTuple):
-    """A log directory. The total and usable bytes of its volume are None if unknown."""
+    """A log directory. `total_bytes` and `usable_bytes` describe its volume, and are None if unknown."""
 
     broker: int
     path: str
@@ -28,16 +28,16 @@ class Disk(NamedTuple):
     total_bytes: int | None
     usable_bytes: int | None
     sizes: Mapping[TopicPartition, int]
-    """The bytes of each replica."""
+    """Each replica's size in bytes."""
 
     @property
     def is_low_on_space(self) -> bool:
-        """Whether the directory has only its reserve left."""
+        """Whether the directory's free space has dropped below its reserve."""
         return self.usable_bytes is not None and self.usable_bytes < reserve_bytes(sum(self.sizes.values()))
 
     @property
     def used(self) -> float | None:
-        """The fraction of the volume that the broker can't write to anymore."""
+        """The fraction of the volume that is no longer available to the broker."""
         return (
             1 - self.usable_bytes / self.total_bytes
             if self.total_bytes and self.usable_bytes is not None
@@ -46,17 +46,17 @@ class Disk(NamedTuple):
 
 
 class DiskSurvey(NamedTuple):
-    """The log directories of some brokers, and why others are missing."""
+    """The log directories that brokers reported, and which brokers didn't report any."""
 
     disks: Sequence[Disk] = ()
     silent: Sequence[int] = ()
     """The brokers that did not respond in time."""
     refusing: Sequence[int] = ()
-    """The brokers that forbid the request, or do not support it."""
+    """The brokers that denied the request or don't support it."""
 
     @property
     def lacks_data(self) -> bool:
-        """Whether a broker has responded without the free space of a working disk."""
+        """Whether a broker responded, but didn't report the free space on a working disk."""
         return bool(self.refusing) or any(disk.used is None and not disk.is_offline for disk in self.disks)
 
 
@@ -67,7 +67,7 @@ async def survey_disks(cluster: Cluster, brokers: Iterable[int]) -> DiskSurvey:
 
     async def ask(broker: int) -> list[Disk]:
         try:
-            return await _disks(cluster, broker)
+            return await _describe_disks(cluster, broker)
         except CallTimedOut:
             silent.append(broker)
         except FAILURES:
@@ -79,15 +79,15 @@ async def survey_disks(cluster: Cluster, brokers: Iterable[int]) -> DiskSurvey:
 
 
 async def fetch_disks(cluster: Cluster, brokers: Iterable[int]) -> list[Disk]:
-    """Return the log directories of responding brokers. Empty if the user may not describe the cluster."""
+    """Return responding brokers' log directories, or nothing if the user can't describe the cluster."""
     return list((await survey_disks(cluster, brokers)).disks)
 
 
 async def require_visible_topics(cluster: Cluster, unlisted: Iterable[str]) -> None:
-    """Raise AuthorizationFailed if ACLs hide one of these topics, which are on a disk but were not listed.
+    """Raise AuthorizationFailed if ACLs are hiding a topic that is on disk but wasn't listed.
 
-    A decision about a broker would be wrong if it overlooked such a topic. The other reason for an unlisted
-    topic is that it was just created or deleted.
+    Overlooking such a topic could lead to a wrong decision about a broker. A topic can also be unlisted
+    because it was just created or deleted, which is harmless.
     """
     for topic in sorted(unlisted):
         try:
@@ -116,7 +116,7 @@ def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
             yield Finding(Severity.CRITICAL, problem, make_room)
         elif disk.used is not None and disk.used >= _NEARLY_FULL:
             yield Finding(
-                Severity.INFO,  # other files may fill the volume, and no client is refused yet
+                Severity.INFO,  # other files may be using the space, and clients aren't rejected yet
                 Text(
                     "The disk for {path} on broker {id} is {percent} % full.",
                     path=disk.path,
@@ -127,7 +127,7 @@ def findings(disks: Iterable[Disk]) -> Iterator[Finding]:
             )
 
 
-async def _disks(cluster: Cluster, broker: int) -> list[Disk]:
+async def _describe_disks(cluster: Cluster, broker: int) -> list[Disk]:
     directories = await call_once(cluster, describe_log_dirs(broker))
     return [
         Disk(

@@ -1,4 +1,4 @@
-"""Problems, and suggestions for the user."""
+"""Types for reporting a problem, its severity and a suggested fix."""
 
 from collections.abc import Iterable
 from enum import IntEnum
@@ -6,12 +6,12 @@ from typing import NamedTuple
 
 
 class Severity(IntEnum):
-    """Severity of a problem."""
+    """How serious a problem is."""
 
     CRITICAL = 0
     """Clients cannot read or write some partitions."""
     WARNING = 1
-    """After one more failure, clients cannot read or write some partitions."""
+    """One more failure would leave clients unable to read or write some partitions."""
     UNKNOWN = 2
     """A broker did not respond, so it is unknown whether clients can read and write."""
     INFO = 3
@@ -24,27 +24,27 @@ class Verdict(IntEnum):
     HEALTHY = 0
     UNKNOWN = 1
     PROBLEMS = 3
-    """Clients are refused or at risk."""
+    """Clients are being rejected, or are at risk."""
 
 
 def verdict_of(severities: Iterable[Severity | None]) -> Verdict:
-    """Return the verdict on findings or explanations. A known problem outweighs an unknown state."""
-    found = set(severities)
-    if found & {Severity.CRITICAL, Severity.WARNING}:
+    """Combine severities into an overall verdict, in which a known problem outweighs an unknown state."""
+    present = set(severities)
+    if present & {Severity.CRITICAL, Severity.WARNING}:
         return Verdict.PROBLEMS
-    return Verdict.UNKNOWN if Severity.UNKNOWN in found else Verdict.HEALTHY
+    return Verdict.UNKNOWN if Severity.UNKNOWN in present else Verdict.HEALTHY
 
 
 class Suggestion(NamedTuple):
-    """What the user can do."""
+    """An action that the user can take to fix or investigate a problem."""
 
     text: str
     command: tuple[str, ...] = ()
-    """Arguments of the `ottla` command that follows the text, if there is one."""
+    """The arguments for an `ottla` command to show after the text, if any."""
 
 
 class Finding(NamedTuple):
-    """A problem, and a suggestion."""
+    """A problem that was found, along with a suggested fix."""
 
     severity: Severity
     what: str

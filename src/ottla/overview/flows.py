@@ -1,4 +1,7 @@
-"""Finds the producers of topics. A cluster knows only idempotent producers and Streams applications."""
+"""Finds out which producers write to which topics.
+
+Only idempotent producers and Streams applications can be found, because the cluster doesn't track any others.
+"""
 
 import asyncio
 from collections.abc import Collection, Iterable
@@ -24,26 +27,28 @@ class Writer(NamedTuple):
 
 
 class Application(NamedTuple):
-    """The topics of a Streams application."""
+    """The topics that a Streams application uses."""
 
     outputs: frozenset[str] = frozenset()
-    """The output topics. Empty if the brokers store no description of the topology (KIP-1331)."""
+    """The output topics. Empty if the brokers don't store a topology description (KIP-1331)."""
     internal: frozenset[str] = frozenset()
 
 
 async def fetch_writers(cluster: Cluster, topics: Collection[str]) -> list[Writer]:
-    """Fetch the recent producers from the leaders. Topics that the user may not read are left out."""
+    """Ask partition leaders for their recent producers, skipping topics that the user can't read."""
     led: dict[int, list[TopicPartition]] = {node: [] for node in cluster.view.nodes}
     for name in (
         TopicPartition(topic, number) for topic in topics for number in cluster.view.partitions_of(topic)
     ):
         led.get(cluster.view.leader(name), []).append(name)
+
     written: dict[int, set[str]] = {}
     for pairs in await asyncio.gather(*(_recent_writes(cluster, *entry) for entry in led.items())):
         for producer_id, topic in pairs:
             written.setdefault(producer_id, set()).add(topic)
+
     listed = await asyncio.gather(*(_transactional_ids(cluster, node, written) for node in led if written))
-    names = {producer_id: name for of_node in listed for producer_id, name in of_node.items()}
+    names = {producer_id: name for node_ids in listed for producer_id, name in node_ids.items()}
     return [
         Writer(producer_id, names.get(producer_id), frozenset(written[producer_id]))
         for producer_id in sorted(written)
@@ -53,15 +58,18 @@ async def fetch_writers(cluster: Cluster, topics: Collection[str]) -> list[Write
 async def fetch_application(cluster: Cluster, group: str) -> Application:
     for with_description in (True, False):
         try:
-            found = await call_once(cluster, describe_streams_group(group, with_description=with_description))
+            described = await call_once(
+                cluster, describe_streams_group(group, with_description=with_description)
+            )
         except FAILURES:
             continue
+
         internal = {
             name
-            for subtopology in found.subtopologies
+            for subtopology in described.subtopologies
             for name in (*subtopology.repartition_topics, *subtopology.changelog_topics)
         }
-        parts = [] if found.description is None else found.description.subtopologies
+        parts = [] if described.description is None else described.description.subtopologies
         sinks = {node.sink_topic for part in parts for node in part.nodes if node.sink_topic}
         return Application(frozenset(sinks - internal), frozenset(internal))
     return Application()
@@ -71,13 +79,14 @@ async def _recent_writes(
     cluster: Cluster, node: int, partitions: Iterable[TopicPartition]
 ) -> list[tuple[int, str]]:
     try:
-        found = await call_once(cluster, describe_producers(node, partitions))
+        by_partition = await call_once(cluster, describe_producers(node, partitions))
     except FAILURES:
         return []
+
     since_ms = wall_ms() - _RECENT_MS
     return [
         (active.producer.id, name.topic)
-        for name, producers in found.items()
+        for name, producers in by_partition.items()
         if not isinstance(producers, ApiError)
         for active in producers
         if active.last_timestamp >= since_ms

@@ -1,4 +1,4 @@
-"""Reads the members and offsets of all groups of one coordinator, with few requests."""
+"""Reads the members and offsets of all of a coordinator's groups, using batched requests."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
@@ -35,7 +35,7 @@ _GROUPS_PER_REQUEST: Final = 200
 
 
 class Member(NamedTuple):
-    """A member of a group of any kind."""
+    """A group member, for any type of group."""
 
     member_id: str
     client_id: str
@@ -45,9 +45,9 @@ class Member(NamedTuple):
     """The topics that the member subscribes to by name. Empty if unknown."""
     instance_id: str | None = None
     target: tuple[TopicPartition, ...] | None = None
-    """Partitions that the member will have after the current rebalance, or None if unknown."""
+    """The partitions that the member will own after the current rebalance, or None if unknown."""
     has_stopped: bool = False
-    """Whether this static member has shut down, and keeps its partitions for a restart (KIP-848)."""
+    """Whether this static member has shut down but is keeping its partitions until it restarts (KIP-848)."""
 
     @property
     def name(self) -> str:
@@ -56,7 +56,7 @@ class Member(NamedTuple):
 
 
 class Position(NamedTuple):
-    """Offset of the first unprocessed record.
+    """The offset of a group's first unprocessed record in a partition.
 
     `lag` is None if it must be computed from the log end offset.
     """
@@ -66,7 +66,7 @@ class Position(NamedTuple):
 
 
 class CoordinatedGroup(NamedTuple):
-    """A coordinator's description of a group. `members` is None if they are unknown or not consumers."""
+    """A group as described by its coordinator. `members` is None if they're unknown or not consumers."""
 
     listing: GroupListing
     coordinator: int
@@ -80,15 +80,15 @@ class _Api(Generic[Result]):
     """A Kafka API that accepts many groups in one request."""
 
     call: Callable[[str], Call[Any]]
-    """Returns the call for one group."""
+    """Builds the call for a single group."""
     field: str
-    """The field of the request that lists the groups."""
+    """The name of the request field that lists the groups."""
     convert: Callable[[Any, Any], Result]
-    """Takes the result of the call for one group, and the group's part of the response."""
+    """Builds the result from a single group's call result and its part of the raw response."""
 
 
 async def groups_of(cluster: Cluster, node: int, name: str | None) -> list[CoordinatedGroup]:
-    """Get all groups of a coordinator, or the one with this name. Raises what `call_once` raises."""
+    """Fetch a coordinator's groups, or just the named one. Raises the same errors as `call_once`."""
     listed = [group for group in await call_once(cluster, list_groups(node)) if name in (None, group.id)]
     members: dict[str, tuple[Member, ...] | KafkaError] = {}
     positions: dict[str, dict[TopicPartition, Position] | KafkaError] = {}
@@ -100,11 +100,12 @@ async def groups_of(cluster: Cluster, node: int, name: str | None) -> list[Coord
         members |= described
         fetched = await _call_for_all(cluster, node, positions_api, [group.id for group in groups])
         positions |= fetched
+
     return [_group(group, node, members.get(group.id), positions.get(group.id, {})) for group in listed]
 
 
 def has_consumers(listing: GroupListing) -> bool:
-    """Return whether the members read partitions, unlike Connect workers."""
+    """Return whether the group's members consume partitions (Connect workers, for example, don't)."""
     is_classic = listing.type in (GroupType.CLASSIC, GroupType.UNKNOWN)
     return not is_classic or listing.protocol_type in ("", "consumer")
 
@@ -127,27 +128,29 @@ def _group(
 async def _call_for_all(
     cluster: Cluster, node: int, api: _Api[Result], groups: Sequence[str]
 ) -> dict[str, Result | KafkaError]:
-    """Merge the calls for single groups into few requests. An error in a response concerns only its group."""
-    found: dict[str, Result | KafkaError] = {}
+    """Batch per-group calls into a few requests. An error in a response only affects its own group."""
+    results: dict[str, Result | KafkaError] = {}
     for start in range(0, len(groups), _GROUPS_PER_REQUEST):
         first, *others = map(api.call, groups[start : start + _GROUPS_PER_REQUEST])
         for other in others:
             getattr(first.request, api.field).extend(getattr(other.request, api.field))
         merged = Call(first.name, Node(node), first.request, lambda response: response, first.version_max)
+
         try:
             response = await call_once(cluster, merged)
         except FAILURES as error:
-            return found | dict.fromkeys(groups[start:], error)
+            return results | dict.fromkeys(groups[start:], error)
+
         for part in response.groups:
             try:
-                found[part.group_id] = api.convert(first.read(type(response)(groups=[part])), part)
+                results[part.group_id] = api.convert(first.read(type(response)(groups=[part])), part)
             except RetriableError as error:
-                found[part.group_id] = ApiError(error.code, error.message)
+                results[part.group_id] = ApiError(error.code, error.message)
             except KafkaError as error:
-                found[part.group_id] = error
+                results[part.group_id] = error
             except ProtocolError:
-                found[part.group_id] = KafkaError("A member has an assignment that can't be decoded.")
-    return found
+                results[part.group_id] = KafkaError("A member has an assignment that can't be decoded.")
+    return results
 
 
 def _consumers(group: DescribedGroup, topics: Iterable[Iterable[str]]) -> tuple[Member, ...]:
@@ -157,12 +160,12 @@ def _consumers(group: DescribedGroup, topics: Iterable[Iterable[str]]) -> tuple[
             member.client_id,
             member.host,
             member.assignment,
-            tuple(its),
+            tuple(member_topics),
             member.instance_id,
             member.target,
             has_stopped=member.epoch == LEAVING_FOR_RESTART,
         )
-        for member, its in zip(group.members, topics, strict=True)
+        for member, member_topics in zip(group.members, topics, strict=True)
     )
 
 
@@ -249,4 +252,4 @@ _APIS: Final = {
         _Api(fetch_share_offsets, "groups", _started),
     ),
 }
-"""The APIs for the members and for the positions of each kind of group."""
+"""For each group type, the APIs that fetch its members and its positions."""

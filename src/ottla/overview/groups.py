@@ -1,4 +1,4 @@
-"""Finds out which partitions the members of groups read, and how far behind they are."""
+"""Reports which partitions each group's members are reading, and how far behind they are."""
 
 import asyncio
 from collections.abc import Iterable, Mapping
@@ -21,43 +21,44 @@ from ottla.protocol.ids import TopicPartition
 
 OFFSETS_TOPIC: Final = "__consumer_offsets"
 LATE_MS: Final = 60_000
-"""A record is late after waiting this long. Streams applications commit only every 30 s."""
+"""How long a record can wait before it counts as late. Streams applications only commit every 30 seconds."""
 _DELAYS_S: Final = 0.5
 """Time budget for reading the timestamps of waiting records. Partitions with the largest lag come first."""
 _FETCHES_MAX: Final = 5
-"""The maximum number of fetches to find one timestamp, with each isolation level.
+"""The maximum number of fetches per isolation level when looking for a timestamp.
 
 Each fetch skips transaction markers up to the end of a segment.
 """
 
 
 class RecordTime(NamedTuple):
-    """The timestamp of the next record. None if only transaction markers and aborted records follow."""
+    """The next record's timestamp, or None if only transaction markers and aborted records remain."""
 
     written_ms: int | None
     is_final: bool
-    """False if it can change when the log grows, by a new record or by the marker of an abort."""
+    """False if the result could still change, when a new record or an abort marker is appended."""
 
 
 class PartitionProgress(NamedTuple):
-    """Progress of a group in a partition. Numbers are None if unknown."""
+    """A group's progress in one partition. Unknown values are None."""
 
     committed: int | None
     end: int | None
     lag: int | None
-    """Number of records that are not processed yet."""
+    """The number of records that haven't been processed yet."""
     readers: tuple[Member, ...]
     behind_ms: int | None = None
-    """The age of the first record that is not processed yet."""
+    """The age of the first unprocessed record."""
     start: int | None = None
-    """The log start offset. It is fetched only if the group is not at the end."""
+    """The log start offset, which is only fetched if the group hasn't reached the end."""
     may_be_marker: bool = False
-    """Whether a lag of 1 may be only a transaction marker.
+    """Whether a lag of 1 might just be a transaction marker.
 
-    This can't be checked, because the user may not read the topic.
+    This is set when we can't check, because the user isn't allowed to read the topic.
     """
     has_late_record: bool = False
-    """Whether the next record is older than LATE_MS. Set instead of `behind_ms` if the user may not read."""
+    """Whether the next record is older than LATE_MS. Used instead of `behind_ms` when the user can't read the
+    topic."""
 
     @property
     def is_late(self) -> bool:
@@ -69,33 +70,37 @@ class PartitionProgress(NamedTuple):
         return max(self.committed or 0, self.start or 0)
 
     def with_lag_time(self, written_ms: int | None, now_ms: int) -> "PartitionProgress":
-        """Add the result of `time_of_record`. Transaction markers and aborted records alone are no lag."""
+        """Apply the result of `time_of_record`. Markers and aborted records alone don't count as lag."""
         if written_ms is None:
             return self._replace(lag=0, behind_ms=0)
         return self._replace(behind_ms=max(0, now_ms - written_ms))
 
     def unreadable(self) -> "PartitionProgress":
-        """Note that the user may not read the topic."""
+        """Return a copy that reflects that the user isn't allowed to read the topic."""
         return self._replace(behind_ms=None, may_be_marker=True) if self.lag == 1 else self
 
 
 class GroupProgress(NamedTuple):
-    """The progress of a group. `members` has member ids, or None after an error or for Connect's groups."""
+    """A group's members and its progress in each partition.
+
+    `members` holds the member ids. It is None after an error, and for Connect groups.
+    """
 
     listing: GroupListing
     members: tuple[str, ...] | None
     partitions: Mapping[TopicPartition, PartitionProgress]
     unowned: int = 0
-    """Number of partitions that no member reads, although members read other partitions of their topic."""
+    """The number of unassigned partitions in topics that the group is otherwise reading."""
     member_details: tuple[Member, ...] = ()
     coordinator: int = -1
     error: str | None = None
     """Why the members or the offsets are unknown."""
     reader: str | None = None
-    """The name under which the group takes requests, if it does. `Readers.added_to` sets this and `waits`."""
+    """The name that operator requests are addressed to, if the group accepts them. `Readers.added_to` fills
+    in this field and `waits`."""
     waits: tuple[WaitReport, ...] = ()
     is_forbidden: bool = False
-    """Whether `error` is a missing permission."""
+    """Whether `error` was caused by a missing permission."""
 
     @property
     def is_stalled(self) -> bool:
@@ -119,35 +124,37 @@ class GroupProgress(NamedTuple):
 
 
 class GroupsState(NamedTuple):
-    """All groups, or the requested one."""
+    """The state of all groups, or of the one that was requested."""
 
     groups: list[GroupProgress]
     is_one: bool
     now_ms: int
     gap: Text | None = None
-    """Why groups may be missing in the list."""
+    """Why the list of groups may be incomplete."""
     brokers: Brokers = Brokers(frozenset(), frozenset())
 
 
 async def fetch_groups(cluster: Cluster, name: str | None, *, missing_ok: bool = False) -> GroupsState:
-    """Get the state of all groups, or of one. Raises ApiError, CallTimedOut, NotFound.
+    """Fetch the state of all groups, or just one. Raises ApiError, CallTimedOut or NotFound.
 
-    The number of requests depends on the number of brokers, and hardly on the number of groups.
-    With `missing_ok`, a group that does not exist is returned without members and offsets.
+    The number of requests grows with the number of brokers, but barely with the number of groups. With
+    `missing_ok`, a group that doesn't exist is returned with no members or offsets.
     """
     brokers = await probe_brokers(cluster)
     nodes = sorted(brokers.responding)
     answers = await asyncio.gather(*(_groups_or_none(cluster, node, name) for node in nodes))
     failed = brokers.silent | {node for node, answer in zip(nodes, answers, strict=True) if answer is None}
     by_id = {group.listing.id: group for answer in answers for group in answer or ()}
-    found = [by_id[id_] for id_ in sorted(by_id)]
-    view = await cluster.refresh({OFFSETS_TOPIC}.union(*map(_topics, found)))
+    coordinated = [by_id[id_] for id_ in sorted(by_id)]
+
+    view = await cluster.refresh({OFFSETS_TOPIC}.union(*map(_topics, coordinated)))
     gap = _gap(view, failed)
-    if name is not None and not found:
+    if name is not None and not coordinated:
         if gap is not None or not missing_ok:
             raise _not_found(name, gap, cluster.address)
         return GroupsState([missing_group(name)], is_one=True, now_ms=wall_ms(), brokers=brokers)
-    groups = await _with_offsets(cluster, brokers, [_within_topics(view, group) for group in found])
+
+    groups = await _with_offsets(cluster, brokers, [_within_topics(view, group) for group in coordinated])
     now_ms = wall_ms()
     if name is not None:
         groups = [await with_delays(cluster, brokers, group, now_ms) for group in groups]
@@ -155,7 +162,7 @@ async def fetch_groups(cluster: Cluster, name: str | None, *, missing_ok: bool =
 
 
 def missing_group(name: str) -> GroupProgress:
-    """Describe a group that does not exist. Kafka calls its state Dead."""
+    """Describe a group that doesn't exist, which Kafka reports as being in the Dead state."""
     return GroupProgress(GroupListing(name, "", GroupType.UNKNOWN, GroupState.DEAD), (), {})
 
 
@@ -202,6 +209,7 @@ def _gap(view: ClusterView, failed: frozenset[int]) -> Text | None:
             ids=", ".join(map(str, sorted(failed))),
             n=len(failed),
         )
+
     shards = [TopicPartition(OFFSETS_TOPIC, number) for number in view.partitions_of(OFFSETS_TOPIC)]
     if any(view.leader(shard) not in view.nodes for shard in shards):
         return Text("Some groups have no coordinator: partitions of __consumer_offsets are offline.")
@@ -226,13 +234,17 @@ async def _with_offsets(
     readers = [_readers(cluster.view, group) for group in groups]
     offsets = [
         (name, group.positions[name].offset if name in group.positions else 0)
-        for group, its in zip(groups, readers, strict=True)
-        for name in (*group.positions, *its)
+        for group, group_readers in zip(groups, readers, strict=True)
+        for name in (*group.positions, *group_readers)
     ]
+
     ends = await known_offsets(cluster, brokers, (name for name, _ in offsets), LATEST)
     behind = (name for name, offset in offsets if offset < ends.get(name, 0))
     starts = await known_offsets(cluster, brokers, behind, EARLIEST)
-    return [_group(group, its, starts, ends) for group, its in zip(groups, readers, strict=True)]
+    return [
+        _group(group, group_readers, starts, ends)
+        for group, group_readers in zip(groups, readers, strict=True)
+    ]
 
 
 def _readers(view: ClusterView, group: CoordinatedGroup) -> dict[TopicPartition, tuple[Member, ...]]:
@@ -275,7 +287,7 @@ def _group(
 def _progress(
     position: Position | None, start: int | None, end: int | None, readers: tuple[Member, ...]
 ) -> PartitionProgress:
-    """Compute the progress in a partition. Deleted records do not count as lag."""
+    """Compute a group's progress in one partition. Deleted records don't count as lag."""
     lag = None if position is None else position.lag
     if lag is None and end is not None:
         if position is not None:
@@ -286,10 +298,11 @@ def _progress(
 
 
 async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, now_ms: int) -> GroupProgress:
-    """Add the age of the first unprocessed record of each partition. Stops after half a second."""
+    """Add the age of each partition's first unprocessed record, giving up after half a second."""
     partitions = dict(group.partitions)
     loop = asyncio.get_running_loop()
     deadline_s = loop.time() + _DELAYS_S
+
     for name, progress in sorted(partitions.items(), key=lambda pair: -(pair[1].lag or 0)):
         leader = cluster.view.leader(name)
         can_read = leader in brokers.responding and loop.time() < deadline_s
@@ -300,7 +313,8 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
                 written_ms, _ = await time_of_record(cluster, leader, name, progress.first, progress.end)
             except AuthorizationFailed:
                 recent = (await known_offsets(cluster, brokers, [name], now_ms - LATE_MS)).get(name)
-                is_late = recent is not None and (recent < 0 or recent > progress.first + 1)  # 1: a marker
+                # + 1: skip a marker.
+                is_late = recent is not None and (recent < 0 or recent > progress.first + 1)
                 partitions[name] = progress.unreadable()._replace(has_late_record=is_late)
             except KafkaError:  # the age stays unknown
                 continue
@@ -312,9 +326,10 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
 async def time_of_record(
     cluster: Cluster, leader: int, partition: TopicPartition, offset: int, end: int
 ) -> RecordTime:
-    """Return the time of the first record from `offset` to `end` that is not aborted. Raises KafkaError.
+    """Return the time of the first non-aborted record between `offset` and `end`. Raises KafkaError.
 
-    Committed reads end at an open transaction, or within a long aborted one. Then any record counts.
+    A `read_committed` fetch can stop at an open transaction, or partway through a long aborted one. In that
+    case, fall back to the first record of any kind.
     """
     for read_committed in (True, False):
         for _ in range(_FETCHES_MAX):

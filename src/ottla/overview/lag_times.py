@@ -1,8 +1,8 @@
-"""Keeps the lag of all groups in seconds up to date, at a cost that does not grow with their number.
+"""Tracks every group's lag as a time, at a cost that doesn't grow with the number of groups.
 
-The lag is the age of the first record that a group has not processed. Its timestamp is read once for each
-position. If time runs out before all timestamps are read, the remaining lags are estimated from the end
-offsets seen during the last minute.
+A group's time lag is the age of the first record that it hasn't processed. That record's timestamp is read
+once for each position. If time runs out before all the timestamps are read, the remaining lags are estimated
+from the end offsets seen during the last minute.
 """
 
 import asyncio
@@ -21,20 +21,20 @@ _READING_S: Final = 0.2
 _SAMPLES: Final = 13
 _SAMPLE_STEP_MS: Final = 4_000
 _DENIED_MS: Final = 600_000
-"""Back-off after a topic's authorization has failed, because brokers log each refusal."""
+"""How long to back off after being denied access to a topic, because brokers log every denial."""
 _Place = tuple[TopicPartition, int]
 """A partition and an offset."""
 
 
 class _Read(NamedTuple):
-    """The time of the first record at an offset, and the end of its partition when it was read."""
+    """A cached record timestamp, along with the partition's end offset at the time it was read."""
 
     time: RecordTime
     end: int
 
 
 class LagTimes:
-    """Caches the record timestamp at each group's position, and the recent end offsets of partitions."""
+    """Caches the record timestamp at each group's position, and each partition's recent end offsets."""
 
     def __init__(self) -> None:
         self._reads: dict[_Place, _Read] = {}
@@ -44,16 +44,17 @@ class LagTimes:
         self._topic_ids: dict[str, bytes] = {}
 
     async def added_to(self, cluster: Cluster, state: GroupsState) -> GroupsState:
-        """Return the state with `behind_ms` in each partition, as far as it is known."""
+        """Return `state` with `behind_ms` filled in for every partition where it can be determined."""
         wanted = dict(_places(state))
         self._forget_old_topics({name: topic.id for name, topic in cluster.view.topics.items()})
         self._forget(wanted, state.now_ms)
         await self._read(cluster, state, wanted)
+
         ends = {
-            name: at.end
+            name: progress.end
             for group in state.groups
-            for name, at in group.partitions.items()
-            if at.end is not None
+            for name, progress in group.partitions.items()
+            if progress.end is not None
         }
         groups = [self._with_ages(group, state.now_ms) for group in state.groups]
         if not self._ends or abs(state.now_ms - self._ends[-1][0]) >= _SAMPLE_STEP_MS:
@@ -61,16 +62,16 @@ class LagTimes:
         return state._replace(groups=groups)
 
     def _forget_old_topics(self, ids: dict[str, bytes]) -> None:
-        """Forget topics whose id has changed, because they have other records at the same offsets."""
+        """Forget topics that were deleted or recreated, since their offsets now refer to other records."""
         old = {topic for topic, id_ in self._topic_ids.items() if ids.get(topic) != id_}
         self._topic_ids = ids
         if old:
             self._reads = {place: read for place, read in self._reads.items() if place[0].topic not in old}
-            for at, (at_ms, ends) in enumerate(list(self._ends)):
-                self._ends[at] = at_ms, {name: end for name, end in ends.items() if name.topic not in old}
+            for index, (at_ms, ends) in enumerate(list(self._ends)):
+                self._ends[index] = at_ms, {name: end for name, end in ends.items() if name.topic not in old}
 
     def _forget(self, wanted: Mapping[_Place, int], now_ms: int) -> None:
-        """Drop stale timestamps: the log was truncated, or has grown since a result that is not final."""
+        """Drop cached timestamps if the log was truncated, or if it grew after a provisional result."""
         self._reads = {
             place: read
             for place, read in self._reads.items()
@@ -83,9 +84,9 @@ class LagTimes:
         }
 
     async def _read(self, cluster: Cluster, state: GroupsState, wanted: Mapping[_Place, int]) -> None:
-        """Read timestamps.
+        """Read as many of the uncached timestamps as the time budget allows.
 
-        Positions without an estimate come first, and positions that could not be read before come last.
+        Positions that can't be estimated are read first, and positions that failed earlier are read last.
         """
         loop = asyncio.get_running_loop()
         deadline_s = loop.time() + _READING_S
@@ -94,6 +95,7 @@ class LagTimes:
             place for place in wanted if place not in self._reads and place[0].topic not in self._denied_ms
         ]
         unread.sort(key=lambda place: (place in self._failed, oldest.get(place[0], place[1] + 1) <= place[1]))
+
         for name, offset in unread[:_READS_MAX]:
             leader = cluster.view.leader(name)
             if (
@@ -105,16 +107,16 @@ class LagTimes:
                     time = await time_of_record(cluster, leader, name, offset, wanted[name, offset])
                 except AuthorizationFailed:
                     self._denied_ms[name.topic] = state.now_ms
-                except KafkaError:  # the age stays unknown
+                except KafkaError:  # leave the age unknown
                     self._failed.add((name, offset))
                 else:
                     self._reads[name, offset] = _Read(time, wanted[name, offset])
 
     def _with_ages(self, group: GroupProgress, now_ms: int) -> GroupProgress:
-        ages = {name: self._aged(name, at, now_ms) for name, at in group.partitions.items()}
+        ages = {name: self._with_age(name, progress, now_ms) for name, progress in group.partitions.items()}
         return group._replace(partitions=ages)
 
-    def _aged(self, name: TopicPartition, progress: PartitionProgress, now_ms: int) -> PartitionProgress:
+    def _with_age(self, name: TopicPartition, progress: PartitionProgress, now_ms: int) -> PartitionProgress:
         if not progress.lag or progress.end is None:
             return progress._replace(behind_ms=0 if progress.lag == 0 else None)
         if (read := self._reads.get((name, progress.first))) is not None:
@@ -136,10 +138,14 @@ class LagTimes:
 
 
 def _places(state: GroupsState) -> Iterator[tuple[_Place, int]]:
-    """Yield the lagging positions with their end offsets. The largest lag of each group comes first."""
+    """Yield lagging positions and their end offsets, starting with each group's largest lag."""
     by_group = [
         sorted(
-            ((at.lag, name, at.first, at.end) for name, at in group.partitions.items() if at.lag and at.end),
+            (
+                (progress.lag, name, progress.first, progress.end)
+                for name, progress in group.partitions.items()
+                if progress.lag and progress.end
+            ),
             reverse=True,
         )
         for group in state.groups

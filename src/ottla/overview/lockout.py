@@ -1,7 +1,7 @@
 """Detects changes to users and ACLs that could lock out the administrator or the brokers.
 
-The commands and the console share these guards. No API reveals the super users or the brokers' principals,
-so they err on the side of caution.
+Both the CLI and the console use these checks. No API reveals the super users or the brokers' principals, so
+the checks err on the side of caution.
 """
 
 from collections.abc import Collection, Iterable
@@ -23,12 +23,12 @@ _EVERYONE: Final = "User:*"
 
 
 def acl_lockout(revoked: Iterable[Acl], existing: Collection[Acl], settings: ClientSettings) -> Text | None:
-    """Return why it is unsafe to take permissions away, or None if it is safe.
+    """Return the reason why revoking these permissions is unsafe, or None if it is safe.
 
     Args:
         revoked: Deny ACLs that would be created, or allow ACLs that would be deleted.
         existing: All ACLs in the cluster.
-        settings: The settings of the client that makes the change.
+        settings: The settings of the client that is making the change.
     """
     user = user_of(settings)
     own = {_EVERYONE, *possible_own_principals(settings, existing)}
@@ -52,7 +52,7 @@ def acl_lockout(revoked: Iterable[Acl], existing: Collection[Acl], settings: Cli
 
 
 def first_cluster_acl_warning(created: Iterable[Acl], existing: Iterable[Acl]) -> Text | None:
-    """Return a warning if the cluster resource would get its first ACL."""
+    """Return a warning if this would create the first ACL on the cluster resource."""
     if not any(map(_is_on_cluster, created)) or any(map(_is_on_cluster, existing)):
         return None
     return Text(
@@ -62,7 +62,7 @@ def first_cluster_acl_warning(created: Iterable[Acl], existing: Iterable[Acl]) -
 
 
 async def password_lockout(cluster: Cluster, user: str, mechanisms: Iterable[str]) -> Text | None:
-    """Return why it is unsafe for the brokers to change or delete a password, or None if it is safe."""
+    """Return why changing or deleting a password could lock out the brokers, or None if it can't."""
     if f"User:{user}" in await application_principals(cluster):
         return None
     if not (used := await broker_mechanisms(cluster)):
@@ -76,14 +76,14 @@ async def password_lockout(cluster: Cluster, user: str, mechanisms: Iterable[str
 
 
 def own_password_warning(user: str, settings: ClientSettings) -> Text | None:
-    """Return a warning if the client would change the password that it logs in with."""
+    """Return a warning if the client is about to change its own password."""
     if user != settings.sasl_username:
         return None
     return Text("You are logged in as this user. Your client configuration will stop working.")
 
 
 def own_deletion_lockout(user: str, settings: ClientSettings) -> Text | None:
-    """Return why a client must not delete the user that it logs in as, or None for any other user."""
+    """Return why the client can't delete its own user, or None if `user` is someone else."""
     if user != settings.sasl_username:
         return None
     return Text(
@@ -92,7 +92,7 @@ def own_deletion_lockout(user: str, settings: ClientSettings) -> Text | None:
 
 
 def possible_own_principals(settings: ClientSettings, existing: Iterable[Acl]) -> set[str]:
-    """Return the administrators that this client could be, or an empty set if its principal is known.
+    """Return the administrator principals that this client might be, or none if its own is known.
 
     Brokers can map a certificate or a token to any name, and no API reveals the result.
     """
@@ -103,7 +103,10 @@ def possible_own_principals(settings: ClientSettings, existing: Iterable[Acl]) -
 
 
 async def application_principals(cluster: Cluster) -> set[str]:
-    """Return the principals that have ACLs, but none on the cluster. A broker has one, or is a super user."""
+    """Return the principals that have ACLs, but none on the cluster resource.
+
+    These aren't brokers, because a broker either has a cluster ACL or is a super user.
+    """
     acls = await existing_acls(cluster, AclFilter())
     return {acl.principal for acl in acls} - {acl.principal for acl in acls if _is_on_cluster(acl)}
 
@@ -115,11 +118,17 @@ async def broker_mechanisms(cluster: Cluster) -> set[str | None]:
     ]
     names = ["sasl.mechanism.inter.broker.protocol", "sasl.mechanism.controller.protocol"]
     responses = await call_each(cluster, (describe_configs([broker], names=names) for broker in brokers))
-    return {entry.value for found in responses if found for entries in found.values() for entry in entries}
+    return {
+        entry.value
+        for response in responses
+        if response
+        for entries in response.values()
+        for entry in entries
+    }
 
 
 async def existing_acls(cluster: Cluster, wanted: AclFilter) -> list[Acl]:
-    """Return the ACLs that match a filter. A cluster without an authorizer has none."""
+    """Return the ACLs that match a filter, or an empty list if the cluster has no authorizer."""
     try:
         return await cluster.call(describe_acls(wanted))
     except ApiError as error:
@@ -137,7 +146,7 @@ def _principals_allowed(operation: Operation, acls: Iterable[Acl]) -> set[str]:
 
 
 def _covers(acl: Acl, *operations: Operation) -> bool:
-    """Return whether an ACL is about one of these cluster operations."""
+    """Return whether an ACL applies to any of these cluster operations."""
     return _is_on_cluster(acl) and acl.operation in (ALL_OPERATIONS, *operations)
 
 

@@ -1,4 +1,4 @@
-"""Plans new offsets for a group, and applies exactly such a plan."""
+"""Plans an offset reset for a group, and then applies exactly what was planned."""
 
 import asyncio
 from collections.abc import Sequence
@@ -26,9 +26,9 @@ _STATE_STAYS: Final = Text(
 
 
 class ResetTarget(NamedTuple):
-    """The target of a reset.
+    """Where to move a group's offsets.
 
-    `value` is a time in ms since 1970, an offset, or a number of records to skip.
+    Depending on `kind`, `value` is a timestamp in milliseconds, an offset, or the number of records to skip.
     """
 
     kind: Literal["earliest", "latest", "time", "offset", "shift"]
@@ -36,7 +36,7 @@ class ResetTarget(NamedTuple):
 
 
 class Move(NamedTuple):
-    """The change of one offset. `before` is None if the group has no committed offset."""
+    """A change to one partition's offset. `before` is None if the group hasn't committed one."""
 
     partition: TopicPartition
     before: int | None
@@ -44,15 +44,16 @@ class Move(NamedTuple):
 
 
 class Plan(NamedTuple):
-    """The new offsets of a group, and the start and end offsets of their partitions."""
+    """A planned offset reset, including the start and end offsets of the affected partitions."""
 
     moves: list[Move]
     starts: dict[TopicPartition, int]
     ends: dict[TopicPartition, int]
     left_out: list[TopicPartition]
-    """Partitions without a leader that responds, or without an offset to shift."""
+    """Partitions that are skipped because their leader isn't responding, or because there is no offset to
+    shift."""
     times_ms: dict[TopicPartition, int | None]
-    """The timestamp of the first record that the group will read, where it could be read."""
+    """The timestamp of the first record that the group will read in each partition, if available."""
     warnings: list[Text]
 
     @property
@@ -64,12 +65,12 @@ class Plan(NamedTuple):
         return sum(map(self.skipped_by, self.moves))
 
     def skipped_by(self, move: Move) -> int:
-        """Count the stored records that the group will not read. Without a commit, count from the start."""
+        """Count the records that a move skips, from the log start if there is no committed offset."""
         return max(0, move.after - max(move.before or 0, self.starts[move.partition]))
 
 
 async def input_topics(cluster: Cluster, group: GroupProgress) -> list[str]:
-    """Return the topics of a group, except the internal topics of a Streams application."""
+    """Return the topics that a group reads, excluding a Streams application's internal topics."""
     described = None
     if group.listing.type is GroupType.STREAMS:
         described = await call_or_none(cluster, describe_streams_group(group.listing.id))
@@ -90,10 +91,10 @@ async def plan_reset(
     topic: str | None,
     partition: int | None,
 ) -> Plan:
-    """Compute the new offsets. Each lies between the start and the end of its partition.
+    """Compute the new offsets, clamping each one to its partition's start and end.
 
-    `topic` and `partition` limit the reset, and `topic` may be new to the group. Raises NotFound if there is
-    no such partition.
+    `topic` and `partition` narrow the reset, and `topic` may be one that the group hasn't read before. Raises
+    NotFound if no partition matches.
     """
     new_topics = [] if topic is None or topic in group.topics else [topic]
     partitions = [
@@ -104,9 +105,14 @@ async def plan_reset(
     ]
     if not partitions:
         raise NotFound(Text("The group has no such partition."))
+
     starts = await known_offsets(cluster, brokers, partitions, EARLIEST)
     ends = await known_offsets(cluster, brokers, partitions, LATEST)
-    before = {name: at.committed for name, at in group.partitions.items() if at.committed is not None}
+    before = {
+        name: progress.committed
+        for name, progress in group.partitions.items()
+        if progress.committed is not None
+    }
     match target.kind:
         case "earliest":
             wanted = starts
@@ -117,23 +123,26 @@ async def plan_reset(
         case "shift":
             wanted = {name: offset + target.value for name, offset in before.items()}
         case "time":
-            found = await known_offsets(cluster, brokers, ends, max(0, target.value))
-            wanted = {name: ends[name] if offset < 0 else offset for name, offset in found.items()}
-    known = wanted.keys() & starts.keys() & ends.keys()
+            at_time = await known_offsets(cluster, brokers, ends, max(0, target.value))
+            wanted = {name: ends[name] if offset < 0 else offset for name, offset in at_time.items()}
+
+    resettable = wanted.keys() & starts.keys() & ends.keys()
     moves = [
         Move(name, before.get(name), max(starts[name], min(wanted[name], ends[name])))
-        for name in sorted(known)
+        for name in sorted(resettable)
     ]
+
     warnings = [_STATE_STAYS] if group.listing.type is GroupType.STREAMS else []
     if new_topics:
         warnings.append(Text("The group has no offsets for {topic} yet. Check both names.", topic=topic))
-    if left_out := [name for name in partitions if name not in known]:
+    if left_out := [name for name in partitions if name not in resettable]:
         warnings.append(
             Text(
                 "Skipped because they have no responding leader or no offset to move: {partitions}.",
                 partitions=join_truncated(left_out),
             )
         )
+
     times_ms = await _first_times(cluster, moves, ends)
     return Plan(moves, starts, ends, left_out=left_out, times_ms=times_ms, warnings=warnings)
 
@@ -146,7 +155,7 @@ async def _first_times(
     deadline_s = now_s() + _READING_S
     for name, _, offset in moves:
         if offset < ends[name] and now_s() < deadline_s and (leader := cluster.view.leader(name)) is not None:
-            with suppress(KafkaError):  # the preview shows the time as unknown
+            with suppress(KafkaError):  # the preview will show the time as unknown
                 times_ms[name], _ = await time_of_record(cluster, leader, name, offset, ends[name])
     return times_ms
 
@@ -162,13 +171,18 @@ def check_is_stopped(group: GroupProgress) -> None:
 
 
 async def apply_reset(cluster: Cluster, name: str, moves: Sequence[Move]) -> None:
-    """Set the offsets, unless they have moved since the plan. Raises ApiError, CallTimedOut, NotFound."""
+    """Apply the planned moves, unless the group's offsets have changed in the meantime.
+
+    Raises ApiError, CallTimedOut or NotFound.
+    """
     (group,) = (await fetch_groups(cluster, name, missing_ok=True)).groups
     check_is_stopped(group)
-    committed = {partition: at.committed for partition, at in group.partitions.items()}
+
+    committed = {partition: progress.committed for partition, progress in group.partitions.items()}
     if any(committed.get(move.partition) != move.before for move in moves):
         text = Text("The group's offsets have changed since the preview. Preview the reset again.")
         raise ApiError(ErrorCode.INVALID_REQUEST, text)
+
     offsets = {move.partition: move.after for move in moves}
     if group.listing.type is GroupType.SHARE:
         await cluster.call(alter_share_offsets(name, offsets))

@@ -1,4 +1,4 @@
-"""Parts of sentences that several subjects need."""
+"""Shared helpers for formatting lists and durations in messages."""
 
 from collections.abc import Iterable
 
@@ -6,7 +6,7 @@ from ottla.overview.text import Text
 
 
 def join_truncated(names: Iterable[object], most: int = 5) -> str:
-    """Join names, like `orders-0, orders-1 and 3 more`."""
+    """Join up to `most` names and count the rest, as in `orders-0, orders-1 and 3 more`."""
     words = [str(name) for name in names]
     if len(words) <= most:
         return ", ".join(words)
@@ -32,7 +32,7 @@ def duration_text(duration_ms: int) -> str:
 
 
 def in_largest_unit(duration_ms: float) -> tuple[float, str]:
-    """Convert a duration to the largest unit of which it has at least two, or else to seconds."""
+    """Convert a duration to the largest unit that gives a value of at least 2, or to seconds."""
     amount = duration_ms / 1000
     unit = "s"
     for factor, larger in ((60, "min"), (60, "h"), (24, "d")):

@@ -1,6 +1,6 @@
-"""An operator's requests to one reader: skip a record, or get records again.
+"""Operator requests that ask one reader to skip a record or to reprocess records.
 
-Each function checks its preconditions before it writes, and raises NotFound or KafkaError.
+Every function checks its preconditions before writing anything, and may raise NotFound or KafkaError.
 """
 
 import asyncio
@@ -37,20 +37,20 @@ RESEND_WARNING: Final = Text(
 )
 _POLL_S: Final = 0.2
 _KEPT_MS: Final = 7 * 86_400_000
-"""How long a closed request to send records again stays in the list."""
+"""How long a closed reprocessing request stays in the list."""
 
 
 class Skipped(NamedTuple):
-    """The outcome of a skip."""
+    """The outcome of a skip request."""
 
     dead_letter_topic: str
     letter: LetterId | None
-    """The new dead letter, or None if the reader has written none in time."""
+    """The new dead letter, or None if the reader didn't write one in time."""
     text: Text
 
 
 class OffsetSelection(NamedTuple):
-    """The offsets from `first` to `last` of one partition, both included."""
+    """An inclusive range of offsets in one partition."""
 
     partition: int
     first: int
@@ -58,7 +58,11 @@ class OffsetSelection(NamedTuple):
 
 
 class TimeSelection(NamedTuple):
-    """The records from the first at `since_ms` or later, to before the first at `until_ms` or later."""
+    """A range of records, selected by time.
+
+    It starts with the first record at or after `since_ms`, and stops just before the first record at or after
+    `until_ms`.
+    """
 
     since_ms: int
     until_ms: int | None = None
@@ -66,7 +70,7 @@ class TimeSelection(NamedTuple):
 
 
 class ResendPlan(NamedTuple):
-    """Checked requests that are not written yet, one for each partition."""
+    """Reprocessing requests, one per partition, that have been validated but not yet written."""
 
     requests: list[Resend]
     warning: Text
@@ -80,9 +84,9 @@ def parse_offsets(partition: int, text: str) -> OffsetSelection:
 
 
 async def plan_skip(readers: Readers, reader: str, partition: TopicPartition, offset: int) -> SkipRequest:
-    """Check that a reader has not finished a record, and return the request. This changes nothing.
+    """Check that a reader hasn't finished a record, and build the skip request without sending it.
 
-    The record needs no report: a process that it crashes writes none.
+    A wait report isn't required, because a process that crashes on the record never gets to write one.
     """
     await readers.refresh()
     states = readers.states_of(reader)
@@ -91,10 +95,12 @@ async def plan_skip(readers: Readers, reader: str, partition: TopicPartition, of
     )
     resends = [resend.id for resend in states.entries.open_resends(reader) if resend.partition == partition]
     replays = tuple(id_ for id_ in (*map(str, letters), *resends) if states.is_requested(id_, offset))
+
     waits = readers.waits(reader)
     for report in waits:
         if (report.record.partition, report.record.offset) == (partition, offset):
             return SkipRequest(reader, partition, offset, report.at_ms, replays)
+
     if not replays and not (
         offset != NO_OFFSET and await _is_unread(readers.cluster, reader, partition, offset)
     ):
@@ -109,12 +115,13 @@ async def plan_skip(readers: Readers, reader: str, partition: TopicPartition, of
 
 
 async def _is_unread(cluster: Cluster, reader: str, partition: TopicPartition, offset: int) -> bool:
-    """Return whether a record exists, and the reader's group has not committed it."""
+    """Return whether a record exists and the reader's group hasn't committed past it."""
     if partition.partition not in (await cluster.refresh([partition.topic])).partitions_of(partition.topic):
         return False
     start = (await _offsets_at(cluster, [partition], EARLIEST))[partition]
     end = (await _offsets_at(cluster, [partition], LATEST))[partition]
-    with suppress(NotFound):  # a group that crashes before its first commit may have no topics, or not exist
+
+    with suppress(NotFound):  # if it crashed before its first commit, the group may be empty or missing
         (group,) = (await fetch_groups(cluster, group_of(reader))).groups
         if group.topics and partition.topic not in group.topics:
             return False
@@ -126,19 +133,20 @@ async def _is_unread(cluster: Cluster, reader: str, partition: TopicPartition, o
 async def _letters_of(
     topic: DeadLetterTopic, reader: str, partition: TopicPartition, offset: int
 ) -> set[LetterId]:
-    with suppress(NotFound):  # the reader creates the topic for its first dead letter
+    with suppress(NotFound):  # the topic doesn't exist until the first dead letter is written
         await topic.refresh()
     return {id_ for id_, author in topic.letters_of(partition, offset).items() if author == reader}
 
 
 async def skip(readers: Readers, request: SkipRequest, timeout_s: float) -> Skipped:
-    """Ask a reader to give up a record, and wait up to `timeout_s` for its dead letter."""
+    """Ask a reader to skip a record, and wait up to `timeout_s` for the resulting dead letter."""
     reader = request.reader
     states = readers.states_of(reader)
     topic = DeadLetterTopic(readers.cluster, states.dead_letter_topic)
     letters = partial(_letters_of, topic, reader, request.partition, request.offset)
     earlier = await letters()
     await states.write([states.entry(request)])
+
     deadline_s = _now_s() + timeout_s
     while _now_s() < deadline_s:
         await asyncio.sleep(_POLL_S)
@@ -155,6 +163,7 @@ async def skip(readers: Readers, request: SkipRequest, timeout_s: float) -> Skip
         if has_ended and request.offset != NO_OFFSET:
             text = Text("{reader} had already processed the message, so it was not skipped.", reader=reader)
             return Skipped(topic.name, None, text)
+
     text = Text(
         "The skip was requested, but {reader} hasn't written a dead letter yet. The request stays active "
         "until the message is finished, even after a restart. If the message keeps waiting, see the "
@@ -167,7 +176,7 @@ async def skip(readers: Readers, request: SkipRequest, timeout_s: float) -> Skip
 async def plan_resend(
     readers: Readers, reader: str, topic: str, selection: Sequence[OffsetSelection] | TimeSelection
 ) -> ResendPlan:
-    """Check that a reader can get the selected records again. This changes nothing."""
+    """Check that the selected records can be redelivered, and build the requests without sending them."""
     cluster = readers.cluster
     await readers.refresh()
     readers.states_of(reader)
@@ -180,6 +189,7 @@ async def plan_resend(
             topics=join_truncated(group.topics),
         )
         raise NotFound(text)
+
     view = await cluster.refresh([topic])
     topic_id = view.topic_id(topic).hex()
     existing = view.partitions_of(topic)
@@ -191,6 +201,7 @@ async def plan_resend(
     partitions = [
         TopicPartition(topic, number) for number in existing if number in numbers or None in numbers
     ]
+
     starts = await _offsets_at(cluster, partitions, EARLIEST)
     ends = await _offsets_at(cluster, partitions, LATEST)
     warning = RESEND_WARNING
@@ -206,6 +217,7 @@ async def plan_resend(
         ranges = {TopicPartition(topic, number): range(first, last + 1) for number, first, last in selection}
         for name, offsets in ranges.items():
             _check_offsets(name, offsets, range(starts[name], ends[name]))
+
     now_ms = wall_ms()
     requests = [
         Resend(
@@ -226,21 +238,23 @@ async def plan_resend(
 
 
 async def send_again(readers: Readers, plan: ResendPlan, timeout_s: float) -> list[ResendStatus]:
-    """Write the requests of a plan, and wait up to `timeout_s` until the reader has closed them."""
+    """Write a plan's requests, and wait up to `timeout_s` for the reader to close them."""
     states = readers.states_of(plan.requests[0].reader)
     await states.write([*map(states.entry, plan.requests), *_removals_of_old_requests(states)])
     deadline_s = _now_s() + timeout_s
     while True:
         await readers.refresh()
-        known = {status.request.id: status for status in readers.resends()}
-        found = [known.get(resend.id, ResendStatus(resend, "requested", 0, None)) for resend in plan.requests]
-        if _now_s() >= deadline_s or not any(status.is_open for status in found):
-            return found
+        by_id = {status.request.id: status for status in readers.resends()}
+        statuses = [
+            by_id.get(resend.id, ResendStatus(resend, "requested", 0, None)) for resend in plan.requests
+        ]
+        if _now_s() >= deadline_s or not any(status.is_open for status in statuses):
+            return statuses
         await asyncio.sleep(_POLL_S)
 
 
 async def cancel_requests(readers: Readers, reader: str) -> int:
-    """Withdraw a reader's open skips and requests to send records again, and return their number."""
+    """Cancel a reader's open skip and reprocessing requests, and return how many there were."""
     await readers.refresh()
     states = readers.states_of(reader)
     ends = [ResendEnd(resend.id, is_cancelled=True) for resend in states.entries.open_resends(reader)]
@@ -250,7 +264,7 @@ async def cancel_requests(readers: Readers, reader: str) -> int:
 
 
 def resend_outcome(statuses: Sequence[ResendStatus]) -> Text:
-    """Say whether the reader has acted on the requests of one plan."""
+    """Describe how far the reader has got with a plan's requests."""
     reader = statuses[0].request.reader
     if obstacle := next((status.obstacle for status in statuses if status.obstacle), None):
         return joined(Text("{reader} rejected the request.", reader=reader), obstacle)
@@ -266,9 +280,9 @@ def resend_outcome(statuses: Sequence[ResendStatus]) -> Text:
 async def _offsets_at(
     cluster: Cluster, partitions: Sequence[TopicPartition], timestamp_ms: int
 ) -> dict[TopicPartition, int]:
-    """Return the first offset at or after a time. Partitions without such a record are left out."""
-    found = await find_offsets(cluster, dict.fromkeys(partitions, timestamp_ms), read_committed=True)
-    return {name: result.offset for name, result in sorted(found.complete().items()) if result.offset >= 0}
+    """Return each partition's first offset at or after a time, omitting partitions that have none."""
+    results = await find_offsets(cluster, dict.fromkeys(partitions, timestamp_ms), read_committed=True)
+    return {name: result.offset for name, result in sorted(results.complete().items()) if result.offset >= 0}
 
 
 async def _ranges_in_time(
@@ -298,7 +312,10 @@ def _check_offsets(partition: TopicPartition, wanted: range, stored: range) -> N
 
 
 def _removals_of_old_requests(states: StateTopic) -> Iterator[StateRecord]:
-    """Remove each request before its end, so that a reader never sees it open again."""
+    """Yield the records that delete old, closed requests.
+
+    A request is deleted before its `ResendEnd`, so that a reader never sees it as open again.
+    """
     entries = states.entries
     for resend in entries.of(Resend).values():
         if (end := entries.of(ResendEnd).get(resend.id)) and wall_ms() - resend.at_ms > _KEPT_MS:

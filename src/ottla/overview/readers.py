@@ -1,4 +1,4 @@
-"""Finds out where readers wait, and how far they are with the records that are sent again to them."""
+"""Reports which records readers are blocked on, and the progress of their reprocessing requests."""
 
 import asyncio
 from collections import defaultdict
@@ -29,16 +29,17 @@ _RESEND_OBSTACLES: Final = OBSTACLES | {
     )
 }
 READING_S: Final = 2
-"""How long a status may wait for the state topics. The next call continues to read them."""
+"""How long a status check may spend reading the state topics. The next call resumes where it stopped."""
 
 
 class ResendStatus(NamedTuple):
-    """The progress of a request to send records again."""
+    """The progress of a reprocessing request."""
 
     request: Resend
     state: Literal["requested", "started", "done", "cancelled", "refused"]
     finished: int
-    """The number of finished offsets. Markers of transactions and compacted records have offsets too."""
+    """The number of offsets completed, which includes transaction markers and records removed by
+    compaction."""
     obstacle: Text | None
 
     @property
@@ -47,17 +48,17 @@ class ResendStatus(NamedTuple):
 
 
 class Readers:
-    """The readers that have a dead-letter topic, as the state topics showed them at the last `refresh`."""
+    """The readers that have a dead-letter topic, according to the state topics at the last `refresh`."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self._topics: dict[str, StateTopic] = {}
         self._refreshing = asyncio.Lock()
         self.unread: dict[str, str] = {}
-        """The state topics that could not be read, each with the reason."""
+        """The state topics that couldn't be read, mapped to the reason."""
 
     async def refresh(self, timeout_s: float | None = None) -> None:
-        """Read the new records of all state topics. Raises KafkaError if listing the topics fails."""
+        """Read new records from every state topic. Raises KafkaError if the topics can't be listed."""
         unread: dict[str, str] = {}
 
         async def read(states: StateTopic) -> None:
@@ -80,8 +81,9 @@ class Readers:
             self.unread = unread
 
     async def added_to(self, state: GroupsState) -> GroupsState:
-        """Refresh, and add to each group its name as a reader, and where it waits. Raises KafkaError."""
+        """Refresh, then add each group's reader name and wait reports to `state`. Raises KafkaError."""
         await self.refresh(READING_S)
+
         waits = defaultdict[str, list[WaitReport]](list)
         for report in self.waits():
             waits[group_of(report.reader)].append(report)
@@ -93,27 +95,29 @@ class Readers:
         return state._replace(groups=groups)
 
     def names(self) -> list[str]:
-        """Return the readers of topics that take requests. Source connectors read no topic."""
+        """Return the readers that accept requests, except source connectors, which don't read a topic."""
         names = {name for states in self._topics.values() for name in states.entries.of(Registration)}
         return sorted(name for name in names if not name.startswith(reader_name("source", "")))
 
     def resolve(self, name: str) -> str:
         """Return the reader for a group id. Any other name, such as `sink:lab`, is returned unchanged.
 
-        If a group id has served several kinds of reader, the one that has started last counts.
+        If several kinds of reader have used the same group id, the most recently started one wins.
         """
         names = self.names()
-        of_group = [reader for reader in names if group_of(reader) == name]
-        if name in names or not of_group:
+        candidates = [reader for reader in names if group_of(reader) == name]
+        if name in names or not candidates:
             return name
-        return max(of_group, key=lambda reader: self.states_of(reader).entries.of(Registration)[reader].at_ms)
+        return max(
+            candidates, key=lambda reader: self.states_of(reader).entries.of(Registration)[reader].at_ms
+        )
 
     def states_of(self, reader: str) -> StateTopic:
-        """Return the state topic that a reader has used last. Raises NotFound."""
+        """Return the state topic that a reader used most recently. Raises NotFound."""
         if reader not in self.names():
             raise self._not_found(reader)
-        known = (states for states in self._topics.values() if reader in states.entries.of(Registration))
-        return max(known, key=lambda states: states.entries.of(Registration)[reader].at_ms)
+        candidates = (states for states in self._topics.values() if reader in states.entries.of(Registration))
+        return max(candidates, key=lambda states: states.entries.of(Registration)[reader].at_ms)
 
     def _not_found(self, reader: str) -> NotFound:
         texts = [Text("No consumer {reader} accepts requests.", reader=reader), NEEDS_DEAD_LETTERS]
@@ -123,7 +127,7 @@ class Readers:
         return NotFound(joined(*texts))
 
     def waits(self, reader: str | None = None) -> list[WaitReport]:
-        """Return the current reports of one reader or of all, by reader and partition."""
+        """Return the current wait reports, optionally for one reader, sorted by reader and partition."""
         now_ms = wall_ms()
         reports = {
             report.key: report
@@ -134,21 +138,21 @@ class Readers:
         return sorted(reports.values(), key=lambda report: (report.reader, report.record))
 
     def skips(self, reader: str) -> list[SkipRequest]:
-        """Return the skips that a reader still follows."""
+        """Return a reader's skip requests that are still in effect."""
         return self.states_of(reader).entries.skips(reader)
 
     def has_open_requests(self, reader: str) -> bool:
         return bool(self.skips(reader)) or any(status.is_open for status in self.resends(reader))
 
     def resends(self, reader: str | None = None) -> list[ResendStatus]:
-        """Return the open and the recent requests to one reader or to all, newest first."""
-        found = [
+        """Return open and recent reprocessing requests, optionally for one reader, newest first."""
+        statuses = [
             _status(states, resend)
             for states in self._topics.values()
             for resend in states.entries.of(Resend).values()
             if reader in (None, resend.reader)
         ]
-        return sorted(found, key=lambda status: (-status.request.at_ms, status.request.partition))
+        return sorted(statuses, key=lambda status: (-status.request.at_ms, status.request.partition))
 
 
 def _status(states: StateTopic, resend: Resend) -> ResendStatus:
@@ -164,7 +168,7 @@ def _status(states: StateTopic, resend: Resend) -> ResendStatus:
 
 
 def reader_of(group: GroupListing) -> str:
-    """Return the name under which a group writes dead letters and takes requests."""
+    """Return the reader name that a group uses for its dead letters and for operator requests."""
     if group.type is GroupType.STREAMS:
         return reader_name("streams", group.id)
     if group.type is GroupType.SHARE:
@@ -179,7 +183,7 @@ def unread_text(topic: str, reason: str) -> Text:
 
 
 def wait_text(report: WaitReport) -> Text:
-    """Say at which offset a reader waits, since when, and after which class of error."""
+    """Describe where a reader is blocked, since when, and the class of its last error."""
     record = report.record
     since = f"{datetime.fromtimestamp(record.since_ms // 1000, UTC):%Y-%m-%d %H:%M:%S} UTC"
     names = {"reader": report.reader, "partition": str(record.partition), "since": since}
@@ -192,9 +196,11 @@ def wait_text(report: WaitReport) -> Text:
             offset=str(record.offset),
             **names,
         )
+
     cause = Text("Its call is still in progress.")
     if record.error_class:
         cause = Text("The last error is {error}.", error=record.error_class)
+
     reach = (
         Text("The partition is stalled.")
         if record.stalls_partition
@@ -204,7 +210,7 @@ def wait_text(report: WaitReport) -> Text:
 
 
 def wait_finding(report: WaitReport, bootstrap: str) -> Finding:
-    """Describe a wait, with the command that skips its record."""
+    """Report a blocked reader, and suggest the command that skips the record."""
     record = report.record
     position = position_text(record.partition, record.offset)
     skip = Suggestion(

@@ -1,4 +1,4 @@
-"""English sentences that keep their parts, so that the console can translate them."""
+"""English messages that remember their template and arguments, so the console can translate them."""
 
 from collections.abc import Mapping
 from typing import Self
@@ -7,7 +7,7 @@ from typing import Self
 class Text(str):
     """A string that remembers its template, such as `Text("Broker {id} is down.", id=3)`.
 
-    A template can have a singular and a plural: `Text("{n} topic|{n} topics", n=2)`.
+    A template can provide both singular and plural forms: `Text("{n} topic|{n} topics", n=2)`.
     """
 
     template: str
@@ -21,6 +21,6 @@ class Text(str):
 
 
 def fill(template: str, arguments: Mapping[str, object]) -> str:
-    """Choose the singular if the argument `n` is 1, and insert the arguments."""
+    """Fill in a template, using its singular form if the `n` argument is 1."""
     singular, _, plural = template.partition("|")
     return (plural if plural and arguments["n"] != 1 else singular).format_map(arguments)

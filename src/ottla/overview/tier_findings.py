@@ -1,4 +1,4 @@
-"""Reports unreadable history, uploads that are behind, and how long the disks will last."""
+"""Reports tiered storage problems: unreadable history, lagging uploads, and disks that will fill up."""
 
 from collections.abc import Iterable, Mapping, Sequence
 
@@ -18,7 +18,7 @@ from ottla.protocol.uuid import is_restored
 
 
 async def fetch_tier_findings(cluster: Cluster, state: ClusterState, copies: RemoteCopies) -> list[Finding]:
-    """Return `tier_findings` for a caller that has not fetched the topics."""
+    """Fetch the topics and disks that `tier_findings` needs, and return its result."""
     if not state.has_tiering:
         return []
     brokers = await probe_brokers(cluster)
@@ -30,13 +30,13 @@ async def fetch_tier_findings(cluster: Cluster, state: ClusterState, copies: Rem
 async def tier_findings(
     cluster: Cluster, brokers: Brokers, topics: Mapping[str, Sequence[PartitionState]], disks: Iterable[Disk]
 ) -> list[Finding]:
-    """Return the problems of the tiered partitions."""
+    """Return any problems with tiered partitions."""
     found = _unreadable_history(topics), await late_uploads(cluster, brokers, topics, disks)
     return [finding for finding in found if finding]
 
 
 def _unreadable_history(topics: Mapping[str, Sequence[PartitionState]]) -> Finding | None:
-    partitions = (partition for of_topic in topics.values() for partition in of_topic)
+    partitions = (partition for topic_partitions in topics.values() for partition in topic_partitions)
     names = [
         partition.topic_partition
         for partition in partitions
@@ -51,12 +51,23 @@ def _unreadable_history(topics: Mapping[str, Sequence[PartitionState]]) -> Findi
 async def late_uploads(
     cluster: Cluster, brokers: Brokers, topics: Mapping[str, Sequence[PartitionState]], disks: Iterable[Disk]
 ) -> Finding | None:
-    """Return the finding about all partitions whose uploads are behind or unknown, if there are any."""
-    partitions = {each.topic_partition: each for of_topic in topics.values() for each in of_topic}
-    late = {name: each for name, each in partitions.items() if each.tier and each.tier.is_behind}
+    """Return one finding for all partitions whose uploads are behind or can't be checked, or None."""
+    partitions = {
+        partition.topic_partition: partition
+        for topic_partitions in topics.values()
+        for partition in topic_partitions
+    }
+    late = {
+        name: partition
+        for name, partition in partitions.items()
+        if partition.tier and partition.tier.is_behind
+    }
     if not late:
-        unknown = [name for name, each in partitions.items() if each.tier and each.tier.size is None]
+        unknown = [
+            name for name, partition in partitions.items() if partition.tier and partition.tier.size is None
+        ]
         return _unknown_uploads(unknown) if unknown else None
+
     recent = await known_offsets(cluster, brokers, late, wall_ms() - STALLED_MS)
     rates = {name: _bytes_from(late[name], offset) / STALLED_MS for name, offset in recent.items()}
     what = Text("Uploads to tiered storage are behind for {partitions}.", partitions=join_truncated(late))
@@ -76,7 +87,7 @@ def _unknown_uploads(partitions: Sequence[TopicPartition]) -> Finding:
 
 
 def forecast(disks: Iterable[Disk], bytes_per_ms: Mapping[TopicPartition, float]) -> list[Text]:
-    """Return the sentence about the first disk that these partitions fill, if they fill any."""
+    """Predict which disk these partitions will fill first. Return one sentence, or none if no disk will."""
     lifetimes = [
         (disk.usable_bytes / rate, disk.broker, disk.path)
         for disk in disks
@@ -84,6 +95,7 @@ def forecast(disks: Iterable[Disk], bytes_per_ms: Mapping[TopicPartition, float]
     ]
     if not lifetimes:
         return []
+
     left_ms, broker, path = min(lifetimes)
     text = Text(
         "Without uploads, they fill the disk of {path} on broker {id} in about {time}.",
@@ -95,7 +107,7 @@ def forecast(disks: Iterable[Disk], bytes_per_ms: Mapping[TopicPartition, float]
 
 
 def _bytes_from(partition: PartitionState, offset: int) -> float:
-    """Estimate the bytes from `offset` to the end, by the average size of the local records."""
+    """Estimate the bytes from `offset` to the log end, using the average size of the local records."""
     start = partition.tier.local_start if partition.tier else None
     if offset < 0 or start is None or partition.end is None or partition.end <= max(start, offset):
         return 0

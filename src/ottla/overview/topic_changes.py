@@ -1,6 +1,7 @@
-"""Plans the changes of a topic with their effects, for the console's forms and for `ottla topics`.
+"""Plans topic changes and previews their effects, for the console's forms and `ottla topics`.
 
-Planning changes nothing. Counts are differences of offsets, so a compacted topic has fewer records.
+Planning never modifies the topic. Record counts are calculated from offsets, so they overestimate for
+compacted topics.
 """
 
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
@@ -31,17 +32,17 @@ _RETENTION_KEYS: Final = (*_LIMITS, "cleanup.policy")
 
 
 class TopicChange(NamedTuple):
-    """A planned change. `make` carries it out, and raises KafkaError."""
+    """A planned change. Call `make` to apply it, which may raise KafkaError."""
 
     make: Callable[[], Awaitable[object]]
     effects: Sequence[str]
     warnings: Sequence[str] = ()
     records_deleted: int | None = 0
-    """None if unknown."""
+    """How many records the change deletes, or None if unknown."""
 
 
 class TopicPlanner:
-    """Plans changes to one topic. Its methods raise KafkaError for a change that is not possible."""
+    """Plans changes to one topic. Its methods raise KafkaError if a change isn't possible."""
 
     def __init__(self, cluster: Cluster, partitions: Sequence[PartitionState]) -> None:
         self._cluster = cluster
@@ -52,15 +53,17 @@ class TopicPlanner:
         self._records = sum(partition.records or 0 for partition in partitions)
 
     async def settings(self, given: Mapping[str, str | None]) -> TopicChange:
-        """Plan new values, which may have units. None resets a setting to the brokers' value."""
+        """Plan a settings change. Values may have units, and None resets one to the broker default."""
         new = {key: without_unit(key, text) for key, text in given.items() if text is not None}
         reset = sorted(given.keys() - new)
         entries = (await describe_configs(self._cluster, [self._name]))[self._name]
         old = {entry.name: entry.value or "" for entry in entries}
         if unknown := [key for key in reset if key not in old]:
             raise ApiError(ErrorCode.INVALID_CONFIG, Text("Unknown topic setting {key}.", key=unknown[0]))
+
         call = configs.alter_configs(self._resource, new, reset)
         await validate(self._cluster, call)
+
         defaults = await self._default_retention() if reset else {}
         after = {key: value for key, value in old.items() if key not in reset} | new
         after = defaults | after
@@ -69,6 +72,7 @@ class TopicPlanner:
         change = TopicChange(partial(self._cluster.call, call), effects, warnings)
         if given.keys().isdisjoint(_RETENTION_KEYS):
             return change._replace(records_deleted=None if warnings else 0)
+
         if (count := await self._count_expired(after)) is None:
             effect = Text("It is unknown how many records are beyond the retention.")
         else:
@@ -85,7 +89,7 @@ class TopicPlanner:
         return TopicChange(partial(self._cluster.call, call), [effect], [MOVES_KEYS, *self._state_warnings()])
 
     async def emptying(self) -> TopicChange:
-        """Plan to delete the records up to the known end offsets. Records that arrive later stay."""
+        """Plan to delete all records up to the known end offsets, keeping any that arrive later."""
         if self._offline:
             text = Text(
                 "Clients can't read or write {partitions}: no leader.",
@@ -123,15 +127,20 @@ class TopicPlanner:
             yield Text("This name looks like a state topic used by brokers, Streams or Connect.")
 
     async def _count_expired(self, values: Mapping[str, str]) -> int | None:
-        """Estimate the records beyond the retention. Brokers delete whole segments, so some stay longer."""
+        """Estimate how many records are beyond the retention limits.
+
+        Brokers only delete whole segments, so some of these records will stay longer.
+        """
         if self._offline or not values.keys() >= set(_RETENTION_KEYS):
             return None
         if "delete" not in values["cleanup.policy"]:
             return 0
+
         names = [partition.topic_partition for partition in self._partitions]
         oldest_ms = int(max(0, wall_ms() - _limit(values["retention.ms"])))
         first_kept = await known_offsets(self._cluster, await probe_brokers(self._cluster), names, oldest_ms)
         bytes_max = _limit(values["retention.bytes"])
+
         count = 0
         for partition in self._partitions:
             offset = first_kept.get(partition.topic_partition)
@@ -145,7 +154,7 @@ class TopicPlanner:
         return count
 
     async def _default_retention(self) -> dict[str, str]:
-        """Return the retention of a topic without own settings, as far as the user may see it."""
+        """Return the brokers' default retention settings, or as many as the user is allowed to see."""
         broker = ConfigResource(ConfigResourceType.BROKER, str(min(self._cluster.view.nodes)))
         values = await self._visible_values(broker)
         defaults = {key: values[f"log.{key}"] for key in _RETENTION_KEYS if f"log.{key}" in values}
@@ -155,12 +164,15 @@ class TopicPlanner:
         return defaults
 
     async def _visible_values(self, resource: ConfigResource) -> dict[str, str]:
-        found = await call_or_none(self._cluster, configs.describe_configs([resource])) or {}
-        return {entry.name: entry.value for entry in found.get(resource, ()) if entry.value is not None}
+        described = await call_or_none(self._cluster, configs.describe_configs([resource])) or {}
+        return {entry.name: entry.value for entry in described.get(resource, ()) if entry.value is not None}
 
 
 def losses(key: str, old: str, new: str | None) -> Iterator[Text]:
-    """Yield a warning if changing a setting to a valid value deletes records. None is an unknown default."""
+    """Yield a warning if changing a setting to `new` would delete records.
+
+    `new` must be a valid value, or None for a default that isn't known.
+    """
     if key in _RETENTION_KEYS and new is None:
         yield Text("Loses data if the brokers' default retains less than {key}={old}.", key=key, old=old)
     elif key in _LIMITS and _limit(new) < _limit(old):

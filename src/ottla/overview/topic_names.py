@@ -1,4 +1,4 @@
-"""Recognizes the topics of programs by their conventional names. No metadata identifies them."""
+"""Recognizes applications' internal topics by naming convention, since no metadata marks them."""
 
 import re
 from typing import Final
@@ -11,10 +11,10 @@ _PROGRAM_STATE: Final = re.compile(
 
 
 def holds_program_state(topic: str) -> bool:
-    """Return whether brokers, Streams, Connect or Ottla's services use such a name for their own state."""
+    """Return whether the name looks like a state topic used by brokers, Streams, Connect or Ottla."""
     return _PROGRAM_STATE.search(topic) is not None
 
 
 def is_repartition_topic(topic: str) -> bool:
-    """Return whether Streams uses such a name for records that it deletes once it has processed them."""
+    """Return whether the name looks like a Streams repartition topic, which is purged once processed."""
     return topic.endswith(_REPARTITION)

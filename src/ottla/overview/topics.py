@@ -1,4 +1,4 @@
-"""The state of topics: records, sizes and problems."""
+"""Fetches each topic's record counts, sizes and problems."""
 
 import asyncio
 import difflib
@@ -19,16 +19,16 @@ from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC, is_internal
 
 
 class PartitionState(NamedTuple):
-    """A partition. Offsets and size are None if there is no leader or if it does not respond."""
+    """A partition's state. The offsets and size are None if the leader is missing or not responding."""
 
     topic_partition: TopicPartition
     described: DescribedPartition
     start: int | None
     end: int | None
     size: int | None
-    """Size of the leader's local log in bytes."""
+    """The size of the leader's local log, in bytes."""
     tier: Tier | None = None
-    """None if the partition is not tiered, or the user may not see that."""
+    """The tiered storage state, or None if the partition isn't tiered or the user isn't allowed to check."""
 
     @property
     def remote_size(self) -> int | None:
@@ -48,34 +48,36 @@ class PartitionState(NamedTuple):
 
 
 class TopicsState(NamedTuple):
-    """All topics, or the requested one."""
+    """The state of all topics, or of the one that was requested."""
 
     bootstrap: str
-    """Addresses of brokers, as `--bootstrap-server` takes them."""
+    """The broker addresses, formatted for `--bootstrap-server`."""
     partitions: dict[str, list[PartitionState]]
     is_one: bool
 
 
 async def fetch_topics(cluster: Cluster, name: str | None, copies: RemoteCopies | None = None) -> TopicsState:
-    """Get the state of all topics, or of one, and with `copies` also of their tiers.
+    """Fetch the state of all topics, or just one. Pass `copies` to include tiered storage.
 
-    Raises ApiError, CallTimedOut, NotFound.
+    Raises ApiError, CallTimedOut or NotFound.
     """
     brokers = await probe_brokers(cluster)
     names = sorted(topic.name for topic in await cluster.call(list_topics()))
     if name is not None and name not in names:
         raise _not_found(name, names, cluster.address)
+
     described = await described_topics(cluster, names if name is None else [name])
     partitions = {
         TopicPartition(topic.name, partition.partition): partition
         for topic in described
         for partition in topic.partitions
     }
+
     disks = await fetch_disks(cluster, brokers.responding)
-    found = await by_topic(
+    states = await by_topic(
         cluster, brokers, partitions, disks, copies if REMOTE_LOG_METADATA_TOPIC in names else None
     )
-    return TopicsState(cluster.address, found, is_one=name is not None)
+    return TopicsState(cluster.address, states, is_one=name is not None)
 
 
 async def by_topic(
@@ -85,26 +87,37 @@ async def by_topic(
     disks: Iterable[Disk],
     copies: RemoteCopies | None,
 ) -> dict[str, list[PartitionState]]:
-    """Add offsets and sizes to partitions, and sort them. With `copies`, also add their tiers."""
+    """Add offsets and sizes to partitions, and group them by topic. Pass `copies` to add their tiers."""
     await cluster.refresh({name.topic for name in partitions})
     starts, ends = await asyncio.gather(
         *(known_offsets(cluster, brokers, partitions, time) for time in (EARLIEST, LATEST))
     )
-    of_replicas: dict[tuple[int | None, TopicPartition], int] = {
+    replica_sizes: dict[tuple[int | None, TopicPartition], int] = {
         (disk.broker, name): size for disk in disks for name, size in disk.sizes.items()
     }
-    sizes = {at: of_replicas.get((partition.leader, at)) for at, partition in partitions.items()}
+    sizes = {
+        topic_partition: replica_sizes.get((partition.leader, topic_partition))
+        for topic_partition, partition in partitions.items()
+    }
     tiers = await fetch_tiers(cluster, brokers, copies, sizes) if copies else {}
-    found: dict[str, list[PartitionState]] = {}
-    for at, partition in sorted(partitions.items()):
-        found.setdefault(at.topic, []).append(
-            PartitionState(at, partition, starts.get(at), ends.get(at), sizes[at], tiers.get(at))
+
+    states: dict[str, list[PartitionState]] = {}
+    for topic_partition, partition in sorted(partitions.items()):
+        states.setdefault(topic_partition.topic, []).append(
+            PartitionState(
+                topic_partition,
+                partition,
+                starts.get(topic_partition),
+                ends.get(topic_partition),
+                sizes[topic_partition],
+                tiers.get(topic_partition),
+            )
         )
-    return found
+    return states
 
 
 def create_command(bootstrap: str, name: str) -> tuple[str, ...]:
-    """Return the arguments of the `ottla` command that creates a topic."""
+    """Return the `ottla` arguments for creating a topic."""
     return "topics", "create", name, bootstrap
 
 

@@ -1,4 +1,4 @@
-"""The open transactions of a cluster, and the partitions that they block."""
+"""Finds a cluster's open transactions, and the partitions that they are blocking."""
 
 from typing import Any, NamedTuple
 
@@ -17,43 +17,45 @@ _STATE_TOPIC = "__transaction_state"
 
 
 class HeldPartition(NamedTuple):
-    """A partition that `read_committed` consumers cannot read to its end."""
+    """A partition in which an open transaction is holding back `read_committed` consumers."""
 
     topic_partition: TopicPartition
     start_offset: int
-    """First offset of the oldest open transaction."""
+    """The first offset of the oldest open transaction."""
     records: int | None
     """The number of records after `start_offset`, or None if unknown."""
 
 
 class OpenTransaction(NamedTuple):
-    """A transaction that has not ended."""
+    """A transaction that hasn't been committed or aborted yet."""
 
     transactional_id: str | None
     """The transactional id, or None if no coordinator lists the transaction."""
     producer_id: int
     state: str
-    """The state. Without a transactional id: Hanging, or Unknown if a coordinator is unavailable."""
+    """The transaction's state. If there is no transactional id, this is Hanging, or Unknown when a
+    coordinator is unavailable."""
     duration_ms: int
     timeout_ms: int | None
     partitions: tuple[HeldPartition, ...]
     started_at_ms: int | None = None
-    """Distinguishes the transaction from others with the same transactional id."""
+    """The start time, which distinguishes this transaction from others with the same transactional id."""
 
 
 class TransactionsState(NamedTuple):
-    """All open transactions, the oldest first."""
+    """All open transactions, oldest first."""
 
     transactions: list[OpenTransaction]
     address: str
     is_complete: bool = True
-    """Whether all coordinators have responded."""
+    """Whether every coordinator responded."""
 
 
 async def fetch_transactions(cluster: Cluster) -> TransactionsState:
-    """Find all open transactions, including hanging ones. Raises ApiError, CallTimedOut."""
+    """Find all open transactions, including hanging ones. Raises ApiError or CallTimedOut."""
     brokers = await probe_brokers(cluster)
     held = await _held_partitions(cluster, brokers)
+
     transactions: list[OpenTransaction] = []
     listings = await cluster.call_all(list_transactions(node) for node in sorted(brokers.responding))
     for listed in (
@@ -63,10 +65,11 @@ async def fetch_transactions(cluster: Cluster) -> TransactionsState:
             described = await cluster.call(describe_transaction(listed.transactional_id))
         except ApiError as error:
             if error.code is ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
-                continue  # it has expired meanwhile
+                continue  # it expired after it was listed
             raise
         if described.state not in _OPEN:
             continue
+
         now_ms = wall_ms()
         _, partitions = held.pop(listed.producer_id, (0, ()))
         transactions.append(
@@ -80,6 +83,7 @@ async def fetch_transactions(cluster: Cluster) -> TransactionsState:
                 described.started_at_ms,
             )
         )
+
     is_complete = _have_all_coordinators_answered(cluster, brokers)
     if held:
         transactions += await _unlisted(cluster, brokers, held, "Hanging" if is_complete else "Unknown")
@@ -88,14 +92,15 @@ async def fetch_transactions(cluster: Cluster) -> TransactionsState:
 
 
 def findings(state: TransactionsState) -> list[Finding]:
-    """Return a finding if transactions may be missing, or if they hang.
+    """Return a finding if the list may be incomplete, or if any transactions are hanging.
 
-    The finding suggests aborting the oldest hanging transaction.
+    In the second case, the finding suggests aborting the oldest one.
     """
     if not state.is_complete:
         gap = Text("A transaction coordinator is not responding. Its transactions have no id or are missing.")
         look = Suggestion(Text("To see what is wrong:"), ("status", "--bootstrap-server", state.address))
         return [Finding(Severity.WARNING, gap, look)]
+
     blocked = [
         held
         for transaction in state.transactions
@@ -104,6 +109,7 @@ def findings(state: TransactionsState) -> list[Finding]:
     ]
     if not blocked:
         return []
+
     (topic, partition), start_offset, _ = blocked[0]
     command = (
         *("transactions", "--bootstrap-server", state.address, "abort", "--topic", topic),
@@ -125,7 +131,7 @@ def _have_all_coordinators_answered(cluster: Cluster, brokers: Brokers) -> bool:
 async def _unlisted(
     cluster: Cluster, brokers: Brokers, held: dict[int, tuple[int, list[HeldPartition]]], state: str
 ) -> list[OpenTransaction]:
-    """Return the transactions of `held` that are still open, although no coordinator lists them."""
+    """Return the transactions in `held` that are still open even though no coordinator lists them."""
     again = await _held_partitions(cluster, brokers)
     unlisted = []
     now_ms = wall_ms()
@@ -134,27 +140,28 @@ async def _unlisted(
             (partition.topic_partition, partition.start_offset)
             for partition in again.get(producer_id, (0, []))[1]
         }
-        left = tuple(
+        remaining = tuple(
             partition
             for partition in partitions
             if (partition.topic_partition, partition.start_offset) in still_open
         )
-        if left:
+        if remaining:
             duration_ms = max(0, now_ms - last_ms)
-            unlisted.append(OpenTransaction(None, producer_id, state, duration_ms, None, left))
+            unlisted.append(OpenTransaction(None, producer_id, state, duration_ms, None, remaining))
     return unlisted
 
 
 async def _held_partitions(cluster: Cluster, brokers: Brokers) -> dict[int, tuple[int, list[HeldPartition]]]:
-    """Return partitions with open transactions by producer id, with the time of its last record.
+    """Map each producer id to its last write time and the partitions where it has an open transaction.
 
-    Partitions are left out if they have no leader that responds, or if the user may not read them.
+    A partition is skipped if its leader isn't responding, or if the user isn't allowed to read it.
     """
     view = await cluster.refresh(None)
     led: dict[int, list[TopicPartition]] = {node: [] for node in sorted(brokers.responding)}
     for topic in view.topics.values():
         for partition in topic.partitions.values():
             led.get(partition.leader, []).append(TopicPartition(topic.name, partition.partition))
+
     open_: dict[TopicPartition, Any] = {
         name: [producer for producer in producers if producer.transaction_start is not None]
         for described in await cluster.call_all(describe_producers(*entry) for entry in led.items())
@@ -163,6 +170,7 @@ async def _held_partitions(cluster: Cluster, brokers: Brokers) -> dict[int, tupl
     }
     names = [name for name, producers in open_.items() if producers]
     ends = await known_offsets(cluster, brokers, names, LATEST)
+
     held: dict[int, tuple[int, list[HeldPartition]]] = {}
     for name in names:
         end = ends.get(name)

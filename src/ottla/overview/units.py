@@ -1,4 +1,4 @@
-"""The values of settings with units, such as `30d` for `retention.ms` or `10GB` for `retention.bytes`."""
+"""Parses and formats setting values with units, such as `30d` or `10GB` for a topic's retention."""
 
 import re
 from collections.abc import Mapping
@@ -9,7 +9,7 @@ from ottla.overview.text import Text
 from ottla.protocol.errors import ApiError, ErrorCode
 
 _DURATIONS_MS: Final = {"d": 86_400_000, "h": 3_600_000, "min": 60_000, "s": 1000, "ms": 1}
-"""Has no `m`, which in a retention could mean months."""
+"""Duration units. `m` is deliberately missing, because in a retention period it could mean months."""
 _SIZES: Final = {
     "TiB": 2**40,
     "TB": 10**12,
@@ -23,20 +23,23 @@ _SIZES: Final = {
     "B": 1,
 }
 _AMOUNT: Final = re.compile(r"\+?([0-9]{1,19}(?:\.[0-9]{1,2})?)\s*([a-zA-Z]*)")
-"""Has at most two decimals, because `1.000` is a thousand in Spanish."""
+"""Matches a number and its unit. Only two decimals are allowed, because `1.000` means one thousand in
+Spanish."""
 _BARE_RETENTION_MIN: Final = 10_000
-"""A lower retention without a unit was hardly meant as milliseconds or bytes, and would delete everything."""
+"""The smallest retention accepted without a unit. A lower number is unlikely to mean milliseconds or bytes,
+and would delete everything."""
 
 
 def without_unit(key: str, text: str) -> str:
-    """Return a value in the unit of its key, as brokers expect it. Raises ApiError for an unclear unit."""
+    """Convert a value to the plain number that brokers expect. Raises ApiError if the unit is unclear."""
     units = _units_of(key)
-    if not units or (found := _AMOUNT.fullmatch(text.strip())) is None:
+    if not units or (match := _AMOUNT.fullmatch(text.strip())) is None:
         return text
-    amount = Decimal(found[1])
-    if found[2] in units:
-        return str(round(amount * units[found[2]]))
-    if found[2] or (key.startswith("retention.") and 0 < amount < _BARE_RETENTION_MIN):
+
+    amount = Decimal(match[1])
+    if match[2] in units:
+        return str(round(amount * units[match[2]]))
+    if match[2] or (key.startswith("retention.") and 0 < amount < _BARE_RETENTION_MIN):
         problem = Text(
             "{key}={value} needs one of these units: {units}.", key=key, value=text, units=", ".join(units)
         )
@@ -45,7 +48,7 @@ def without_unit(key: str, text: str) -> str:
 
 
 def with_unit(key: str, value: str) -> str:
-    """Return a broker's value in the largest unit that is exact, such as `7 d`."""
+    """Format a value in the largest unit that represents it exactly, such as `7 d`."""
     amount = int(value) if value.isdecimal() else 0
     exact = (f"{amount // size} {unit}" for unit, size in _units_of(key).items() if amount % size == 0)
     return next(exact, value) if amount else value

@@ -68,14 +68,14 @@ def command(
         run_connected(target, apply)
     except (ApplyRefused, PeerUnreachable) as error:
         raise click.ClickException(printable(f"{error}\nNothing was changed.", keep="\n")) from None
-    except asyncio.CancelledError:  # SIGTERM while replicas move
+    except asyncio.CancelledError:  # SIGTERM arrived while replicas were being moved
         raise click.exceptions.Exit(128 + signal.SIGTERM) from None
 
 
 async def _plan(
     cluster: Cluster, files: Files, clients: AsyncExitStack, *, target: TargetCluster, user: str | None
 ) -> list[PlannedChange]:
-    """Return all changes, in an order in which each finds what it needs."""
+    """Return all planned changes, ordered so that each one runs after those it depends on."""
 
     async def move(goal: Goal) -> None:
         with naming("replicas", PlanningError):
@@ -95,6 +95,7 @@ async def _plan(
     for section, plan in planners:
         if section is not None:
             changes += [change async for change in plan(cluster, section)]
+
     if declared.schemas is not None:
         from ottla.cli.commands.schemas.running import registry_client  # needs the extra `schemas`
         from ottla.operations.apply.schemas import SchemaPlanner
@@ -104,13 +105,15 @@ async def _plan(
             changes += SchemaPlanner(
                 registry_client(HttpEndpoint(target, REGISTRY, user)), declared.schemas
             ).plan()
-    of_connectors = []
+
+    connector_changes = []
     if declared.connectors is not None:
         target.announce(CONNECT)
         worker = await clients.enter_async_context(worker_client(HttpEndpoint(target, CONNECT, user)))
-        of_connectors = [
+        connector_changes = [
             change async for change in plan_connectors(worker, declared.connectors, files.secrets)
         ]
+
     deletions = [change for change in changes if change.action == "delete"]
-    ordered = [*(change for change in changes if change.action != "delete"), *of_connectors, *deletions]
+    ordered = [*(change for change in changes if change.action != "delete"), *connector_changes, *deletions]
     return [change for change in ordered if change.action != "delete" or not declared.keeps(change.resource)]

@@ -63,7 +63,7 @@ def command() -> None:
     """Back up a running cluster. URL is a directory, or s3://BUCKET/PREFIX."""
 
 
-def _own_topic(name: str) -> str:
+def _excludable_topic(name: str) -> str:
     if is_internal(name):
         raise click.BadParameter(f"No consistent restore point can be made without {name}.")
     return name
@@ -82,7 +82,11 @@ def _own_topic(name: str) -> str:
     "--keep", type=duration_ms, metavar="DURATION", help="Delete copies older than this, such as 30d."
 )
 @click.option(
-    "--exclude", multiple=True, type=_own_topic, metavar="TOPIC", help="Exclude a topic. Can be repeated."
+    "--exclude",
+    multiple=True,
+    type=_excludable_topic,
+    metavar="TOPIC",
+    help="Exclude a topic. Can be repeated.",
 )
 @click.option(
     "--tier", type=FILE, metavar="FILE", help="A broker properties file with the tiered storage settings."
@@ -116,6 +120,7 @@ def run(
             "protect it. Set rsm.config.encryption.enabled on the brokers, and in the --tier file.",
             err=True,
         )
+
     file = options["controller_config"]
     controller_settings = ClientProperties(read_properties(file)).settings("ottla-backup") if file else None
     producer = Producer(
@@ -125,6 +130,7 @@ def run(
         delivery_timeout_ms=TIMEOUT_MS,
     )
     reporter = StatusReporter(producer, follows=follow)
+
     last: Manifest | None = None
 
     async def on_point(manifest: Manifest) -> None:
@@ -135,13 +141,14 @@ def run(
             print(json.dumps(_point_json(manifest)), flush=True)
         elif is_new and (last is None or manifest.point_count == 1):
             print(_point_line(manifest) + (" Following. Ctrl+C stops." if follow else ""), flush=True)
+
         last = manifest
         await reporter.report(manifest)
 
     async def back_up(cluster: Cluster) -> None:
         store = store_at(url, is_private=True, creates=True)
         repository = await Repository.open_or_create(store, key, (await cluster.refresh([])).cluster_id or "")
-        chosen = BackupOptions(
+        backup_options = BackupOptions(
             follows=follow,
             keep_ms=options["keep"],
             needs_new_base=options["new_base"],
@@ -151,11 +158,14 @@ def run(
             progress=until_first_point.enter_context(progress_bar("Copying")),
         )
         async with producer, reporting_health(reporter.problem):
-            await _run_until_stopped(Backup(cluster, repository, chosen, on_point), reporter, follows=follow)
+            await _run_until_stopped(
+                Backup(cluster, repository, backup_options, on_point), reporter, follows=follow
+            )
 
     log_to_stderr()
     if follow:
         dump_stacks_on_sigquit()
+
     with ExitStack() as until_first_point:
         run_connected(target, back_up, is_service=follow)
     return EXIT_PROBLEMS if not follow and last and last.restore_point.omissions else 0
@@ -179,12 +189,14 @@ def _mirror_stores(tier: str | None, mirror: str | None, *, takes_over: bool) ->
         raise click.UsageError("--take-over-mirror needs --tier and --mirror.")
     if not (tier and mirror):
         return None
+
     settings = tier_settings(tier)
     own = os.path.realpath(f"{settings.url}/{settings.key_prefix}")
     if own == os.path.realpath(mirror.removeprefix("file://")) and "endpoint" not in settings.s3_options:
         raise click.UsageError(
             "--mirror points to the cluster's own store. Choose an empty one at the second site."
         )
+
     source = store_at(settings.url, settings.s3_options)
     return MirrorStores(settings, source, store_at(mirror, creates=True), takes_over=takes_over)
 
@@ -238,6 +250,7 @@ def list_points(url: str, key_file: str | None, limit: int, at_ms: int | None, a
                         break
         except DamagedObject as damage:
             click.echo(f"Warning: {damage} Run: {backup_command('verify', url, key_file)}", err=True)
+
         series = [
             {
                 "series": last.series,
@@ -251,16 +264,17 @@ def list_points(url: str, key_file: str | None, limit: int, at_ms: int | None, a
         ]
         return {"clusterId": repository.cluster_id, "series": series, "restorePoints": points}
 
-    found = run_on_backup(url, key_file, read)
-    print(json.dumps(found, indent=2) if as_json else render(_list_screen(found)))
+    listing = run_on_backup(url, key_file, read)
+    print(json.dumps(listing, indent=2) if as_json else render(_list_screen(listing)))
 
 
-def _list_screen(found: dict[str, Any]) -> Screen:
-    cluster_id = found["clusterId"]
-    series = found["series"]
-    restore_points = found["restorePoints"]
+def _list_screen(listing: dict[str, Any]) -> Screen:
+    cluster_id = listing["clusterId"]
+    series = listing["series"]
+    restore_points = listing["restorePoints"]
     if not restore_points:
         return [f"The backup of cluster {cluster_id} has no restore point yet."]
+
     warnings = [*restore_points[0]["omissions"], *(gap for row in series for gap in row["gaps"])]
     return [
         f"The backup of the cluster {cluster_id}. Each series begins with a full copy.\n",
@@ -318,11 +332,13 @@ def verify_objects(url: str, key_file: str | None, mirror: str | None, as_json: 
             "The contents of the mirror's segments were not read. A running backup checks them one by one, "
             "and recopies missing or damaged segments if the cluster still has them."
         )
+
     if results and results[0].damage:
         declined = () if read_key(key_file) else ("--no-encryption",)
         mirroring = ("--tier", "FILE", "--mirror", mirror) if mirror else ()
         repair = backup_command("run", url, key_file, *declined, *mirroring, "--new-base")
         screen.append(f"To make usable restore points again: {repair}")
+
     print(
         json.dumps(list(map(_series_json, results)), indent=2)
         if as_json
@@ -387,15 +403,16 @@ def hand_over(
 
     async def change(cluster: Cluster) -> int:
         backup = await open_backup(url, key_file) if url else None
-        handing = HandOver(cluster, backup, store_at(mirror) if mirror else None)
+        handover = HandOver(cluster, backup, store_at(mirror) if mirror else None)
         try:
-            await handing.check(erases=erase)
-        except IncompleteBackup as problem:  # it can be permanent, as after the loss of a segment
+            await handover.check(erases=erase)
+        except IncompleteBackup as problem:  # this can be permanent, for example after a segment is lost
             if yes:
                 raise BackupError(f"{problem} To erase anyway, confirm it without --yes.") from None
             print(f"Warning: {problem}")
+
         warnings = await store_warnings(cluster, mirror) if mirror else []
-        print(f"The restored cluster {handing.cluster_id} is at {target.bootstrap}.")
+        print(f"The restored cluster {handover.cluster_id} is at {target.bootstrap}.")
         if url:
             print(
                 f"All restore points at {url} will be deleted."
@@ -410,7 +427,8 @@ def hand_over(
             print(printable(f"Warning: {warning}"))
         if not yes:
             confirm("Continue?")
-        await (handing.erase() if erase else handing.run())
+
+        await (handover.erase() if erase else handover.run())
         print("Erased." if erase else "Handed over. Now start a backup with a new URL and a new mirror.")
         return EXIT_PROBLEMS if warnings else 0
 
@@ -429,6 +447,7 @@ def create_key(file: str) -> None:
             full_sync(output.fileno())
     except OSError as error:
         raise click.ClickException(f"Can't create {file}: {error.strerror}.") from None
+
     print(
         f"Created {file}. Keep a copy away from the cluster and the backup: nothing can be restored without "
         "it."

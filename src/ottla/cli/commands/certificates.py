@@ -25,6 +25,7 @@ def command(directory: str, name: str, hosts: tuple[str, ...], days: int | None)
     """
     if "/" in name or name == "authority":
         raise click.UsageError(f"'{name}' can't be used as a file name here.")
+
     try:
         created = [create_certificate(directory, name, list(hosts), Clock().now().wall_ms, days)]
         if not hosts:
@@ -33,4 +34,5 @@ def command(directory: str, name: str, hosts: tuple[str, ...], days: int | None)
         raise click.UsageError(str(error)) from None
     except OSError as error:
         raise click.ClickException(f"{error.strerror}: {error.filename}") from None
+
     print(f"Created {' and '.join(created)}")

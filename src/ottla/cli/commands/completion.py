@@ -34,9 +34,10 @@ def command(shell: str) -> None:
 
 
 def print_completions(root: click.Command, arguments: list[str]) -> int:
-    """Respond to the completion script. `arguments` has the tool's name if one of Kafka's scripts ran."""
+    """Answer a completion request. For a Kafka script, `arguments` holds the tool's name."""
     if (shell := _SHELLS.get(os.environ[COMPLETION_VARIABLE].removesuffix("_complete"))) is None:
         return 2
+
     completer = shell(root, {}, "ottla", COMPLETION_VARIABLE)
     words, incomplete = completer.get_completion_args()
     # Bash splits `--option=host:port` into five words.
@@ -54,11 +55,12 @@ def completions(root: click.Command, words: list[str], incomplete: str) -> list[
 
 
 def _tool_options(tool: str) -> click.Command:
-    """Return a command with the options in the help text of one of Kafka's tools."""
+    """Build a Click command from the options that a Kafka tool lists in its help."""
     from ottla.cli.toolkit.name_completion import complete_groups, complete_topics
 
     with redirect_stdout(io.StringIO()) as output, redirect_stderr(output):
         run_tool(tool, ["--help"])
+
     completers = {"--topic": complete_topics, "--group": complete_groups}
     options: list[click.Parameter] = [
         click.Option(

@@ -56,17 +56,17 @@ from ottla.server.runtime.loop.clock import Clock
 _CLUSTER_ID = "5L6g3nShT-eMCtK--X86sw"
 _ASSIGNMENT = re.compile(r"[A-Za-z_][A-Za-z0-9_]*=")
 _SECRETS = Path("/etc/kafka/secrets")
-"""The directory of the files that KAFKA_SSL_* variables name, as in Kafka's image."""
+"""The directory containing the files named by KAFKA_SSL_* variables, as in Kafka's image."""
 _TMP = Path("/tmp")  # noqa: S108
 _WAIT_FOR_CONTROLLERS = b"initial.broker.registration.timeout.ms=2147483647\n"
 
 
 class CannotSetUp(Exception):
-    """A variable is invalid, or a file is missing. A remedy follows the message of Kafka's image."""
+    """A variable is invalid or a file is missing. The message is the Kafka image's, plus a remedy."""
 
 
 class PropertiesFiles(NamedTuple):
-    """Paths of the default, mounted and resulting properties files."""
+    """Paths to the default, user-mounted and generated properties files."""
 
     defaults: Path
     mounted: Path
@@ -98,6 +98,7 @@ def command(assignments: tuple[str, ...], only_configure: bool, **paths: Path) -
     """
     if invalid := [word for word in assignments if not _ASSIGNMENT.match(word)]:
         raise click.UsageError(f"'{invalid[0]}' is not VARIABLE=VALUE.")
+
     files = PropertiesFiles(**paths)
     try:
         environment = _environment(dict(word.split("=", 1) for word in assignments))
@@ -120,12 +121,15 @@ def command(assignments: tuple[str, ...], only_configure: bool, **paths: Path) -
 
 
 def _environment(assignments: dict[str, str]) -> dict[str, str]:
-    """Return the environment variables of the node."""
+    """Return the environment that the node will run with."""
     environment = {**os.environ, **assignments}
     if assignments:
         click.echo("===> Overriding env params with args ...")
+
     click.echo("===> User")
-    subprocess.run(["id"], check=False)  # noqa: S607  # wherever the image has it
+    # Look it up on the PATH, since its location depends on the image.
+    subprocess.run(["id"], check=False)  # noqa: S607
+
     click.echo("===> Setting default values of environment variables if not already set.")
     if not environment.get("CLUSTER_ID"):
         click.echo(f'CLUSTER_ID not set. Setting it to default value: "{_CLUSTER_ID}"')
@@ -134,15 +138,17 @@ def _environment(assignments: dict[str, str]) -> dict[str, str]:
 
 
 def _configure(files: PropertiesFiles, environment: dict[str, str]) -> None:
-    """Write server.properties, after the same checks of the variables as Kafka's image."""
+    """Validate the variables in the same way as Kafka's image, and write server.properties."""
     _check_settings_of_other_images(files, environment)
+
     roles = environment.get("KAFKA_PROCESS_ROLES")
     advertised = environment.get("KAFKA_ADVERTISED_LISTENERS")
     for variable, meant in misspelt_variables(environment).items():
         click.echo(f"Kafka has no configuration for {variable}. Did you mean {meant}?")
     if roles:
         click.echo("Running in KRaft mode...")
-    # The voters of a dynamic quorum learn each other's addresses from their advertised listeners.
+
+    # Voters in a dynamic quorum learn each other's addresses from their advertised listeners.
     if roles == "controller" and not (
         advertised and "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS" in environment
     ):
@@ -153,23 +159,25 @@ def _configure(files: PropertiesFiles, environment: dict[str, str]) -> None:
         environment.pop("KAFKA_ADVERTISED_LISTENERS", None)
     elif advertised and not environment.get("KAFKA_LISTENERS"):
         environment["KAFKA_LISTENERS"] = re.sub("://[^:]*:", "://0.0.0.0:", advertised)
+
     if not os.access(files.config.parent, os.W_OK):
         raise CannotSetUp(f"{files.config.parent}/ file not writable\nMount a writable volume there.")
     try:
         use_secrets(environment)
         _write_server_properties(files, environment)
-    except ConfigException:  # a ValueError too
+    except ConfigException:  # a subclass of ValueError, so don't wrap it below
         raise
     except ValueError as error:
         raise ConfigException(f"error while preparing configs: {error}") from error
 
 
 def _check_settings_of_other_images(files: PropertiesFiles, environment: dict[str, str]) -> None:
-    """Refuse variables and files that only other images read. If they are replaced, only warn of them."""
+    """Reject variables and files meant for other images, or just warn if they've been superseded."""
     if file := old_properties_file():
         if not files.mounted.exists():
             raise CannotSetUp(f"Ottla does not read {file}. Mount it at {files.mounted}, or remove it.")
         click.echo(f"WARNING: {file} has no effect. Ottla reads {files.mounted} instead.")
+
     if not (variables := foreign_variables(environment)):
         return
     mounted = file_properties(str(files.mounted)) if files.mounted.exists() else {}
@@ -177,6 +185,7 @@ def _check_settings_of_other_images(files: PropertiesFiles, environment: dict[st
         raise CannotSetUp(migration_advice(environment, mounted))
     if advice := renaming_advice(environment):
         raise CannotSetUp(advice)
+
     click.echo(
         f"WARNING: These variables have no effect: {', '.join(variables)}. "
         "Ottla does not use ZooKeeper, and reads only the KAFKA_* variables of Apache Kafka's image."
@@ -190,16 +199,16 @@ def _as_variables(settings: Mapping[str, str]) -> str:
 
 
 def _launch(properties: Path, environment: dict[str, str]) -> None:
-    """Format the log directories if needed, and replace this process by the node or its standby."""
+    """Format the log directories if needed, then replace this process with the node or its standby."""
     click.echo(f"===> Using provided cluster id {environment['CLUSTER_ID']} ...")
     dump_stacks_on_sigquit()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))  # process 1 ignores a signal without a handler
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))  # PID 1 ignores signals that have no handler
     command = [sys.executable, "-m", "ottla", *_prepare(properties, environment)]
     os.execve(sys.executable, command, environment)  # noqa: S606  # our own interpreter
 
 
 def _prepare(properties: Path, environment: Mapping[str, str]) -> list[str]:
-    """Restore or format the empty log directories, such as a new disk. Return the command to run next."""
+    """Restore or format any empty log directories, such as a new disk, and return the command to run."""
     disk = LocalDisk(lambda path, error: click.echo(f"Can't remove {path}: {error}"))
     try:
         config = node_config(file_properties(str(properties)))
@@ -212,11 +221,12 @@ def _prepare(properties: Path, environment: Mapping[str, str]) -> list[str]:
 
             if arguments := standby_arguments(environment, config):
                 return ["standby", "run", *arguments, f"--config={properties}"]
-            os.environ.update(environment)  # the key and the store's credentials can be arguments too
+            os.environ.update(environment)  # the key and store credentials may have been passed as arguments
             restore = ContainerRestore(environment)
             cluster_id = restore.cluster_id
             click.echo(f"===> The cluster comes from a backup, so its id is {cluster_id} ...")
             restore.run(config, disk)
+
         _format(config, cluster_id, disk)
     except (StorageError, BackupError, StoreUnavailable) as refusal:
         raise CannotSetUp(str(refusal)) from refusal
@@ -224,7 +234,7 @@ def _prepare(properties: Path, environment: Mapping[str, str]) -> list[str]:
 
 
 def _format(config: NodeConfig, cluster_id: str, disk: LocalDisk) -> None:
-    """Format the empty log directories. Raises CannotSetUp, with a remedy after Kafka's message."""
+    """Format the empty log directories, or raise CannotSetUp with Kafka's message and a remedy."""
     options = _format_options(config, cluster_id)
     try:
         format_node(config, options, disk, SystemEntropy(), Clock().now().wall_ms, click.echo)
@@ -253,13 +263,17 @@ def _check_quorum(config: NodeConfig) -> None:
 
 
 def _format_options(config: NodeConfig, cluster_id: str) -> FormatOptions:
-    """Return how to format. A new controller of a dynamic quorum waits until it knows whether one exists."""
+    """Return the options for formatting the log directories.
+
+    A new controller in a dynamic quorum blocks here until it knows whether the quorum already exists.
+    """
     is_dynamic = "controller" in config.roles and not config.voters
     founds_quorum = False
     if _is_new_dynamic_controller(config):
         from ottla.server.node.first_start.quorum_founder import is_founder  # slow, and needed only once
 
         founds_quorum = asyncio.run(is_founder(config, click.echo))
+
     return FormatOptions(
         cluster_id,
         standalone=founds_quorum,
@@ -269,10 +283,11 @@ def _format_options(config: NodeConfig, cluster_id: str) -> FormatOptions:
 
 
 def _check_volumes(config: NodeConfig) -> None:
-    """Refuse the volumes that the node can't start with, and warn of those that put its data at risk."""
+    """Reject volumes that the node can't start with, and warn about any that put its data at risk."""
     directories = dict.fromkeys((*config.log_dirs, config.metadata_log_dir))
     if remedies := new_volume_advice(directories) or list(write_access_advice([config.metadata_log_dir])):
         raise CannotSetUp("\n".join(remedies))
+
     for directory in directories:
         if not has_volume(directory):
             click.echo(
@@ -280,6 +295,7 @@ def _check_volumes(config: NodeConfig) -> None:
                 "Mount a named volume there, or set KAFKA_LOG_DIRS to the path of your volume. "
                 "To keep the present data, first copy it to that volume."
             )
+
     for directory in data_left_behind(directories):
         click.echo(f"WARNING: The node starts empty, and does not use the data in {directory}.")
     for advice in write_access_advice(config.log_dirs):  # a broker can run with a failed disk
@@ -287,7 +303,10 @@ def _check_volumes(config: NodeConfig) -> None:
 
 
 def _warn_about_missing_replicas(config: NodeConfig) -> None:
-    """Warn a broker that is the only voter of its default of three replicas. Other brokers may yet join."""
+    """Warn if this broker is the only voter but its internal topics default to three replicas.
+
+    This isn't an error, because other brokers may still join.
+    """
     unset = {key: value for key, value in ONE_REPLICA.items() if not config.values.is_given(key)}
     is_only_voter = list(config.voters) == [config.node_id]
     if "broker" in config.roles and is_only_voter and "offsets.topic.replication.factor" in unset:
@@ -298,58 +317,66 @@ def _warn_about_missing_replicas(config: NodeConfig) -> None:
 
 
 def _write_server_properties(files: PropertiesFiles, environment: Mapping[str, str]) -> None:
-    """Write the configuration file. Variables override the mounted file.
+    """Write the configuration file. Environment variables override the mounted file.
 
-    The defaults are used unless `process.roles` is set, which every node needs. A container that sets only
-    KAFKA_LOG_RETENTION_HOURS, for example, therefore has the defaults for all other settings.
-    Raises CannotSetUp, ConfigException, OSError, ValueError.
+    The defaults apply unless the user sets `process.roles`, which every node requires. For example, a
+    container that sets only KAFKA_LOG_RETENTION_HOURS uses the defaults for everything else.
+
+    Raises CannotSetUp, ConfigException, OSError or ValueError.
     """
     mounted = files.mounted.read_bytes() + b"\n" if files.mounted.exists() else b""
     content = mounted + environment_lines(environment)
-    given = parse_properties(content)
+    configured = parse_properties(content)
+
     defaults = b""
-    if "process.roles" not in given:
+    if "process.roles" not in configured:
         defaults = files.defaults.read_bytes() + b"\n"
-        fitted = controller_settings(parse_properties(defaults), given)
+        fitted = controller_settings(parse_properties(defaults), configured)
         content += "".join(f"{key}={value}\n" for key, value in fitted.items()).encode()
-    if not given.keys() & {"log.dirs", "log.dir"}:
+
+    if not configured.keys() & {"log.dirs", "log.dir"}:
         directory = default_log_dir()
-        if advice := unused_data_advice(directory, given):
+        if advice := unused_data_advice(directory, configured):
             raise CannotSetUp(advice)
         if directory:
             defaults += f"log.dirs={directory}\n".encode()
         elif not os.access(_TMP, os.W_OK):
             defaults += f"log.dirs={IMAGE_VOLUME}\n".encode()
+
     files.config.write_bytes(GENERATED + _WAIT_FOR_CONTROLLERS + defaults + content)
 
 
 def use_secrets(environment: MutableMapping[str, str], directory: Path = _SECRETS) -> None:
-    """Set the variables for key stores and passwords, if a listener uses TLS. Raises CannotSetUp, OSError.
+    """Set the keystore and password variables from files in `directory`, if a listener uses TLS.
 
-    Without KAFKA_SSL_KEYSTORE_FILENAME, the other `KAFKA_SSL_*` variables are used as they are.
+    Without KAFKA_SSL_KEYSTORE_FILENAME, the other `KAFKA_SSL_*` variables are used unchanged. Raises
+    CannotSetUp or OSError.
     """
     if "SSL://" not in environment.get("KAFKA_ADVERTISED_LISTENERS", ""):
         return
     has_keys = "KAFKA_SSL_KEYSTORE_LOCATION" in environment or "KAFKA_SSL_KEYSTORE_KEY" in environment
     if has_keys and not environment.get("KAFKA_SSL_KEYSTORE_FILENAME"):
         return
+
     _use_store("KEYSTORE", environment, directory)
-    environment["KAFKA_SSL_KEY_PASSWORD"] = _password("KAFKA_SSL_KEY_CREDENTIALS", environment, directory)
+    environment["KAFKA_SSL_KEY_PASSWORD"] = _read_password(
+        "KAFKA_SSL_KEY_CREDENTIALS", environment, directory
+    )
     if environment.get("KAFKA_SSL_CLIENT_AUTH", "none") != "none":
         _use_store("TRUSTSTORE", environment, directory)
 
 
 def _use_store(store: str, environment: MutableMapping[str, str], directory: Path) -> None:
     name = f"KAFKA_SSL_{store}"
-    environment[f"{name}_LOCATION"] = str(_existing(f"{name}_FILENAME", environment, directory))
-    environment[f"{name}_PASSWORD"] = _password(f"{name}_CREDENTIALS", environment, directory)
+    environment[f"{name}_LOCATION"] = str(_pop_secret_path(f"{name}_FILENAME", environment, directory))
+    environment[f"{name}_PASSWORD"] = _read_password(f"{name}_CREDENTIALS", environment, directory)
 
 
-def _password(variable: str, environment: MutableMapping[str, str], directory: Path) -> str:
-    return _existing(variable, environment, directory).read_text().rstrip("\n")
+def _read_password(variable: str, environment: MutableMapping[str, str], directory: Path) -> str:
+    return _pop_secret_path(variable, environment, directory).read_text().rstrip("\n")
 
 
-def _existing(variable: str, environment: MutableMapping[str, str], directory: Path) -> Path:
+def _pop_secret_path(variable: str, environment: MutableMapping[str, str], directory: Path) -> Path:
     if not environment.get(variable):
         raise CannotSetUp(f"{variable} environment variable not set\nSet it to a file name in {directory}.")
     path = directory / environment.pop(variable)

@@ -64,9 +64,11 @@ def show(
         raise click.UsageError("--consumer needs a TOPIC.")
 
     async def list_letters(topics: DeadLetterTopics, name: str) -> _Listing:
-        found = await topics.open(name)
-        letters = [letter async for letter in found.describe(islice(found.open_ids(reader), limit))]
-        return _Listing(letters, _count(found, reader))
+        dead_letters = await topics.open(name)
+        letters = [
+            letter async for letter in dead_letters.describe(islice(dead_letters.open_ids(reader), limit))
+        ]
+        return _Listing(letters, _count(dead_letters, reader))
 
     async def work(cluster: Cluster) -> int:
         topics = DeadLetterTopics(cluster)
@@ -86,12 +88,13 @@ def replay(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **sel
     check_json_needs_no_prompt(as_json=as_json, yes=yes)
 
     async def work(cluster: Cluster) -> int:
-        found, ids, count = await _select(cluster, topic, **selection)
+        dead_letters, ids, count = await _select(cluster, topic, **selection)
         if not as_json:
             print(ORDER_WARNING if count else _NONE_OPEN)
         if count and not yes:
             confirm(f"Replay {count} of the dead letters in {topic}?")
-        accepted, refused = await found.replay(ids)
+        accepted, refused = await dead_letters.replay(ids)
+
         if as_json:
             reasons = [{"reason": reason, "count": number} for reason, number in refused.items()]
             _print_result(target, topic, {"requested": accepted, "refused": reasons})
@@ -114,12 +117,13 @@ def discard(target: TargetCluster, topic: str, *, yes: bool, as_json: bool, **se
     check_json_needs_no_prompt(as_json=as_json, yes=yes)
 
     async def work(cluster: Cluster) -> int:
-        found, ids, count = await _select(cluster, topic, **selection)
+        dead_letters, ids, count = await _select(cluster, topic, **selection)
         if count:
             if not yes:
                 confirm(f"Discard {count} of the dead letters in {topic}? They can't be replayed afterwards.")
-            if await found.discard(ids):
+            if await dead_letters.discard(ids):
                 print(DISCARD_WARNING, file=sys.stderr)
+
         if as_json:
             _print_result(target, topic, {"discarded": count})
         else:
@@ -136,14 +140,15 @@ def _print_result(target: TargetCluster, topic: str, fields: dict[str, object]) 
 async def _select(
     cluster: Cluster, topic: str, *, ids: Sequence[str], is_all: bool, reader: str | None
 ) -> tuple[DeadLetterTopic, Iterable[LetterId], int]:
-    """Return the topic, the selected dead letters, and their number."""
+    """Return the topic, the selected dead letters' IDs, and how many there are."""
     if bool(ids) == is_all:
         raise click.UsageError("Choose the dead letters with either --id or --all.")
-    found = await DeadLetterTopics(cluster).open(topic)
+
+    dead_letters = await DeadLetterTopics(cluster).open(topic)
     if is_all:
-        return found, found.open_ids(reader), _count(found, reader)
-    chosen = found.parse_ids(ids, reader)
-    return found, chosen, len(chosen)
+        return dead_letters, dead_letters.open_ids(reader), _count(dead_letters, reader)
+    selected_ids = dead_letters.parse_ids(ids, reader)
+    return dead_letters, selected_ids, len(selected_ids)
 
 
 def _count(topic: DeadLetterTopic, reader: str | None) -> int:
@@ -167,6 +172,7 @@ def _summary_screen(summary: Summary) -> Screen:
     unread: Screen = [f"{topic} is not counted: {reason}" for topic, reason in summary.unread.items()]
     if not rows:
         return unread or [_NONE_OPEN]
+
     return [
         table(("TOPIC", "CONSUMER", "OPEN"), rows),
         *unread,
@@ -183,6 +189,7 @@ def _letters_screen(listing: _Listing) -> Screen:
     letters = listing.letters
     if not letters:
         return [_NONE_OPEN]
+
     rows = [
         (
             letter.id,
@@ -196,6 +203,7 @@ def _letters_screen(listing: _Listing) -> Screen:
         for letter in letters
     ]
     screen: Screen = [table(("ID", "CONSUMER", "ORIGIN", "TIME", "ATTEMPTS", "STATE", "REASON"), rows)]
+
     if listing.total > len(letters):
         screen += ["", f"Showing {len(letters)} of {listing.total}. To see more, use --limit."]
     for obstacle in dict.fromkeys(letter.obstacle for letter in letters if letter.obstacle):

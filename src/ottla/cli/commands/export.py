@@ -35,20 +35,22 @@ def command(target: TargetCluster, directory: str, user: str | None) -> None:
     root = Path(directory)
     if any(root.glob("[!.]*")):
         raise click.ClickException(f"{root} is not empty, and an export never overwrites data.")
+
     sections: dict[str, Sized | None] = {}
     files: dict[str, str] = {}
 
     async def export(cluster: Cluster) -> None:
         sections["topics"] = await export_topics(cluster)
-        if left_out := ", ".join(await topics_of_programs(cluster)):
+        if skipped := ", ".join(await topics_of_programs(cluster)):
             click.echo(
-                printable(f"These topics were skipped because their names look internal: {left_out}"),
+                printable(f"These topics were skipped because their names look internal: {skipped}"),
                 err=True,
             )
         sections["groups"] = await export_groups(cluster)
         sections["users"] = await export_users(cluster)
         sections["acls"] = await export_acls(cluster)
         sections["quotas"] = await export_quotas(cluster)
+
         with _optional("schemas", REGISTRY, target):
             from ottla.cli.commands.schemas.running import registry_client  # needs the extra `schemas`
             from ottla.operations.apply.schemas import export_schemas
@@ -63,12 +65,13 @@ def command(target: TargetCluster, directory: str, user: str | None) -> None:
 
     with progress("Exporting"):
         run_connected(target, export)
+
     written = {name: content or {} for name, content in sections.items() if content or name == "topics"}
     files |= {f"{name}.yaml": yaml_text(name, content) for name, content in written.items()}
     try:
         for path, text in files.items():
             (root / path).parent.mkdir(parents=True, exist_ok=True)
-            # Where file names ignore case, two subjects can have the same file.
+            # On a case-insensitive file system, two subjects can map to the same file.
             with (root / path).open("x", encoding="utf-8") as file:
                 file.write(text)
     except OSError as error:
@@ -78,7 +81,7 @@ def command(target: TargetCluster, directory: str, user: str | None) -> None:
 
 @contextmanager
 def _optional(section: str, service: Service, target: TargetCluster) -> Iterator[None]:
-    """Go on without a service that is unavailable, unless the user has named it."""
+    """Skip the section if its service is unavailable, unless the user specified that service."""
     try:
         yield
     except (

@@ -1,4 +1,4 @@
-"""`ottla health`: the health check of the image, and of any node."""
+"""`ottla health`: check whether a node is healthy. Also used as the image's health check."""
 
 import click
 
@@ -24,6 +24,7 @@ def command(node: str | None, command_config: str | None) -> int:
         from ottla.cli.toolkit.node_check import check_node  # too slow for a check every few seconds
 
         return check_node(node or _CONFIG, command_config)
+
     if problem := ask_for_problem():
         click.echo(f"unhealthy: {problem}", err=True)
         return 1

@@ -44,9 +44,11 @@ def command(
     node_id = node_id_of(node)
     if timeout is None:
         timeout = math.inf if wait else 0
+
     blockers = run_connected(target, lambda cluster: _wait(cluster, node_id, timeout))
     if blockers and blockers[0].cause == "permission":
         raise click.ClickException(blockers[0].what)
+
     may_stop = all(accept_outage and blocker.is_permanent for blocker in blockers)
     if as_json:
         result = {"node": node_id, "mayStop": may_stop, "blockers": list(map(_blocker_json, blockers))}
@@ -57,7 +59,7 @@ def command(
 
 
 async def _wait(cluster: Cluster, node_id: int, timeout_s: float) -> list[StopBlocker]:
-    """Return the blockers as soon as only permanent ones are left, or after the timeout."""
+    """Poll until only permanent blockers remain or the timeout expires, and return the blockers."""
     now_s = asyncio.get_running_loop().time
     deadline_s = now_s() + timeout_s
     reported = ""
@@ -72,6 +74,7 @@ async def _wait(cluster: Cluster, node_id: int, timeout_s: float) -> list[StopBl
             reason = " ".join(blocker.what for blocker in blockers if not blocker.is_permanent)
             if not reason or now_s() >= deadline_s:
                 return blockers
+
         if reason != reported:
             click.echo(f"Waiting: {reason}", err=True)
             reported = reason

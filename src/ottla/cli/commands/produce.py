@@ -1,4 +1,4 @@
-"""`ottla produce`: write records to a topic, with its schema if it has one."""
+"""`ottla produce`: write records to a topic, using its schema if it has one."""
 
 import json
 import os
@@ -74,7 +74,9 @@ def command(
     if no_schema and subject:
         raise click.UsageError("Specify either --subject or --no-schema.")
     with explaining_denial(target, topic, Operation.WRITE):
-        run_connected(target, lambda cluster: fetch_topics(cluster, topic))  # a typo must not create a topic
+        # Make sure that a typo doesn't create a topic.
+        run_connected(target, lambda cluster: fetch_topics(cluster, topic))
+
     schemas = None if no_schema else record_schemas(target)
     keys = _Serializer(schemas, f"{topic}-key")
     values = _Serializer(schemas, subject or f"{topic}-value")
@@ -83,9 +85,11 @@ def command(
     if not no_schema:
         written = ({} if source.tombstone else {"value": values}) | ({"key": keys} if source.has_keys else {})
         _check_schemas(target, topic, written)
+
     encoded_headers = [(name, os.fsencode(value)) for name, value in headers]
     if source.tombstone:
         return _write_tombstones(target, topic, _read_keys(source.key, keys), headers=encoded_headers)
+
     count = 0
     if is_typed := sys.stdin.isatty():
         click.echo(f"Type one record per line, {values}. {END_OF_INPUT} ends the input.", err=True)
@@ -106,6 +110,7 @@ def command(
                     f"Line {number}: {error}\nRecords written before it: {count}"
                 ) from None
             count += 1
+
     if source.as_json:
         print(json.dumps({"status": "done", "cluster": target.bootstrap, "topic": topic, "records": count}))
     else:
@@ -115,7 +120,7 @@ def command(
 
 @dataclass(frozen=True, slots=True)
 class _Input:
-    """The options that say what a line of the input holds."""
+    """The options that determine how each input line is parsed."""
 
     key: str | None
     key_separator: str | None
@@ -133,9 +138,10 @@ class _Input:
         return self.key is not None or bool(self.key_separator) or self.tombstone or self.as_json
 
     def parse(self, line: bytes) -> ExportedRecord:
-        """Return the record of a line. Raises ValueError."""
+        """Parse an input line into a record, or raise ValueError."""
         if self.as_json:
             return parse_json_line(line)
+
         key = None if self.key is None else os.fsencode(self.key)
         if self.key_separator:
             key, found, line = line.partition(os.fsencode(self.key_separator))
@@ -145,15 +151,16 @@ class _Input:
 
 
 class _Serializer:
-    """Encodes JSON with the newest schema of a subject. If the subject does not exist, data is unchanged."""
+    """Encodes JSON with a subject's latest schema, or passes data through if there is no such subject."""
 
     def __init__(self, schemas: Schemas | None, subject: str) -> None:
-        """`schemas` is None if the user has asked for plain data."""
+        """Look up the subject's latest schema. `schemas` is None if the user asked for plain data."""
         self._schemas = schemas
         self._subject = subject
         self.schema_id: int | None = None
         if schemas is None or schemas.registry is None:
             return
+
         try:
             (self.schema_id, _), _ = schemas.registry.latest_blocking(subject)
         except RegistryError as error:
@@ -176,9 +183,10 @@ class _Serializer:
 
 
 def _check_schemas(target: TargetCluster, topic: str, written: dict[str, _Serializer]) -> None:
-    """Refuse to write a `key` or a `value` without a schema, if the topic's consumers expect a schema id."""
+    """Refuse to write plain keys or values to a topic whose consumers expect a schema id."""
     if not (plain := {part for part, serializer in written.items() if serializer.schema_id is None}):
         return
+
     try:
         registered = run_connected(target, lambda cluster: parts_with_schema(cluster, topic))
     except AuthorizationFailed:
@@ -186,14 +194,16 @@ def _check_schemas(target: TargetCluster, topic: str, written: dict[str, _Serial
         raise click.ClickException(f"Can't check whether {topic} uses schemas. {denial}\n{_REMEDY}") from None
     except ReadRefused as error:
         raise click.ClickException(f"Can't check whether {topic} uses schemas: {error}\n{_REMEDY}") from None
+
     if parts := sorted(plain & registered):
         raise click.ClickException(f"The newest {parts[-1]} in {topic} has a schema id.\n{_REMEDY}")
 
 
 def _read_keys(key: str | None, serialize: _Serializer) -> list[bytes]:
-    """Return the encoded key of `--key`, or else those of all lines."""
+    """Return the encoded keys: the `--key` value if there is one, otherwise one key per input line."""
     if key is None and sys.stdin.isatty():
         click.echo(f"Type one key per line, {serialize}. {END_OF_INPUT} ends the input.", err=True)
+
     keys = []
     for number, line in _numbered_lines() if key is None else [(1, os.fsencode(key))]:
         try:
@@ -206,16 +216,18 @@ def _read_keys(key: str | None, serialize: _Serializer) -> list[bytes]:
 def _write_tombstones(
     target: TargetCluster, topic: str, keys: list[bytes], *, headers: list[tuple[str, bytes]]
 ) -> int:
-    """Delete keys from all partitions, and return the exit code."""
+    """Write tombstones to every partition that may contain the keys, and return the exit code."""
     with (
         explaining_denial(target, topic, Operation.READ),
         progress_bar(f"Finding the keys in {topic}") as on_progress,
     ):
         plan = run_connected(target, lambda cluster: plan_tombstones(cluster, topic, keys, on_progress))
+
     with progress(f"Writing to {topic}"), _producer(target, topic) as producer:
         for key, partitions in plan.partitions.items():
             for partition in partitions:
                 producer.enqueue(topic, None, key=key, headers=headers, partition=partition)
+
     count = sum(map(len, plan.partitions.values()))
     print(f"Wrote {count} tombstone{'s' * (count != 1)} to {topic}.")
     if plan.gaps:

@@ -76,10 +76,12 @@ def restore_cluster(
         point = await find_point(repository, at_ms)
         cluster = cluster_at(new, point, await repository.history(point), keeps_expired=keeps_expired)
         require_exact_point(cluster, nodes, at_ms)
+
         if skip_damage:
             repository.on_damage = lambda damage: damages.add(str(damage))
-        elif "broker" in nodes[0].config.roles:  # a controller reads no data object
+        elif "broker" in nodes[0].config.roles:  # controllers don't read data objects
             await repository.check_listing(point)
+
         await check_history(cluster, nodes, mirror_of=repository.cluster_id, only_warns=skip_damage)
         await write_nodes(repository, cluster, nodes)
         return cluster
@@ -128,6 +130,7 @@ def restore_topics(
         raise click.UsageError(
             "--as applies to a single topic. Restore the other topics with another command."
         )
+
     settings = tier_settings(tier) if tier else None
     mirror = open_tier(settings) if settings else None
     damages: set[str] = set()
@@ -136,9 +139,12 @@ def restore_topics(
         point = await find_point(repository, at_ms, topics)
         if skip_damage:
             repository.on_damage = lambda damage: damages.add(str(damage))
-        elif settings and any(copy.has_history for at, copy in point.copies() if at.topic in topics):
+        elif settings and any(
+            copy.has_history for partition, copy in point.copies() if partition.topic in topics
+        ):
             await require_mirror(settings, store_at(settings.url, settings.s3_options), repository.cluster_id)
         warn_about_point(point, keeps_expired=keeps_expired, option="--keep-expired")
+
         restores = []
         for topic in dict.fromkeys(topics):
             await _warn_about_predecessor(repository, point, topic)
@@ -150,6 +156,7 @@ def restore_topics(
         return time_text(point.point_ms), await _run_all(target, restores)
 
     time, results = run_on_backup(url, key_file, restore)
+
     lines = [
         f"Restored the state as of {time}.",
         *(line for result in results for line in _topic_lines(result)),
@@ -190,6 +197,7 @@ async def _run_all(target: TargetCluster, restores: list[TopicRestore]) -> list[
         max_request_size=RECORD_BYTES_MAX,
         buffer_memory=RECORD_BYTES_MAX,
     )
+
     results = []
     async with Admin(**access) as admin, producer:
         for restore in restores:

@@ -51,7 +51,7 @@ def command() -> None:
     """Keep a second site ready for disaster recovery. With --config, run the command on each node."""
 
 
-def _listener(text: str) -> Listener:
+def _parse_metrics_listener(text: str) -> Listener:
     try:
         return parse_listener(f"http://{text}")
     except ValueError:
@@ -71,7 +71,10 @@ def _listener(text: str) -> Listener:
     help="How far back from the newest restore point to keep older ones. Default: 1h.",
 )
 @click.option(
-    "--metrics", type=_listener, metavar="HOST:PORT", help="Serve /metrics and /ready at this address."
+    "--metrics",
+    type=_parse_metrics_listener,
+    metavar="HOST:PORT",
+    help="Serve /metrics and /ready at this address.",
 )
 @node_options(formats=False)
 def run(
@@ -93,12 +96,13 @@ def list_points(new: NewNodes, limit: int, at_ms: int | None, as_json: bool) -> 
     """List the standby's restore points. This works without the backup or its key."""
     with new.on_disk() as nodes:
         times = _held_times(nodes, at_ms)
-        oldest = time_text(next(_intact(nodes, times), 0))
-        newest = [time_text(time_ms) for time_ms in islice(_intact(nodes, times[::-1]), limit)]
+        oldest = time_text(next(_intact_times(nodes, times), 0))
+        newest = [time_text(time_ms) for time_ms in islice(_intact_times(nodes, times[::-1]), limit)]
     if not newest:
         raise click.ClickException(
             "Every restore point depends on a damaged log. Check the standby's log output."
         )
+
     lines = [f"The standby holds restore points since {oldest}. The latest:", *newest]
     print(
         json.dumps({"oldest": oldest, "restorePoints": newest}, indent=2) if as_json else "\n  ".join(lines)
@@ -130,11 +134,12 @@ def promote(
 
     async def restore(nodes: list[NodeToRestore]) -> NewCluster:
         repository = None
-        if url and (stored := await _stored_point(url, key_file, nodes, at_ms)):
+        if url and (stored := await _find_point_in_backup(url, key_file, nodes, at_ms)):
             repository, point = stored
             cluster = cluster_at(new, point, await repository.history(point), keeps_expired=keeps_expired)
         else:
             cluster = _held_cluster(new, nodes, at_ms, keeps_expired=keeps_expired)
+
         require_exact_point(cluster, nodes, at_ms)
         old_id = (repository or StagedLogs(nodes[0]).checkpoint).cluster_id
         await check_history(cluster, nodes, mirror_of=old_id, only_warns=True)
@@ -159,14 +164,17 @@ def drill(new: NewNodes, source: str, at_ms: int | None, keeps_expired: bool, as
     async def restore(originals: list[NodeToRestore], nodes: list[NodeToRestore]) -> NewCluster:
         if shared := _real_directories(originals) & _real_directories(nodes):
             raise BackupError(f"{min(shared)} belongs to the standby. Give the drill its own directories.")
-        labelled = replace(new, label=f"drill {new.label}")  # never the cluster id of a real promotion
+        # So that a drill never gets the same cluster id as a real promotion.
+        labelled = replace(new, label=f"drill {new.label}")
         cluster = _held_cluster(labelled, originals, at_ms, keeps_expired=keeps_expired)
         require_exact_point(cluster, nodes, at_ms)
         check_nodes(cluster, nodes)
+
         logs = [log for original in originals for log in StagedLogs(original).logs_of(cluster).values()]
         require_space(nodes, sum(sum(log.segments.values()) for log in logs))
         old_id = StagedLogs(originals[0]).checkpoint.cluster_id
         await check_history(cluster, nodes, mirror_of=old_id, only_warns=False)
+
         with lock(nodes), progress_bar("Copying the standby") as progress:
             for original, node in zip(originals, nodes, strict=True):
                 await copy_standby(cluster, original, node, progress)
@@ -178,17 +186,19 @@ def drill(new: NewNodes, source: str, at_ms: int | None, keeps_expired: bool, as
         conclude(new, run_reporting(restore(originals, nodes)), as_json=as_json)
 
 
-async def _stored_point(
+async def _find_point_in_backup(
     url: str, key_file: str | None, nodes: Sequence[NodeToRestore], at_ms: int | None
 ) -> tuple[Repository, Manifest] | None:
-    """Return the backup with its latest point up to `at_ms`.
+    """Open the backup, and return it along with its latest restore point up to `at_ms`.
 
-    Return None if the standby holds exactly `at_ms`, or has a later point because the store was rolled back.
+    Return None if the standby's own restore point should be used instead: either it is exactly at `at_ms`, or
+    it is newer because the store was rolled back.
     """
     times = [time_ms for time_ms in HeldPoints(nodes[0]).times() if at_ms is None or time_ms <= at_ms]
-    held_ms = next(_intact(nodes, times[::-1]), -1)
+    held_ms = next(_intact_times(nodes, times[::-1]), -1)
     if held_ms == at_ms:
         return None
+
     try:
         repository = await open_backup(url, key_file)
         point = await find_point(repository, at_ms)
@@ -198,7 +208,7 @@ async def _stored_point(
 
 
 def _held_times(nodes: Sequence[NodeToRestore], at_ms: int | None) -> list[int]:
-    """Return the times of the restore points up to `at_ms` that all nodes hold. There is at least one."""
+    """Return the times of the restore points up to `at_ms` that every node holds, or fail if none."""
     times = sorted(set.intersection(*(set(HeldPoints(node).times()) for node in nodes)))
     if not times:
         raise click.ClickException(f"{nodes[0].config.metadata_log_dir} has no standby with a restore point.")
@@ -217,8 +227,8 @@ def _held_cluster(
     return cluster_at(new, point, held.history(point), keeps_expired=keeps_expired)
 
 
-def _intact(nodes: Sequence[NodeToRestore], times: Sequence[int]) -> Iterator[int]:
-    """Yield those of `times` at which all nodes hold a restore point without known damage."""
+def _intact_times(nodes: Sequence[NodeToRestore], times: Sequence[int]) -> Iterator[int]:
+    """Yield each time at which every node holds a restore point that isn't known to be corrupt."""
     stages = [StagedLogs(node) for node in nodes]
     return (time_ms for time_ms in times if all(stage.holds(time_ms) for stage in stages))
 

@@ -21,13 +21,13 @@ _LISTENERS = ("listeners", "advertised.listeners")
 
 
 class StartArguments(SimpleNamespace):
-    """The parsed command line. Not a dataclass, whose creation would delay each start by a millisecond."""
+    """The parsed command line. It isn't a dataclass, because that would add a millisecond to startup."""
 
     properties_file: str | None
     directory: str | None
     port: int
     console_port: int | None
-    """The console's port. In this field and the next two, 0 opens no port and None selects the default."""
+    """The console's port. For this port and the next two, 0 disables it and None selects the default."""
     registry_port: int | None
     metrics_port: int | None
     nodes: int
@@ -83,12 +83,15 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
     registry start when they receive their first request.
     """
     file = path if path and (path.endswith(".properties") or os.path.isfile(path)) else None
-    given = StartArguments(properties_file=file, overrides=["=".join(pair) for pair in overrides], **options)
+    arguments = StartArguments(
+        properties_file=file, overrides=["=".join(pair) for pair in overrides], **options
+    )
     if path and not file:
-        if given.directory is not None:
+        if arguments.directory is not None:
             raise click.UsageError("Specify either DIRECTORY or --dir.")
-        given.directory = path
-    _check(given)
+        arguments.directory = path
+
+    _check(arguments)
     check_server_is_installed()
     with frozen_objects():
         from ottla.config.config_exception import ConfigException
@@ -96,27 +99,29 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
         from ottla.server.node.storage.log_directories import StorageError
 
     try:
-        _start(given)
+        _start(arguments)
     except ConfigException as error:
         raise click.ClickException(error.sentence if file is None else f"{file}: {error.sentence}") from None
     except (CannotStart, StorageError) as error:
         raise click.ClickException(str(error)) from None
 
 
-def _check(given: StartArguments) -> None:
-    if given.properties_file is not None and (given.directory is not None or given.temporary):
+def _check(arguments: StartArguments) -> None:
+    if arguments.properties_file is not None and (arguments.directory is not None or arguments.temporary):
         raise click.UsageError("With FILE, set the directory there, as log.dirs.")
-    if given.properties_file is not None and given.registry_port:
+    if arguments.properties_file is not None and arguments.registry_port:
         raise click.UsageError("With FILE, run the schema registry with the command `registry`.")
-    if given.properties_file is not None and given.metrics_port is not None:
+    if arguments.properties_file is not None and arguments.metrics_port is not None:
         raise click.UsageError("With FILE, set the port for metrics there, as ottla.metrics.listener.")
-    if given.temporary and given.directory is not None:
+    if arguments.temporary and arguments.directory is not None:
         raise click.UsageError("--temporary can't be combined with a directory.")
-    if given.secure and (given.properties_file is not None or given.nodes > 1):
+    if arguments.secure and (arguments.properties_file is not None or arguments.nodes > 1):
         raise click.UsageError("--secure is for a single node without FILE.")
-    if given.nodes > 1 and (given.properties_file is not None or given.environment):
+    if arguments.nodes > 1 and (arguments.properties_file is not None or arguments.environment):
         raise click.UsageError("--nodes can't be combined with FILE or --env.")
-    if given.nodes > 1 and any(pair.partition("=")[0].strip() in _LISTENERS for pair in given.overrides):
+    if arguments.nodes > 1 and any(
+        pair.partition("=")[0].strip() in _LISTENERS for pair in arguments.overrides
+    ):
         raise click.UsageError(
             "Nodes in a cluster can't share their listeners. Start the cluster once without these "
             "overrides, and stop it. Then set listeners and advertised.listeners in each "
@@ -125,33 +130,34 @@ def _check(given: StartArguments) -> None:
         )
 
 
-def _start(given: StartArguments) -> None:
+def _start(arguments: StartArguments) -> None:
     from ottla.server.node.configuration.files import environment_properties, file_properties
     from ottla.server.node.configuration.node_config import node_config, with_overrides
     from ottla.server.node.process import run_node
     from ottla.server.node.system.logging import configure_logging
 
-    on_terminal = sys.stdout.isatty() and given.log_format == "text"
-    configure_logging(given.log_format, level="WARN" if on_terminal else "INFO")
+    on_terminal = sys.stdout.isatty() and arguments.log_format == "text"
+    configure_logging(arguments.log_format, level="WARN" if on_terminal else "INFO")
 
     def on_started(node: "Node") -> None:
-        services = _open_services(given, _addresses(node), node.config.log_dirs[0])
-        if given.secure:
+        services = _open_services(arguments, _addresses(node), node.config.log_dirs[0])
+        if arguments.secure:
             services += f"  login    {_export_line(node.config.log_dirs[0])}\n"
         _warn_about_open_listeners(node.config)
         if on_terminal:
-            (_print_secure_welcome if given.secure else _print_welcome)(node, services)
+            (_print_secure_welcome if arguments.secure else _print_welcome)(node, services)
         else:
-            (_print_address if given.port == 0 else _log_ready)(node, services)
+            (_print_address if arguments.port == 0 else _log_ready)(node, services)
 
-    environment = environment_properties(os.environ) if given.environment else {}
-    if given.properties_file is not None:
+    environment = environment_properties(os.environ) if arguments.environment else {}
+    if arguments.properties_file is not None:
         from ottla.net.jaas_file import with_jaas_file
 
-        properties = with_jaas_file(file_properties(given.properties_file) | environment, os.environ)
-        config = node_config(with_overrides(properties, given.overrides))
-        run_node(config, on_started=on_started, properties_file=given.properties_file)
+        properties = with_jaas_file(file_properties(arguments.properties_file) | environment, os.environ)
+        config = node_config(with_overrides(properties, arguments.overrides))
+        run_node(config, on_started=on_started, properties_file=arguments.properties_file)
         return
+
     from ottla.server.node.first_start.quick_start import (
         alone_properties,
         choose_ports,
@@ -159,49 +165,55 @@ def _start(given: StartArguments) -> None:
         metrics_properties,
     )
 
-    directory = _directory(given)
+    directory = _directory(arguments)
     try:
-        if given.nodes > 1:
+        if arguments.nodes > 1:
             from ottla.server.node.local_cluster.processes import run_cluster
 
             run_cluster(
                 directory,
-                given.nodes,
-                given.port,
-                given.overrides,
-                given.log_format,
-                lambda addresses: _open_services(given, addresses, directory),
-                metrics_port=_metrics_port(given),
+                arguments.nodes,
+                arguments.port,
+                arguments.overrides,
+                arguments.log_format,
+                lambda addresses: _open_services(arguments, addresses, directory),
+                metrics_port=_metrics_port(arguments),
             )
             return
-        ports = choose_ports(given.port)
-        properties = alone_properties(directory, ports) | metrics_properties(_metrics_port(given))
-        if given.secure:
-            properties |= _secure(directory, ports)
-        config = node_config(_with_users_settings(properties, with_overrides(environment, given.overrides)))
+
+        ports = choose_ports(arguments.port)
+        properties = alone_properties(directory, ports) | metrics_properties(_metrics_port(arguments))
+        if arguments.secure:
+            properties |= _set_up_security(directory, ports)
+        config = node_config(
+            _with_user_settings(properties, with_overrides(environment, arguments.overrides))
+        )
         run_node(config, prepare=format_on_first_use, on_started=on_started)
     finally:
-        if given.temporary:
+        if arguments.temporary:
             _remove(directory)
 
 
-def _with_users_settings(defaults: dict[str, str], own: dict[str, str]) -> dict[str, str]:
-    """Return the properties of a single node. Unless the user sets its roles, it keeps its controller."""
-    if "listeners" not in own or "process.roles" in own:
-        return defaults | own
+def _with_user_settings(defaults: dict[str, str], user_settings: dict[str, str]) -> dict[str, str]:
+    """Merge the user's settings into a single node's defaults.
+
+    The node remains its own controller, unless the user sets `process.roles`.
+    """
+    if "listeners" not in user_settings or "process.roles" in user_settings:
+        return defaults | user_settings
     from shlex import quote
 
     from ottla.server.node.first_start.lone_controller import MissingControllerListener, controller_settings
 
     try:
-        return defaults | own | controller_settings(defaults, own)
+        return defaults | user_settings | controller_settings(defaults, user_settings)
     except MissingControllerListener as error:
         options = " ".join(f"--override {quote(f'{key}={value}')}" for key, value in error.settings.items())
         raise click.ClickException(f"{error} Add these options: {options}") from None
 
 
 def _warn_about_open_listeners(config: "NodeConfig") -> None:
-    """Warn of each listener that other machines may reach, and that needs no login."""
+    """Warn about listeners that other machines may be able to reach without authenticating."""
     from ottla.net.listening import is_loopback
 
     for listener in config.listeners:
@@ -221,31 +233,41 @@ def _warn_about_open_listeners(config: "NodeConfig") -> None:
                 )
 
 
-def _open_services(given: StartArguments, brokers: list[str], directory: str) -> str:
-    """Open the ports of the console and the schema registry, and return their lines for the user."""
-    is_plain = given.port == 9092 and given.properties_file is None and not given.environment
-    registry_port = 8081 * is_plain if given.registry_port is None else given.registry_port
-    console_port = 9021 * is_plain if given.console_port is None else given.console_port
-    if not brokers or not (registry_port or console_port or given.secure):
+def _open_services(start_arguments: StartArguments, brokers: list[str], directory: str) -> str:
+    """Open the console and schema registry ports, and return the lines that show their URLs."""
+    uses_defaults = (
+        start_arguments.port == 9092
+        and start_arguments.properties_file is None
+        and not start_arguments.environment
+    )
+    registry_port = (
+        8081 * uses_defaults if start_arguments.registry_port is None else start_arguments.registry_port
+    )
+    console_port = (
+        9021 * uses_defaults if start_arguments.console_port is None else start_arguments.console_port
+    )
+    if not brokers or not (registry_port or console_port or start_arguments.secure):
         return ""
+
     from ottla.cli.toolkit.on_demand import serve_on_demand
 
     shared = [f"--bootstrap-server={','.join(brokers)}"]
-    if given.secure:
+    if start_arguments.secure:
         from ottla.server.node.first_start.secure_start import CLIENT_FILE, KEYS_FILE
 
         shared += [f"--command-config={directory}/{CLIENT_FILE}"]
         shared += [f"--override=ssl.keystore.location={directory}/{KEYS_FILE}"]
 
     def serve(command: str, port: int, *more: str) -> str:
-        url = f"{'https' if given.secure else 'http'}://localhost:{port}"
+        url = f"{'https' if start_arguments.secure else 'http'}://localhost:{port}"
         arguments = [*shared, f"--override=listeners={url}", *more]
         return url if port and serve_on_demand(command, port, arguments) else ""
 
     registry = serve("registry", registry_port)
-    if given.secure:
+    if start_arguments.secure:
         _update_client_file(directory, brokers[0], registry)
-    connect = "http://localhost:8083" if is_plain and not given.secure else "none"
+
+    connect = "http://localhost:8083" if uses_defaults and not start_arguments.secure else "none"
     audit = f"--override=audit.file={directory}/console-audit.log"
     console = serve(
         "console", console_port, f"--registry={registry or 'none'}", f"--connect={connect}", audit
@@ -254,7 +276,7 @@ def _open_services(given: StartArguments, brokers: list[str], directory: str) ->
 
 
 def _update_client_file(directory: str, bootstrap: str, registry_url: str) -> None:
-    """Record the node's addresses in the client file. The node can run even if that file is read-only."""
+    """Record the node's addresses in the client file, or log a warning if it isn't writable."""
     import logging
 
     from ottla.server.node.first_start.client_file import update_client_file
@@ -269,16 +291,16 @@ def _update_client_file(directory: str, bootstrap: str, registry_url: str) -> No
         )
 
 
-def _metrics_port(given: StartArguments) -> int:
+def _metrics_port(arguments: StartArguments) -> int:
     """Return the first node's metrics port, or 0 if metrics are disabled.
 
     The metrics endpoint has no authentication, so `--secure` disables it by default.
     """
-    is_plain = given.port == 9092 and not given.environment and not given.secure
-    return 9404 * is_plain if given.metrics_port is None else given.metrics_port
+    uses_defaults = arguments.port == 9092 and not arguments.environment and not arguments.secure
+    return 9404 * uses_defaults if arguments.metrics_port is None else arguments.metrics_port
 
 
-def _secure(directory: str, ports: "Ports") -> dict[str, str]:
+def _set_up_security(directory: str, ports: "Ports") -> dict[str, str]:
     from ottla.server.node.first_start.secure_start import secure_properties
     from ottla.server.node.process import CannotStart
     from ottla.server.runtime.loop.clock import Clock
@@ -289,16 +311,17 @@ def _secure(directory: str, ports: "Ports") -> dict[str, str]:
         raise CannotStart(f"Can't create the certificates: {error.strerror}: {error.filename}") from error
 
 
-def _directory(given: StartArguments) -> str:
-    """Return the data directory. Create it, so that it can be locked before anything is written."""
+def _directory(arguments: StartArguments) -> str:
+    """Create and return the data directory, so that it can be locked before anything is written."""
     from ottla.host.file_modes import DATA_DIRECTORY_MODE
     from ottla.server.node.process import CannotStart
 
-    if given.temporary:
+    if arguments.temporary:
         from tempfile import mkdtemp
 
         return mkdtemp(prefix="ottla-")
-    directory = given.directory or "data"
+
+    directory = arguments.directory or "data"
     try:
         os.makedirs(directory, DATA_DIRECTORY_MODE, exist_ok=True)
     except OSError as error:
@@ -315,13 +338,13 @@ def _remove(directory: str) -> None:
 
 
 def _print_address(node: "Node", services: str) -> None:
-    """Print the address for programs that started the node on any free port."""
+    """Print the bootstrap address, so that a program that asked for a free port can find the node."""
     _log_ready(node, services)
     write_or_drop(f"bootstrap.servers={','.join(_addresses(node))}\n")
 
 
 def _log_ready(node: "Node", services: str) -> None:
-    """Log that the node is ready, with the same words and addresses as on a terminal, but in one line."""
+    """Log that the node is ready, as a one-line version of the message shown on a terminal."""
     import logging
 
     if "broker" in node.config.roles:

@@ -1,4 +1,4 @@
-"""`ottla tail`: search the decoded records of one or more topics, and follow them."""
+"""`ottla tail`: search and follow the decoded records in one or more topics."""
 
 import asyncio
 import os
@@ -113,7 +113,7 @@ _time: Final = _parser(lambda text: parse_time(text, wall_ms(), None))
 @click.option("--header", default="", metavar="NAME[=TEXT]", help="Show only records with this header.")
 @click.option("--partition", type=_NUMBER, metavar="NUMBER", help="Read only this partition.")
 @click.option("--uncommitted", is_flag=True, help="Include records of aborted and open transactions.")
-def command(target: TargetCluster, topics: str, from_beginning: bool, **given: Any) -> int:
+def command(target: TargetCluster, topics: str, from_beginning: bool, **flags: Any) -> int:
     """Show or search the records of one or more topics, and follow them until Ctrl+C.
 
     TOPICS is a comma-separated list of names and patterns, such as admissions,'lab-*'. Records are merged by
@@ -125,15 +125,16 @@ def command(target: TargetCluster, topics: str, from_beginning: bool, **given: A
     The command doesn't join a group or create topics. It exits with 3 if some records could not be searched,
     for example because a partition is offline.
     """
-    if given["json"] and (given["fields"] or given["values_only"]):
+    if flags["json"] and (flags["fields"] or flags["values_only"]):
         raise click.UsageError(
             "--json prints whole records, so it can't be used with --fields or --values-only."
         )
-    if from_beginning + sum(given[start] is not None for start in ("last", "offset", "since")) > 1:
+    if from_beginning + sum(flags[start] is not None for start in ("last", "offset", "since")) > 1:
         raise click.UsageError("Give only one of --last, --from-beginning, --offset and --since.")
-    if given["word"] is not None and not given["word"].strip():
+    if flags["word"] is not None and not flags["word"].strip():
         raise click.UsageError("--word is empty. Pass the id to search for, such as --word P-42.")
-    options = SimpleNamespace(topics=_parser(parse_topic_patterns)(topics), **given)
+
+    options = SimpleNamespace(topics=_parser(parse_topic_patterns)(topics), **flags)
     if from_beginning:
         options.offset = 0
     schemas = record_schemas(target)
@@ -158,7 +159,7 @@ def command(target: TargetCluster, topics: str, from_beginning: bool, **given: A
 
 @contextmanager
 def _exiting_after_ctrl_c(code: int) -> Iterator[None]:
-    """Exit soon after Ctrl+C, also if a full pipe or a frozen registry blocks the cancellation."""
+    """Exit shortly after Ctrl+C, even if a full pipe or a hung registry blocks cancellation."""
     cancel = signal.getsignal(signal.SIGINT)
     if not callable(cancel) or threading.current_thread() is not threading.main_thread():
         yield
@@ -247,17 +248,17 @@ class _Tail:
         return topics
 
     async def _follow(self) -> None:
-        """Print new records for a few seconds. After that, the patterns may match new topics."""
+        """Print new records for a few seconds, then return so that patterns can be matched again."""
         topics = await self._resolve_topics()
         for _ in range(_POLLS_PER_TOPIC_LIST):
             await asyncio.sleep(_POLL_S)
             await self._timeline.extend(topics.names, self._selection)
             self._report_gaps(self._timeline.take_notices())
-            with suppress(ReadRefused):  # the topic was created again, so `extend` starts at its beginning
+            with suppress(ReadRefused):  # the topic was recreated, so `extend` will start from its beginning
                 await self._print_remaining()
 
     async def _seek_to_last_matches(self) -> None:
-        """Scan backwards for the last matches. They are read again later instead of being kept in memory."""
+        """Scan backwards to the last matches, which are re-read later rather than kept in memory."""
         timeline = self._timeline
         forwards = {topic: at_end(cursor) for topic, cursor in timeline.cursors.items()}
         missing = 10 if self._options.last is None else self._options.last
@@ -267,6 +268,7 @@ class _Tail:
             missing -= len(records)
             for record in records:
                 forwards[record.topic].ranges[record.partition].low = record.offset
+
         self._summary.note_end(timeline)
         timeline.seek(forwards)
 
@@ -325,10 +327,11 @@ def _output_format(
 
 @contextmanager
 def _progress_line(done: int, total: int) -> Iterator[None]:
-    """Show the progress on a terminal, and erase it again so that it never mixes with records."""
+    """Show a progress line on a terminal, and erase it afterwards so that it never mixes with records."""
     if not (done > 0 and sys.stderr.isatty()):
         yield
         return
+
     line = f"Searched {done:,} of about {total:,} records. Press Ctrl+C to stop."
     click.echo(f"{line}\r", err=True, nl=False)
     try:

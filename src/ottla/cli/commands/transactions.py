@@ -24,24 +24,26 @@ def command(target: TargetCluster, **view: Any) -> int:
 def screen(state: TransactionsState) -> Screen:
     if not state.transactions:
         return [finding.what for finding in findings(state)] or ["No open transactions."]
+
     rows = [
         (
             transaction.transactional_id or styled("(unknown)", "red"),
             transaction.state if transaction.state != "Hanging" else styled(transaction.state, "red"),
-            _duration(transaction.duration_ms),
-            None if transaction.timeout_ms is None else _duration(transaction.timeout_ms),
+            _format_duration(transaction.duration_ms),
+            None if transaction.timeout_ms is None else _format_duration(transaction.timeout_ms),
             ", ".join(
-                f"{held.topic_partition} from {held.start_offset:,}"
+                f"{partition.topic_partition} from {partition.start_offset:,}"
                 + (
                     ""
-                    if held.records is None
-                    else f" ({held.records:,} record{'s' if held.records != 1 else ''})"
+                    if partition.records is None
+                    else f" ({partition.records:,} record{'s' if partition.records != 1 else ''})"
                 )
-                for held in transaction.partitions
+                for partition in transaction.partitions
             ),
         )
         for transaction in state.transactions
     ]
+
     lines: Screen = [table(("TRANSACTIONAL ID", "STATE", "DURATION", "TIMEOUT", "BLOCKS CONSUMERS OF"), rows)]
     for finding in findings(state):
         lines += ["", f"{finding.what} " + suggestion_text(finding.suggestion, separator="\n  ")]
@@ -58,20 +60,20 @@ def as_json(state: TransactionsState) -> Any:
             "timeoutMs": transaction.timeout_ms,
             "partitions": [
                 {
-                    "topic": held.topic_partition.topic,
-                    "partition": held.topic_partition.partition,
-                    "startOffset": held.start_offset,
-                    "records": held.records,
+                    "topic": partition.topic_partition.topic,
+                    "partition": partition.topic_partition.partition,
+                    "startOffset": partition.start_offset,
+                    "records": partition.records,
                 }
-                for held in transaction.partitions
+                for partition in transaction.partitions
             ],
         }
         for transaction in state.transactions
     ]
 
 
-def _duration(duration_ms: int) -> str:
-    """Return a duration as people write it, such as 1 min 5 s."""
+def _format_duration(duration_ms: int) -> str:
+    """Format a duration for display, such as 1 min 5 s."""
     seconds = duration_ms // 1_000
     if seconds < 60:
         return f"{duration_ms / 1_000:.1f} s"

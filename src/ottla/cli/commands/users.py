@@ -70,6 +70,7 @@ def create(target: TargetCluster, name: str, *, mechanisms: Iterable[ScramMechan
                 f"User {name} already exists. "
                 f"To change the password: {target.command('users', 'set-password', name)}"
             )
+
         iterations = dict.fromkeys(mechanisms, ITERATIONS_MIN)
         effect: Screen = [f"Creates user {name} with {' and '.join(iterations)}."]
         if acls := await _user_acls(cluster, name):
@@ -99,6 +100,7 @@ def change_password(target: TargetCluster, name: str, **flags: bool) -> None:
         if reason := await password_lockout(cluster, name, iterations):
             changes = [f"--add-config={mechanism}=[password=PASSWORD]" for mechanism in iterations]
             raise _lockout_error(target, name, reason, changes)
+
         effect: Screen = [f"Changes the password of user {name} for {' and '.join(iterations)}."]
         if warning := own_password_warning(name, cluster.settings):
             effect.append(warning)
@@ -148,20 +150,24 @@ def delete(target: TargetCluster, name: str, **flags: bool) -> None:
 async def _changeable_credentials(
     cluster: Cluster, target: TargetCluster, name: str
 ) -> dict[ScramMechanism, int]:
-    """Return a user's iteration count by mechanism. Fails if the user does not exist."""
+    """Return the user's iteration count for each mechanism, or fail if the user doesn't exist."""
     await require_cluster_permission(cluster, Operation.ALTER)
-    found = (await cluster.call(describe_credentials([name]))).get(name)
-    if found is None:
+    credentials = (await cluster.call(describe_credentials([name]))).get(name)
+    if credentials is None:
         raise click.ClickException(f"User {name} does not exist. To list users: {target.command('users')}")
-    if isinstance(found, ErrorCode):
-        raise ApiError(found)
-    return {mechanism: found[mechanism] for mechanism in get_args(ScramMechanism) if mechanism in found}
+    if isinstance(credentials, ErrorCode):
+        raise ApiError(credentials)
+    return {
+        mechanism: credentials[mechanism]
+        for mechanism in get_args(ScramMechanism)
+        if mechanism in credentials
+    }
 
 
 def _lockout_error(
     target: TargetCluster, name: str, reason: str, changes: Iterable[str]
 ) -> click.ClickException:
-    """Return an error that shows how to make the changes anyway, with Kafka's unguarded tool."""
+    """Return an error that explains how to make the changes anyway, with Kafka's own tool."""
     commands = [target.command("configs", "--alter", f"--user={name}", change) for change in changes]
     lines = [f"{reason} Nothing was changed.", "If you are sure, use Kafka's tool instead:", *commands]
     return click.ClickException("\n".join(lines))
@@ -183,11 +189,13 @@ def _read_password() -> str:
     if sys.stdin.isatty():
         with interruptible_prompt():
             return str(click.prompt("New password", hide_input=True, confirmation_prompt=True, err=True))
+
     data = sys.stdin.buffer.read(_PASSWORD_BYTES_MAX + 1)
     try:
         password = data.decode("utf-8-sig").rstrip("\r\n")
     except UnicodeDecodeError:
         raise click.ClickException("The password on standard input must be UTF-8.") from None
+
     if not password or "\n" in password or len(data) > _PASSWORD_BYTES_MAX:
         raise click.ClickException(
             f"Standard input must contain the password, as one line of at most {_PASSWORD_BYTES_MAX} bytes."

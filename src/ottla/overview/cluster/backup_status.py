@@ -1,4 +1,4 @@
-"""The latest restore point of a cluster. It is kept in a topic, so it is known after the backup has died."""
+"""Reads a cluster's latest restore point, which is stored in a topic so that it outlives the backup."""
 
 import json
 from typing import Final, NamedTuple
@@ -16,13 +16,13 @@ _TIMEOUT_MS: Final = 2_000
 
 
 class BackupStatus(NamedTuple):
-    """The report of one restore point."""
+    """The status that a backup publishes for each restore point."""
 
     time_ms: int
     age_max_ms: int
-    """The age at which the next restore point is overdue."""
+    """The age after which the next restore point is overdue."""
     omissions: int
-    """The number of things that the restore point lacks, or that put it in doubt."""
+    """The number of issues that make the restore point incomplete or unreliable."""
     is_replaced: int = False
     """Whether the backup was handed over to a restored cluster."""
 
@@ -32,12 +32,13 @@ class BackupStatus(NamedTuple):
 
 
 async def fetch_backup_status(cluster: Cluster, leader: int | None) -> BackupStatus | None:
-    """Return the last record of `STATUS_PARTITION`, or None if there is none or the user may not read it.
+    """Return the latest backup status, or None if there isn't one or the user can't read it.
 
-    Raises KafkaError if the partition is unavailable, or its last record is no status.
+    Raises KafkaError if `STATUS_PARTITION` is unavailable, or if its last record isn't a valid status.
     """
     if leader is None:
         raise KafkaError(f"{STATUS_PARTITION} has no leader.")
+
     try:
         ends = await cluster.call(list_offsets(leader, {STATUS_PARTITION: LATEST}), _TIMEOUT_MS)
         raise_error(ends[STATUS_PARTITION].error)
@@ -47,6 +48,7 @@ async def fetch_backup_status(cluster: Cluster, leader: int | None) -> BackupSta
         return None
     if record is None:
         return None
+
     try:
         fields = json.loads(record.value or b"")
         return BackupStatus(**{name: int(fields[name]) for name in BackupStatus._fields if name in fields})

@@ -1,4 +1,4 @@
-"""The checks of a cluster that `ottla status` and the console share. None of them writes anything."""
+"""The read-only cluster checks that `ottla status` and the console share."""
 
 from dataclasses import replace
 
@@ -12,10 +12,10 @@ from ottla.overview.disks import survey_disks
 
 
 async def diagnose(cluster: Cluster) -> ClusterState:
-    """Return the state of a cluster with the facts for its findings. Raises ApiError, CallTimedOut."""
+    """Fetch a cluster's state and everything its findings need. Raises ApiError or CallTimedOut."""
     state = await fetch_cluster(cluster)
     if state.lacks_controller and (broker := await broker_with_controller(cluster, state.responding)):
-        # The first broker was cut off from the controllers, so its metadata may be outdated.
+        # The first broker can't reach the controllers, so its metadata may be stale. Ask one that can.
         informed = Cluster([(broker.host, broker.port)], cluster.settings)
         try:
             state = replace(await fetch_cluster(informed), bootstrap=cluster.address)

@@ -1,4 +1,4 @@
-"""Finds out whether a power cut of all nodes can lose acknowledged records."""
+"""Checks whether acknowledged records could be lost if every node lost power."""
 
 from ottla.client.connecting.attempt import CallTimedOut
 from ottla.client.connecting.cluster import Cluster
@@ -13,9 +13,10 @@ _TIMEOUT_MS = 3_000
 
 
 async def fetch_durability(cluster: Cluster, state: ClusterState) -> Durability | None:
-    """Read the flush settings of the topics and brokers. Return None if the result is unknown.
+    """Read the topic and broker flush settings, returning None if they are inconclusive.
 
-    One broker without fsync proves that records can be lost. The opposite needs all brokers and topics.
+    A single broker that doesn't fsync proves that records can be lost, but proving the opposite requires the
+    settings of every broker and topic.
     """
     brokers = [ConfigResource(ConfigResourceType.BROKER, str(broker)) for broker in state.responding]
     topics = sorted(
@@ -24,10 +25,12 @@ async def fetch_durability(cluster: Cluster, state: ClusterState) -> Durability 
     calls = [describe_configs([broker], names=[BROKER_SETTING]) for broker in brokers]
     if topics:
         calls.append(describe_configs(topics, names=[TOPIC_SETTING]))
+
     try:
         responses = [await cluster.call(call, _TIMEOUT_MS) for call in calls]
     except (ApiError, CallTimedOut):
         return None
+
     unsynced = {
         resource: entry.source
         for response in responses

@@ -1,4 +1,4 @@
-"""Gets the state of a cluster."""
+"""Fetches the state of a cluster's nodes and partitions."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -34,30 +34,34 @@ from ottla.protocol.wire.messages.describe_configs_response import DescribeConfi
 from ottla.protocol.wire.messages.describe_quorum_response import ReplicaState
 
 _BROKER_TIMEOUT_MS = 2_000
-"""Limit for the response of each broker, some of which may be down."""
+"""How long to wait for each broker. It is short because some brokers may be down."""
 _QUORUM_TIMEOUT_MS = 4_000
-"""The timeout for describing the quorum. It outlasts an election, which takes a second or two."""
+"""The timeout for describing the quorum, long enough to outlast an election (a second or two)."""
 _ATTEMPTS = 3
 _HIDDEN_QUORUM = DescribedQuorum(-1, -1, -1, (), (), {})
-"""Stands in for the quorum if the user may not describe the cluster. The state then lists only brokers."""
+"""A placeholder quorum for users who aren't allowed to describe the cluster, and therefore only see
+brokers."""
 Partitions = Mapping[TopicPartition, DescribedPartition]
 
 
 async def fetch_cluster(cluster: Cluster) -> ClusterState:
-    """Get the state of the cluster. Raises ApiError, CallTimedOut."""
-    await cluster.refresh([])  # connects, so that the next timeout is not spent on the bootstrap servers
+    """Fetch the cluster's current state. Raises ApiError or CallTimedOut."""
+    await cluster.refresh([])  # connect first, so that bootstrapping doesn't use up the next timeout
     quorum, moving = await _ask_controller(cluster)
     described = await describe_with_fenced(cluster.call)
     nodes = _nodes(described, quorum) if quorum else await nodes_without_quorum(cluster, described)
+
     partitions = {
         TopicPartition(topic.name, partition.partition): partition
         for topic in await all_topics(cluster)
         for partition in topic.partitions
     }
+
     unfenced = [node.id for node in described.nodes if node.id not in described.fenced]
     responses = await asyncio.gather(*(_ends(cluster, broker, partitions) for broker in unfenced))
     ends = {broker: found for broker, found in zip(unfenced, responses, strict=True) if found is not None}
     leaderless = await _leaderless(cluster, partitions)
+
     backup = None
     backup_error = None
     if STATUS_PARTITION in partitions:
@@ -65,6 +69,7 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
             backup = await fetch_backup_status(cluster, partitions[STATUS_PARTITION].leader)
         except KafkaError as error:
             backup_error = str(error)
+
     return ClusterState(
         described.id,
         cluster.address,
@@ -91,10 +96,11 @@ async def fetch_cluster(cluster: Cluster) -> ClusterState:
 
 
 async def _ask_controller(cluster: Cluster) -> tuple[DescribedQuorum | None, frozenset[TopicPartition]]:
-    """Return the quorum, or None if no active controller responds, and the partitions that are moving."""
+    """Return the quorum (None if no active controller responds) and the partitions being reassigned."""
     try:
         quorum = await cluster.call(describe_quorum(), _QUORUM_TIMEOUT_MS)
-        # Any broker forwards this request, and the advertised addresses may be unreachable from here.
+        # Any broker can forward this request, which helps if the advertised addresses are unreachable from
+        # here.
         moving = await cluster.call(replace(list_reassignments(None), to=ANYONE), _QUORUM_TIMEOUT_MS)
     except CallTimedOut:
         return None, frozenset()
@@ -104,7 +110,7 @@ async def _ask_controller(cluster: Cluster) -> tuple[DescribedQuorum | None, fro
 
 
 async def all_topics(cluster: Cluster) -> list[DescribedTopic]:
-    """Describe the topics that the user may see. Starts again if a topic is deleted meanwhile."""
+    """Describe all topics that the user can see, retrying if one is deleted in the meantime."""
     for _ in range(_ATTEMPTS):
         with suppress(UnknownTopicOrPartition):
             return await _listed_topics(cluster)
@@ -116,21 +122,22 @@ async def _listed_topics(cluster: Cluster) -> list[DescribedTopic]:
 
 
 def _nodes(described: DescribedCluster, quorum: DescribedQuorum) -> list[NodeState]:
-    # A node with a new disk is listed twice. Prefer its entry as a voter, or else the entry that has fetched
-    # last.
+    # A node whose disk was replaced is listed twice. Prefer its voter entry, or failing that, the entry that
+    # fetched most recently.
     observers = sorted(quorum.observers, key=lambda replica: replica.last_fetch_timestamp)
     followers = {replica.replica_id: replica for replica in (*observers, *quorum.voters)}
     leader = followers.get(quorum.leader_id)
     listed = {node.id: node for node in described.nodes}
     brokers = listed.keys() | described.fenced
     controllers = {voter.replica_id for voter in quorum.voters}
-    found = []
+
+    nodes = []
     for id_ in sorted(brokers | controllers):
         broker = listed.get(id_)
         follower = followers.get(id_)
-        endpoints = [f"{at.host}:{at.port}" for at in quorum.endpoints.get(id_, ())]
+        endpoints = [f"{endpoint.host}:{endpoint.port}" for endpoint in quorum.endpoints.get(id_, ())]
         caught_up_ms = follower.last_caught_up_timestamp if follower is not None else -1
-        found.append(
+        nodes.append(
             NodeState(
                 id_,
                 (*(("broker",) if id_ in brokers else ()), *(("controller",) if id_ in controllers else ())),
@@ -147,7 +154,7 @@ def _nodes(described: DescribedCluster, quorum: DescribedQuorum) -> list[NodeSta
                 else None,
             )
         )
-    return found
+    return nodes
 
 
 def _fetching_observers(quorum: DescribedQuorum | None) -> frozenset[int]:
@@ -172,8 +179,8 @@ def _lags(
 ) -> dict[tuple[int, TopicPartition], int]:
     return {
         (broker, name): max(0, ends[partition.leader][name] - end)
-        for broker, its in ends.items()
-        for name, end in its.items()
+        for broker, broker_ends in ends.items()
+        for name, end in broker_ends.items()
         if (partition := partitions[name]).leader not in (None, broker)
         and partition.leader in ends
         and name in ends[partition.leader]
@@ -181,17 +188,17 @@ def _lags(
 
 
 async def _ends(cluster: Cluster, broker: int, partitions: Partitions) -> dict[TopicPartition, int] | None:
-    """Return the log end offsets of this broker's replicas, or None if it does not respond."""
+    """Return the log end offsets for a broker's replicas, or None if it doesn't respond."""
     wanted = {name: LATEST for name, partition in partitions.items() if broker in partition.replicas}
     try:
-        found = await cluster.call(list_offsets(broker, wanted, of_any_replica=True), _BROKER_TIMEOUT_MS)
+        results = await cluster.call(list_offsets(broker, wanted, of_any_replica=True), _BROKER_TIMEOUT_MS)
     except (ApiError, CallTimedOut):
         return None
-    return {name: result.offset for name, result in found.items() if result.error is ErrorCode.NONE}
+    return {name: result.offset for name, result in results.items() if result.error is ErrorCode.NONE}
 
 
 async def _leaderless(cluster: Cluster, partitions: Partitions) -> dict[TopicPartition, PartitionView]:
-    """Return the metadata, which lists offline replicas, of the partitions that show no leader."""
+    """Fetch metadata for the partitions that show no leader, because it lists their offline replicas."""
     names = [name for name, partition in partitions.items() if partition.leader is None]
     if not names:
         return {}
@@ -208,7 +215,10 @@ def _withheld(
     ends: Mapping[int, Mapping[TopicPartition, int]],
     leaderless: Mapping[TopicPartition, PartitionView],
 ) -> dict[TopicPartition, dict[int, int]]:
-    """Find replicas of leaderless partitions that are listed as offline, although their logs are readable."""
+    """Find replicas that are listed as offline even though their logs are readable.
+
+    Only leaderless partitions are checked.
+    """
     withheld: dict[TopicPartition, dict[int, int]] = {}
     for name, partition in leaderless.items():
         for broker in partition.offline:
@@ -218,15 +228,18 @@ def _withheld(
 
 
 async def fetch_min_isr(cluster: Cluster, topics: Sequence[str]) -> dict[str, int]:
-    """Return `min.insync.replicas` of the topics whose configuration the user may read."""
-    found = await fetch_topic_configs(cluster, topics, ["min.insync.replicas"])
-    return {topic: int(configs.get("min.insync.replicas", 1)) for topic, configs in found.items()}
+    """Return `min.insync.replicas` for each topic whose configuration the user is allowed to read."""
+    by_topic = await fetch_topic_configs(cluster, topics, ["min.insync.replicas"])
+    return {topic: int(configs.get("min.insync.replicas", 1)) for topic, configs in by_topic.items()}
 
 
 async def fetch_topic_configs(
     cluster: Cluster, topics: Sequence[str], names: Sequence[str]
 ) -> dict[str, dict[str, str]]:
-    """Return some settings of the topics whose configuration the user may read. A deleted topic has none."""
+    """Return the named settings for each topic whose configuration the user is allowed to read.
+
+    A topic that has been deleted is returned with no settings.
+    """
 
     def read(response: DescribeConfigsResponse) -> dict[str, dict[str, str]]:
         return {

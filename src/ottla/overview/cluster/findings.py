@@ -1,6 +1,7 @@
-"""Finds the problems of a cluster, and suggests what to do.
+"""Finds a cluster's problems, and suggests how to fix them.
 
-A missing response proves nothing about a node. Advice that can lose data needs the controller's own report.
+A node that doesn't respond isn't necessarily down. For that reason, any advice that could lose data must be
+based on the controller's own report.
 """
 
 from collections.abc import Iterator
@@ -25,9 +26,9 @@ _NAMED_TOPICS_MAX = 5
 
 
 def findings(state: ClusterState) -> list[Finding]:
-    """Return the problems of a cluster, the worst first."""
-    found = [*_nodes(state), *_cut_off_brokers(state), *_controllers(state), *_partitions(state)]
-    found += [
+    """Return a cluster's problems, most severe first."""
+    problems = [*_nodes(state), *_cut_off_brokers(state), *_controllers(state), *_partitions(state)]
+    problems += [
         *_disks(state.disk_survey),
         *_writes(state, state.writes),
         *setup_findings(state),
@@ -35,15 +36,16 @@ def findings(state: ClusterState) -> list[Finding]:
         *_unreplicated_topics(state),
         *_backup(state),
     ]
-    found += _unreachable_brokers(state)
-    found += [*state.tier_findings, *_remote_log_metadata(state), *state.dead_letters]
-    return sorted(found, key=lambda finding: finding.severity)
+    problems += _unreachable_brokers(state)
+    problems += [*state.tier_findings, *_remote_log_metadata(state), *state.dead_letters]
+    return sorted(problems, key=lambda finding: finding.severity)
 
 
 def topic_findings(state: ClusterState, topic: str) -> list[Finding]:
-    """Return the problems of a topic that its metadata does not show: full disks and hanging writes."""
+    """Return a topic's problems that don't show up in its metadata: full disks and hanging writes."""
     names = {name for name in state.partitions if name.topic == topic}
     brokers = {broker for name in names for broker in state.partitions[name].replicas}
+
     survey = disks.DiskSurvey(
         disks=[disk for disk in state.disk_survey.disks if not names.isdisjoint(disk.sizes)],
         silent=sorted(brokers.intersection(state.disk_survey.silent)),
@@ -52,11 +54,12 @@ def topic_findings(state: ClusterState, topic: str) -> list[Finding]:
         hanging=sorted(names.intersection(state.writes.hanging)),
         unknown=sorted(names.intersection(state.writes.unknown)),
     )
+
     return sorted([*_disks(survey), *_writes(state, writes)], key=lambda finding: finding.severity)
 
 
 def unchecked(state: ClusterState) -> list[Text]:
-    """Name the checks that permissions forbid, or for which the brokers offer no data."""
+    """List the checks that were skipped because of missing permissions or missing broker data."""
     names = []
     if state.is_quorum_hidden:
         names.append(Text("the controllers"))
@@ -113,6 +116,7 @@ def _backup(state: ClusterState) -> Iterator[Finding]:
             Severity.CRITICAL, problem, Suggestion(Text("Stop its nodes, so that no client writes here."))
         )
         return
+
     advice = Suggestion(Text("Check that the backup is running, and read its log."))
     if state.backup_error:
         problem = Text("The age of the backup is unknown. {error}", error=state.backup_error)
@@ -182,7 +186,10 @@ def _unreachable_brokers(state: ClusterState) -> Iterator[Finding]:
 
 
 def _cut_off_brokers(state: ClusterState) -> Iterator[Finding]:
-    """Find brokers that keep their partitions, because they still reach the controller."""
+    """Find brokers that appear to be cut off from their followers.
+
+    Such a broker keeps its partitions, because it can still reach the controller.
+    """
     advice = Text(
         "If this persists, check its network and its log. Stopping it can lose records with acks=1, and "
         "take partitions offline."
@@ -201,6 +208,7 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
     controllers = state.controllers
     missing = [node for node in controllers if _is_missing(state, node)]
     names = join_with_and(f"{node.id} ({node.address})" for node in missing) if missing else ""
+
     if state.lacks_controller:
         advice = Text(
             "Check that more than half of the controllers are running, and that the brokers can reach them."
@@ -241,7 +249,10 @@ def _controllers(state: ClusterState) -> Iterator[Finding]:
 
 
 def _is_missing(state: ClusterState, controller: NodeState) -> bool:
-    """Judge a voter by the quorum's report, if there is one. A fenced broker can still vote."""
+    """Return whether a voter is missing, according to the quorum's own report if there is one.
+
+    Being fenced as a broker doesn't stop a node from voting.
+    """
     return state.condition_of(controller) != "up" if state.lacks_controller else controller.is_out_of_quorum
 
 
@@ -257,6 +268,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
     offline = state.offline()
     under_min = state.under_min_isr()
     yield from offline_findings(state)
+
     refusing = [name for name in under_min if name not in offline]
     if refusing:
         yield Finding(
@@ -268,6 +280,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
             ),
             _more_in_sync(state, refusing[0]),
         )
+
     lagging = state.lagging()
     if lagging:
         yield Finding(
@@ -283,6 +296,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
                 )
             ),
         )
+
     elsewhere = state.with_non_preferred_leader()
     if elsewhere:
         yield Finding(
@@ -290,6 +304,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
             Text("The preferred leader is not leading {partitions}.", partitions=join_truncated(elsewhere)),
             preferred_election(elsewhere[0], state.bootstrap),
         )
+
     if state.moving:
         yield Finding(
             Severity.INFO,
@@ -300,7 +315,7 @@ def _partitions(state: ClusterState) -> Iterator[Finding]:
 
 
 def _topics(state: ClusterState) -> Iterator[Finding]:
-    """Find topics that have several replicas, but refuse writes when one of their brokers stops."""
+    """Find replicated topics that would nevertheless reject writes if one of their brokers stopped."""
     topics = {
         name.topic
         for name, partition in state.partitions.items()
@@ -318,13 +333,14 @@ def _topics(state: ClusterState) -> Iterator[Finding]:
 
 
 def _unreplicated_topics(state: ClusterState) -> Iterator[Finding]:
-    """Find topics with one replica, such as those that clients create by writing, if they can get more."""
+    """Find single-replica topics, such as auto-created ones, if there are enough brokers to add more."""
     names = [name for name, partition in state.partitions.items() if len(partition.replicas) == 1]
     topics = sorted({name.topic for name in names} - {REMOTE_LOG_METADATA_TOPIC})
     factor = min(_ADVISED_REPLICAS, len(state.brokers) - len(state.fenced))
-    lacks_broker = any(state.replicas_at(broker) for broker in state.fenced)  # the factor would be too low
+    lacks_broker = any(state.replicas_at(broker) for broker in state.fenced)  # if so, `factor` is too low
     if not topics or factor < 2 or lacks_broker or state.offline():
         return
+
     problem = Text(
         "A single broker failure would take partitions of {topics} offline: they have only one replica.",
         topics=join_truncated(topics, most=_NAMED_TOPICS_MAX),
@@ -339,10 +355,13 @@ def _unreplicated_topics(state: ClusterState) -> Iterator[Finding]:
 
 
 def _remote_log_metadata(state: ClusterState) -> Iterator[Finding]:
-    """Find out whether the cluster has grown since the brokers created the topic."""
+    """Warn if the remote log metadata topic has too few replicas, because brokers were added later."""
     topic = REMOTE_LOG_METADATA_TOPIC
     factor = min(_ADVISED_REPLICAS, len(state.brokers))
-    if any(name.topic == topic and len(found.replicas) < factor for name, found in state.partitions.items()):
+    if any(
+        name.topic == topic and len(partition.replicas) < factor
+        for name, partition in state.partitions.items()
+    ):
         options = *_bootstrap_option(state), "--topic", topic, "--replication-factor", str(factor)
         yield Finding(
             Severity.WARNING,

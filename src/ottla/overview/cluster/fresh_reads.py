@@ -1,4 +1,4 @@
-"""Reads metadata from a broker that is up to date. A broker that was cut off serves old metadata."""
+"""Reads metadata from an up-to-date broker, since one that is cut off may serve stale metadata."""
 
 import asyncio
 from contextlib import suppress
@@ -15,18 +15,18 @@ from ottla.overview.brokers import call_once
 
 Result = TypeVar("Result")
 _APPLY_S: Final = 0.4
-"""Time for a broker to apply the records that it has fetched. No API tells when it has done so."""
+"""How long to give a broker to apply the records it has fetched. No API reports when it has finished."""
 _ATTEMPTS: Final = 10
 
 
 async def call_fresh(cluster: Cluster, call: Call[Result]) -> Result:
-    """Call a broker that has all metadata that is committed by now. Raises ApiError, CallTimedOut."""
+    """Call a broker that has all the metadata committed so far. Raises ApiError or CallTimedOut."""
     _, result = await _first_fresh_response(cluster, call)
     return result
 
 
 async def fresh_broker(cluster: Cluster) -> NodeAddress:
-    """Return a broker that has all metadata that is committed by now. Raises ApiError, CallTimedOut."""
+    """Find a broker that has all the metadata committed so far. Raises ApiError or CallTimedOut."""
     broker, _ = await _first_fresh_response(cluster, describe_cluster())
     return broker
 

@@ -1,7 +1,8 @@
-"""Finds partitions whose writes hang, although the metadata shows a leader and enough replicas in sync.
+"""Finds partitions whose writes are hanging despite having a leader and enough in-sync replicas.
 
-Records between the high watermark and the end of the leader's log wait for a follower or for an fsync.
-A partition without new records shows no such sign.
+Records between the high watermark and the leader's log end are waiting for a follower or an fsync, so a high
+watermark that stays below the log end reveals the problem. This can't be detected in a partition that isn't
+receiving records.
 """
 
 import asyncio
@@ -19,13 +20,16 @@ _INTERVAL_S: Final = 0.25
 
 
 async def watch_high_watermarks(cluster: Cluster, state: ClusterState) -> Writes:
-    """Wait up to `WATCH_S` until each high watermark has moved, or is at the log end in `state`.
+    """Wait up to `WATCH_S` for each high watermark to advance, or to reach the log end in `state`.
 
-    Leaves out partitions that have another finding. Raises ApiError, CallTimedOut.
+    Partitions that already have another finding are skipped. Raises ApiError or CallTimedOut.
     """
     brokers = Brokers(frozenset(state.responding), state.silent_brokers)
-    watched = {name for name, found in state.partitions.items() if brokers.silent.isdisjoint(found.isr)}
+    watched = {
+        name for name, partition in state.partitions.items() if brokers.silent.isdisjoint(partition.isr)
+    }
     watched.difference_update(state.offline(), state.under_min_isr())
+
     first: dict[TopicPartition, int] = {}
     loop = asyncio.get_running_loop()
     deadline_s = loop.time() + WATCH_S
@@ -34,9 +38,10 @@ async def watch_high_watermarks(cluster: Cluster, state: ClusterState) -> Writes
         watched = await _without_deleted(cluster, watched)
         latest = await known_offsets(cluster, brokers, sorted(watched), LATEST)
         for name, offset in latest.items():
-            # A partition that has just been created or got a new leader has no known log end.
+            # The log end is unknown if the partition was just created or has a new leader.
             if offset >= state.log_ends.get(name, 0) or offset != first.setdefault(name, offset):
                 watched.remove(name)
+
         if is_last:
             return Writes(hanging=sorted(watched & latest.keys()), unknown=sorted(watched - latest.keys()))
         if watched:
@@ -45,7 +50,7 @@ async def watch_high_watermarks(cluster: Cluster, state: ClusterState) -> Writes
 
 
 async def _without_deleted(cluster: Cluster, names: set[TopicPartition]) -> set[TopicPartition]:
-    """Update the leaders in the cached metadata, and return the partitions whose topics still exist."""
+    """Refresh the cached leaders, and return the partitions whose topics still exist."""
     view = await cluster.refresh(sorted({name.topic for name in names}))
     existing = {
         name for name, topic in view.topics.items() if topic.error != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION

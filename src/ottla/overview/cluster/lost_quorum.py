@@ -1,4 +1,4 @@
-"""The nodes of a cluster without an active controller, found by connecting to each of them."""
+"""Discovers a cluster's nodes when there is no active controller, by connecting to each one."""
 
 import asyncio
 from collections.abc import Iterable
@@ -24,13 +24,14 @@ _TIMEOUT_S = 2.0
 
 
 async def nodes_without_quorum(cluster: Cluster, described: DescribedCluster) -> list[NodeState]:
-    """Return the brokers, and the controllers that their configuration names."""
+    """Return the brokers, plus the controllers listed in their configuration."""
     brokers = described.nodes
     controllers = await _controllers(cluster, brokers)
     addresses = controllers | {node.id: HostPort(node.host, node.port) for node in brokers}
     racks = {node.id: node.rack for node in brokers}
     running = await asyncio.gather(*(_is_reachable(address) for address in addresses.values()))
     broker_ids = racks.keys() | described.fenced
+
     probed = [
         NodeState(
             id_,
@@ -42,19 +43,20 @@ async def nodes_without_quorum(cluster: Cluster, described: DescribedCluster) ->
         )
         for (id_, address), responds in zip(addresses.items(), running, strict=True)
     ]
+
     unlisted = [NodeState(id_, ("broker",), "?", is_fenced=True) for id_ in broker_ids - addresses.keys()]
     return sorted([*probed, *unlisted], key=lambda node: node.id)
 
 
 async def _controllers(cluster: Cluster, brokers: Iterable[NodeAddress]) -> dict[int, HostPort]:
-    """Return the voters of a static quorum, or else the controllers that a bootstrap controller knows."""
+    """Return a static quorum's voters, or else the controllers registered with a bootstrap controller."""
     for broker in brokers:
         resource = ConfigResource(ConfigResourceType.BROKER, str(broker.id))
         try:
-            found = await cluster.call(describe_configs([resource]), int(_TIMEOUT_S * 1000))
+            configs = await cluster.call(describe_configs([resource]), int(_TIMEOUT_S * 1000))
         except (ApiError, CallTimedOut):
             continue
-        lists = {entry.name: (entry.value or "").split(",") for entry in found[resource]}
+        lists = {entry.name: (entry.value or "").split(",") for entry in configs[resource]}
         voters = quorum_voters(filter(None, lists[QUORUM_VOTERS]))
         servers = quorum_bootstrap_servers(filter(None, lists[QUORUM_BOOTSTRAP_SERVERS]))
         return voters or await _registered(servers)
@@ -67,12 +69,12 @@ async def _registered(servers: Iterable[HostPort]) -> dict[int, HostPort]:
         call = describe_cluster(CONTROLLERS)
         try:
             await channel.open(_TIMEOUT_S)
-            found = call.read(await channel.request(call.request, timeout_s=_TIMEOUT_S))
+            described = call.read(await channel.request(call.request, timeout_s=_TIMEOUT_S))
         except (Disconnected, ApiError):
             continue
         finally:
             channel.close()
-        return {node.id: HostPort(node.host, node.port) for node in found.nodes}
+        return {node.id: HostPort(node.host, node.port) for node in described.nodes}
     return {}
 
 

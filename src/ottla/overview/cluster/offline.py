@@ -1,4 +1,4 @@
-"""Finds the partitions without a leader, and suggests how each can get one."""
+"""Finds leaderless partitions, and suggests how to bring each one back online."""
 
 from collections.abc import Iterator, Sequence
 
@@ -12,9 +12,14 @@ from ottla.protocol.ids import TopicPartition
 
 
 def offline_findings(state: ClusterState) -> Iterator[Finding]:
-    """Yield one finding for the partitions with withheld replicas, and one for each set of needed brokers."""
+    """Yield findings for the offline partitions.
+
+    Partitions with withheld replicas share one finding. The rest are grouped by which brokers they need in
+    order to recover.
+    """
     if damaged := [name for name in state.offline() if name in state.withheld]:
         yield _finding(damaged, _repair(state, damaged[0]))
+
     by_holders: dict[tuple[int, ...], list[TopicPartition]] = {}
     for name in state.offline():
         if name not in state.withheld:
@@ -47,18 +52,23 @@ def _repair(state: ClusterState, name: TopicPartition) -> Suggestion:
 
 
 def _recovery(state: ClusterState, names: Sequence[TopicPartition], holders: Sequence[int]) -> Suggestion:
-    """Suggest an unclean election only if all complete replicas are fenced, and another replica is not."""
+    """Suggest how to bring partitions back online.
+
+    An unclean election is only suggested if every complete replica is fenced and some other replica isn't.
+    """
     fenced = state.fenced
     if holders and fenced.isdisjoint(holders):
         return Suggestion(
             Text("A broker with all records is unfenced, but its disk may have failed. To find out:"),
             explain_command(state.bootstrap, "topic", names[0].topic),
         )
+
     advice = Text(
         "Start the fenced brokers, but stop any with a new disk. None is known to have all records."
     )
     if holders:
         advice = Text("Start broker {ids}, which has all records if its disk is intact.", ids=one_of(holders))
+
     unfenced = {broker.id for broker in state.brokers} - fenced
     electable = [name for name in names if unfenced.intersection(state.partitions[name].replicas)]
     if state.lacks_controller or not fenced.issuperset(holders) or not electable:

@@ -1,4 +1,4 @@
-"""Reads how the brokers are set up, and finds settings that the cluster does not fulfil."""
+"""Reads the brokers' configuration, and finds settings that the cluster is too small to satisfy."""
 
 import asyncio
 from collections.abc import Iterator, Sequence
@@ -26,7 +26,7 @@ _FACTOR_SETTINGS: Final = {
 
 
 async def fetch_setup(cluster: Cluster, state: ClusterState) -> Setup:
-    """Read the settings of the brokers that respond. Raises ApiError, CallTimedOut."""
+    """Read the settings from each responding broker. Raises ApiError or CallTimedOut."""
     topics = (await cluster.refresh(list(_FACTOR_SETTINGS))).topics
     missing = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     errors = {name: topics[name].error if name in topics else missing for name in _FACTOR_SETTINGS}
@@ -38,7 +38,11 @@ async def fetch_setup(cluster: Cluster, state: ClusterState) -> Setup:
 
 
 async def _settings_by_broker(cluster: Cluster, brokers: Sequence[int]) -> dict[int, dict[str, str]]:
-    """Check the permission first: brokers log each denied request, and the console asks every few seconds."""
+    """Read each broker's settings, if the user has permission.
+
+    The permission is checked first, because brokers log every denied request and the console polls every few
+    seconds.
+    """
     permitted = await call_or_none(cluster, cluster_permissions())
     if permitted is not None and Operation.DESCRIBE_CONFIGS not in permitted:
         return {broker: {} for broker in brokers}
@@ -49,12 +53,12 @@ async def _settings_by_broker(cluster: Cluster, brokers: Sequence[int]) -> dict[
 async def _settings(cluster: Cluster, broker: int) -> dict[str, str]:
     resource = ConfigResource(ConfigResourceType.BROKER, str(broker))
     call = describe_configs([resource], names=[_ROLES, *_FACTOR_SETTINGS.values(), QUORUM_BOOTSTRAP_SERVERS])
-    found = await call_or_none(cluster, call) or {}
-    return {entry.name: entry.value for entry in found.get(resource, ()) if entry.value}
+    configs = await call_or_none(cluster, call) or {}
+    return {entry.name: entry.value for entry in configs.get(resource, ()) if entry.value}
 
 
 def setup_findings(state: ClusterState) -> Iterator[Finding]:
-    """Yield the problems of a cluster that has fewer brokers or voters than it was set up for."""
+    """Yield findings if the cluster has fewer brokers or voters than it was configured for."""
     yield from _coordinator_topics(state)
     if state.has_active_controller and len(state.controllers) == 1 and _expects_more_voters(state):
         yield Finding(
@@ -110,14 +114,17 @@ def _coordinator_topics(state: ClusterState) -> Iterator[Finding]:
 
 
 def _impossible_factor(state: ClusterState, topic: str) -> int | None:
-    """Return the replication factor of a coordinator's topic, if there are too few brokers to create it."""
+    """Return a coordinator topic's replication factor, if there are too few brokers to create it."""
     factors = [int(settings.get(_FACTOR_SETTINGS[topic], 0)) for settings in state.setup.settings.values()]
     factor = min(factors, default=0)  # any broker can create the topic
     return factor if topic in state.setup.missing_topics and factor > len(state.brokers) else None
 
 
 def _expects_more_voters(state: ClusterState) -> bool:
-    """Return whether there is a controller besides the only voter. Brokers have no list of controllers."""
+    """Return whether there seems to be another controller besides the only voter.
+
+    This has to be inferred, because brokers don't keep a list of controllers.
+    """
     (voter,) = state.controllers
     return bool(state.unlisted_observers) or any(
         ("controller" in settings.get(_ROLES, "") and broker != voter.id)

@@ -1,4 +1,4 @@
-"""The state of a cluster at one time, and the partitions with problems."""
+"""A snapshot of a cluster's state, with queries for finding unhealthy partitions."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -12,13 +12,15 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.topics import REMOTE_LOG_METADATA_TOPIC
 
 SILENT_CONTROLLER_MS: Final = 3_000
-"""A controller that has not fetched for this long counts as down. A healthy one fetches twice a second."""
+"""A controller is considered down if it hasn't fetched for this long. A healthy one fetches twice per
+second."""
 Condition = Literal["up", "fenced", "out of quorum", "unreachable", "unknown"]
-"""What is known of a node. There is no "down": a stopped node looks like one that is cut off."""
+"""What we know about a node. There is no "down" state, because a stopped node looks the same as one that is
+cut off."""
 
 
 class NodeState(NamedTuple):
-    """The state of a node. `address` is its client listener, or else its controller listener."""
+    """A node's state. `address` is its client listener if it has one, or else its controller listener."""
 
     id: int
     roles: tuple[str, ...]
@@ -28,7 +30,8 @@ class NodeState(NamedTuple):
     is_out_of_quorum: bool = False
     """Whether the active controller reports that this voter has stopped fetching."""
     has_failed_probe: bool = False
-    """Whether it ignored a plaintext connection, which is tried only without an active controller."""
+    """Whether a plaintext connection to the node failed. This is only attempted when there is no active
+    controller."""
     leads_quorum: bool = False
     metadata_lag: int | None = None
     """The number of metadata records that the node has not fetched yet, or None if unknown."""
@@ -36,26 +39,26 @@ class NodeState(NamedTuple):
 
     @property
     def alive(self) -> bool:
-        """Whether `may-stop` counts on this node. For a statement, use `ClusterState.condition_of`."""
+        """Whether `may-stop` can rely on this node. To report its state, use `ClusterState.condition_of`."""
         return not (self.is_fenced or self.is_out_of_quorum or self.has_failed_probe)
 
 
 class Writes(NamedTuple):
-    """The partitions that failed the watch of their high watermarks."""
+    """The partitions whose high watermarks didn't advance while they were being watched."""
 
     hanging: Sequence[TopicPartition] = ()
     unknown: Sequence[TopicPartition] = ()
-    """Partitions whose leaders reported no high watermark."""
+    """Partitions whose leaders didn't report a high watermark."""
 
 
 @dataclass(frozen=True, slots=True)
 class Setup:
-    """The facts for `setup_findings`."""
+    """The broker configuration that `setup_findings` checks."""
 
     settings: Mapping[int, Mapping[str, str]] = field(default_factory=dict)
-    """Some settings of each responding broker. They are empty if they could not be read."""
+    """Selected settings from each responding broker. A broker's entry is empty if they couldn't be read."""
     missing_topics: frozenset[str] = frozenset()
-    """The coordinators' topics that are not created yet."""
+    """The coordinator topics that haven't been created yet."""
     has_hidden_topics: bool = False
     """Whether ACLs hide `__consumer_offsets`, and perhaps other topics, from the user."""
 
@@ -74,39 +77,42 @@ class Durability(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ClusterState:
-    """The nodes and partitions of a cluster."""
+    """A snapshot of a cluster's nodes and partitions."""
 
     id: str
     bootstrap: str
-    """Addresses of brokers, as `--bootstrap-server` takes them."""
+    """The broker addresses, formatted for `--bootstrap-server`."""
     nodes: list[NodeState]
     partitions: Mapping[TopicPartition, DescribedPartition]
     lags: Mapping[tuple[int, TopicPartition], int] = field(default_factory=dict)
     """The number of records that a follower has not fetched yet, by broker and partition."""
     moving: frozenset[TopicPartition] = frozenset()
     min_isr: Mapping[str, int] = field(default_factory=dict)
-    """The `min.insync.replicas` of each topic whose configuration the user may read."""
+    """The `min.insync.replicas` for each topic whose configuration the user is allowed to read."""
     is_quorum_hidden: bool = False
-    """Whether the user lacks the permission to see controllers."""
+    """Whether the user lacks permission to see the controllers."""
     durability: Durability | None = None
     """The result of `fetch_durability`, or None if the flush settings were not read."""
     backup: BackupStatus | None = None
     backup_error: str | None = None
-    """Why the status of the backup can't be read."""
+    """Why the backup status couldn't be read."""
     silent_brokers: frozenset[int] = frozenset()
     """Brokers that did not respond, although the controller has not fenced them."""
     withheld: Mapping[TopicPartition, Mapping[int, int]] = field(default_factory=dict)
-    """For leaderless partitions, the ends of the logs that have lost records and can't lead, by broker."""
+    """For each leaderless partition, the log end offsets (by broker) of replicas that can't lead because they
+    have lost records."""
     unknown_leaders: frozenset[TopicPartition] = frozenset()
-    """Partitions that show no leader, although they may have one."""
+    """Partitions that may have a leader, even though the metadata doesn't show one."""
     observers: frozenset[int] = frozenset()
-    """Nodes that copy the metadata without a vote. `nodes` has only the registered brokers among them."""
+    """Nodes that replicate the metadata log but don't vote. They only appear in `nodes` if they are
+    registered brokers."""
     tier_findings: Sequence[Finding] = ()
     """The result of `tier_findings`, if it was called."""
     unlisted_observers: frozenset[int] = frozenset()
-    """Observers that still fetch, and are not among the brokers: usually controllers without a vote."""
+    """Observers that are still fetching but aren't brokers. These are usually controllers that haven't become
+    voters."""
     log_ends: Mapping[TopicPartition, int] = field(default_factory=dict)
-    """The log end offsets of the leaders that responded."""
+    """Each partition's log end offset, if its leader responded."""
     setup: Setup = field(default_factory=Setup)
     disk_survey: DiskSurvey = field(default_factory=DiskSurvey)
     writes: Writes = field(default_factory=Writes)
@@ -114,7 +120,7 @@ class ClusterState:
 
     @property
     def has_tiering(self) -> bool:
-        """Whether the user sees the topic that lists the copies in tiered storage."""
+        """Whether the remote log metadata topic exists and is visible to the user."""
         return TopicPartition(REMOTE_LOG_METADATA_TOPIC, 0) in self.partitions
 
     @property
@@ -131,7 +137,7 @@ class ClusterState:
 
     @property
     def lacks_controller(self) -> bool:
-        """Whether no active controller has responded. A refusal is a response."""
+        """Whether no active controller responded. An authorization error counts as a response."""
         return not (self.is_quorum_hidden or self.has_active_controller)
 
     @property
@@ -140,11 +146,11 @@ class ClusterState:
 
     @property
     def responding(self) -> list[int]:
-        """The unfenced brokers that have responded."""
+        """The unfenced brokers that responded."""
         return sorted({node.id for node in self.brokers} - self.fenced - self.silent_brokers)
 
     def condition_of(self, node: NodeState) -> Condition:
-        """Return the cluster's own report on a node, or else how the node appears from here."""
+        """Return a node's condition as the cluster reports it, or failing that, as it appears from here."""
         if node.is_fenced:
             return "fenced"
         if node.is_out_of_quorum:
@@ -164,7 +170,7 @@ class ClusterState:
         return sum(broker in partition.replicas for partition in self.partitions.values())
 
     def lag_of(self, broker: int) -> int | None:
-        """Return the largest lag of the broker's replicas, or None if it is unknown."""
+        """Return the largest lag among the broker's replicas, or None if it is unknown."""
         follows = any(
             partition.leader != broker and broker in partition.replicas
             for partition in self.partitions.values()
@@ -186,7 +192,7 @@ class ClusterState:
         ]
 
     def lagging(self) -> list[TopicPartition]:
-        """Return under-replicated partitions that have a leader, and a lagging follower that is unfenced."""
+        """Return under-replicated partitions that have a leader and a lagging, unfenced follower."""
         fenced = self.fenced
         return [
             name
@@ -196,14 +202,15 @@ class ClusterState:
         ]
 
     def is_left_by_followers(self, broker: int) -> bool:
-        """Return whether a leader has lost all its running followers, each in at least one partition.
+        """Return whether every running follower of this broker has dropped out of at least one ISR.
 
-        Followers stay in sync in partitions without new records. One lost follower does not count, because
-        the fault may as well be its own.
+        One partition per follower is enough, because followers stay in sync in idle partitions. A single lost
+        follower doesn't count, since that follower could just as well be at fault.
         """
         others = set(self.responding) - {broker}
         followers: set[int] = set()
         lost: set[int] = set()
+
         for name, partition in self.partitions.items():
             if partition.leader == broker and name not in self.moving:
                 followers |= others.intersection(partition.replicas)
@@ -212,7 +219,7 @@ class ClusterState:
         return len(lost) > 1 and lost == followers
 
     def under_min_isr(self) -> list[TopicPartition]:
-        """Return partitions that accept no records with acks=all."""
+        """Return the partitions that reject writes with acks=all."""
         return [
             topic_partition
             for topic_partition in self.under_replicated()
@@ -220,7 +227,7 @@ class ClusterState:
         ]
 
     def with_non_preferred_leader(self) -> list[TopicPartition]:
-        """Return partitions whose preferred replica is in sync but does not lead."""
+        """Return the partitions whose preferred replica is in sync but isn't the leader."""
         return self._partitions_where(
             lambda partition: (
                 partition.leader not in (None, partition.replicas[0])

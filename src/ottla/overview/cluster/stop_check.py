@@ -1,4 +1,4 @@
-"""Asks a cluster whether a node may stop at this moment."""
+"""Checks a live cluster to see whether a node can be stopped right now."""
 
 import asyncio
 from dataclasses import replace
@@ -14,14 +14,16 @@ from ottla.overview.findings import NotFound
 from ottla.overview.phrases import join_with_and
 
 _CONFIRMATION_DELAY_S: Final = SILENT_CONTROLLER_MS / 1000 + 0.6
-"""A controller counts as down this long after its stop. The leader holds its last fetch for up to 0.5 s."""
+"""How long it takes for a stopped controller to count as down. The margin is needed because the leader can
+hold its last fetch for up to 0.5 s."""
 
 
 async def check_stop(cluster: Cluster, node_id: int) -> list[StopBlocker]:
-    """Return the reasons why a node must not stop. Raises NotFound, ApiError, CallTimedOut."""
+    """Return the reasons why a node must not stop. Raises NotFound, ApiError or CallTimedOut."""
     state = await fetch_cluster(cluster)
     if not state.has_active_controller:
         return stop_blockers(state, _node(state, node_id))
+
     if len(state.controllers) > 1 and any(node.id == node_id for node in state.controllers):
         await asyncio.sleep(_CONFIRMATION_DELAY_S)  # another controller may have stopped a moment ago
     broker = await fresh_broker(cluster)
@@ -47,6 +49,7 @@ def _node(state: ClusterState, node_id: int) -> NodeState:
     nodes = {node.id: node for node in state.nodes}
     if node_id in nodes:
         return nodes[node_id]
+
     # Only an active controller can list all nodes.
     if node_id in state.observers or not state.has_active_controller:
         return NodeState(node_id, roles=(), address="?")

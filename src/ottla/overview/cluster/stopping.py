@@ -1,4 +1,4 @@
-"""Decides whether a node may stop without an outage for clients."""
+"""Decides whether a node can be stopped without causing an outage for clients."""
 
 from collections.abc import Iterable, Iterator
 from typing import Literal, NamedTuple
@@ -18,27 +18,29 @@ class StopBlocker(NamedTuple):
     suggestion: Suggestion | None = None
     topics: tuple[str, ...] = ()
     is_permanent: bool = False
-    """Whether the blocker remains even when all nodes run and are in sync."""
+    """Whether the blocker would remain even if all nodes were running and in sync."""
 
 
 def stop_blockers(state: ClusterState, node: NodeState) -> list[StopBlocker]:
-    """Return the reasons why the node must not stop. It may stop if there are none.
+    """Return the reasons why the node must not stop, or an empty list if it is safe to stop.
 
-    Without the node, each of its partitions must still have `min.insync.replicas` replicas in sync, and a
-    majority of the controllers must still be up to date. The stop must not make a full disk refuse producers.
+    Once the node is gone, each of its partitions must still have `min.insync.replicas` in-sync replicas, and
+    a majority of the controllers must still be up to date. Stopping it also must not cause a broker with a
+    full disk to reject producers.
     """
     if state.is_quorum_hidden or any(name.topic not in state.min_isr for name in state.partitions):
         what = Text("The check needs Describe on the cluster, and DescribeConfigs on all topics.")
         return [StopBlocker("permission", what, is_permanent=True)]
     if not state.has_active_controller:
         what = Text("No controller is active, so no other node can take over.")
-        is_running = node.alive or node.id in state.responding  # a listener with TLS fails the probe
+        is_running = node.alive or node.id in state.responding  # TLS listeners always fail the probe
         return [StopBlocker("quorum", what)] if is_running else []
+
     return [*_replica_blockers(state, node), *_space_blockers(state, node), *_quorum_blockers(state, node)]
 
 
 def more_replicas(state: ClusterState, topics: Iterable[str]) -> Suggestion:
-    """Suggest how the first of these topics can get a replica to spare."""
+    """Suggest how to give the first of these topics a spare replica."""
     topic = min(topics)
     factor = state.min_isr[topic] + 1
     if factor > len(state.brokers):
@@ -53,6 +55,7 @@ def _replica_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBloc
     # A broker that has just crashed stays in the ISR until its session expires.
     others = {broker.id for broker in state.brokers if broker.alive} - state.silent_brokers - {node.id}
     lost_leaders = {None, *(broker.id for broker in state.brokers if not broker.alive)}
+
     out_of_sync = set()
     without_spare = set()
     for name, partition in state.partitions.items():
@@ -63,6 +66,7 @@ def _replica_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBloc
             out_of_sync.add(name.topic)
         if not state.has_spare_replica(name):
             without_spare.add(name.topic)
+
     if topics := tuple(sorted(out_of_sync)):
         yield StopBlocker(
             "replicas",
@@ -76,10 +80,14 @@ def _replica_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBloc
 
 
 def _space_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBlocker]:
-    """Yield a blocker if another broker is low on space: leaders spare it only while none is fenced."""
+    """Yield a blocker if another broker is low on disk space.
+
+    Leaders can only keep accepting writes without that broker as long as no broker is fenced.
+    """
     short = {disk.broker for disk in state.disk_survey.disks if disk.is_low_on_space}
     if len(short) != 1 or node.id in short or node.is_fenced or not state.replicas_at(node.id):
         return
+
     (broker,) = short
     what = Text(
         "Broker {id} is low on disk space. If another broker stops, producers will be rejected.", id=broker
@@ -95,6 +103,7 @@ def _space_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBlocke
 def _quorum_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBlocker]:
     if "controller" not in node.roles:
         return
+
     majority = len(state.controllers) // 2 + 1
     others = [controller for controller in state.controllers if controller.id != node.id]
     behind = [controller.id for controller in others if not _is_up_to_date(controller)]

@@ -1,4 +1,4 @@
-"""The suggestions that give a partition another leader."""
+"""Builds the suggestions for electing a new partition leader."""
 
 from collections.abc import Mapping
 
@@ -29,7 +29,10 @@ def _election_command(election_type: str, name: TopicPartition, bootstrap: str) 
 
 
 def release_longest_log(name: TopicPartition, broker: int, bootstrap: str) -> Suggestion:
-    """Suggest the way out if all replicas are withheld. An election fails until a restart releases one."""
+    """Suggest how to recover when all of a partition's replicas are withheld.
+
+    Any election will fail until a restart releases one of them.
+    """
     text = Text(
         "All replicas of {partition} have lost records. Restart broker {id} cleanly, because it has the "
         "longest log. It may then lead all such partitions, so first save those whose log is longer on "

@@ -1,4 +1,4 @@
-"""An answer to a question, and the commands that answers suggest."""
+"""The `Explanation` type, and helpers for building the commands that explanations suggest."""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -8,12 +8,12 @@ from ottla.overview.text import Text
 
 
 class Explanation(NamedTuple):
-    """An answer with its evidence, and what to do next."""
+    """The answer to an operator's question, with supporting evidence and suggested next steps."""
 
     cause: str
-    """A stable, machine-readable name of the cause, such as `no-members`."""
+    """A stable, machine-readable name for the cause, such as `no-members`."""
     severity: Severity | None
-    """None if nothing is wrong."""
+    """How serious the problem is, or None if nothing is wrong."""
     question: Text
     answer: Text
     evidence: tuple[Text, ...]
@@ -29,12 +29,12 @@ def worst_first(explanations: Iterable[Explanation]) -> list[Explanation]:
 
 
 def command(tool: str, bootstrap: str, *arguments: object) -> tuple[str, ...]:
-    """Return the arguments of an `ottla` command that connects to the cluster."""
+    """Return the arguments for an `ottla` command that connects to the cluster."""
     return tool, "--bootstrap-server", bootstrap, *map(str, arguments)
 
 
 def explain_command(bootstrap: str, kind: str, name: object) -> tuple[str, ...]:
-    """Return the arguments of `ottla status` for a group or a topic."""
+    """Return the `ottla status` arguments for a group or a topic."""
     if str(name).startswith("-"):
         return "status", kind, "--bootstrap-server", bootstrap, "--", str(name)
     return "status", kind, str(name), "--bootstrap-server", bootstrap

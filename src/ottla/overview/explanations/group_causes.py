@@ -1,4 +1,4 @@
-"""Causes that stop a whole group: its coordinator, its topics, or a rebalance."""
+"""Explains problems that stall a whole group: its coordinator, its topics, or a rebalance."""
 
 from collections.abc import Iterator
 
@@ -47,6 +47,7 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
             [],
             see_partition(facts, facts.refusing_shard),
         )
+
     if facts.missing_topics:
         answer = Text(
             "Members subscribe to topics that do not exist: {topics}.",
@@ -65,6 +66,7 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
         )
         topics = Suggestion(Text("To see the topics:"), command("topics", facts.bootstrap))
         yield answer_about(facts, "topics-not-ready", Severity.CRITICAL, answer, [], topics)
+
     if any(member.has_stopped for member in group.member_details):
         yield _stopped(facts)
     elif is_rebalancing(group):
@@ -72,7 +74,7 @@ def group_causes(facts: GroupFacts) -> Iterator[Explanation]:
 
 
 def _stopped(facts: GroupFacts) -> Explanation:
-    """The group's state is Reconciling while a static member is stopped, even without a rebalance."""
+    """Explain a stopped static member, which keeps the group Reconciling even without a rebalance."""
     stopped = [member for member in facts.group.member_details if member.has_stopped]
     answer = Text(
         "Static members have shut down: {names}. They keep their partitions until they restart, or until "
@@ -97,10 +99,12 @@ def _rebalancing(facts: GroupFacts) -> Explanation:
         for member in group.member_details
         if member.target is not None and (held := sorted(set(member.assignment) - set(member.target)))
     ][:SHOWN_PARTITIONS]
+
     duration_ms = max(map(facts.standstill_ms, group.partitions), default=0)
     if last is not None:
         duration_ms = max(0, facts.now_ms - last.since_ms)
         evidence.append(Text("The rebalance began {age} ago.", age=duration_text(duration_ms)))
+
     answer = Text(
         "It is rebalancing. The coordinator waits for a busy member for up to its max.poll.interval.ms, "
         "and for one that has vanished until its session times out."

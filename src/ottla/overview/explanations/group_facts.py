@@ -1,4 +1,4 @@
-"""The facts about a group that may be stalled, and the parts that all its explanations share."""
+"""The facts about a possibly stalled group, and helpers that all of its explanations share."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -20,7 +20,7 @@ Partitions = Sequence[TopicPartition]
 
 @dataclass(frozen=True, slots=True)
 class GroupFacts:
-    """What is known about a group and its partitions."""
+    """The observations that a group's explanations are based on."""
 
     group: GroupProgress
     now_ms: int
@@ -29,9 +29,10 @@ class GroupFacts:
     offline: frozenset[TopicPartition]
     missing_topics: Sequence[str]
     blockers: Mapping[TopicPartition, tuple[int, Blocker]]
-    """The last stable offset of partitions with an open transaction, and that transaction."""
+    """For each partition with an open transaction, the last stable offset and the transaction that is holding
+    it back."""
     refusing_shard: TopicPartition | None
-    """The group's partition of `__consumer_offsets`, if it has too few replicas in sync."""
+    """The `__consumer_offsets` partition that stores the group, if it has too few in-sync replicas."""
 
     def standstill_ms(self, name: TopicPartition) -> int:
         progress = self.group.partitions[name]

@@ -1,4 +1,4 @@
-"""Causes in the log of a partition: no leader, a missing offset, or an open transaction."""
+"""Explains stalls caused by a partition's log: no leader, a missing offset, or an open transaction."""
 
 from ottla.client.core.admin.groups import GroupType
 from ottla.overview.explanations.explanation import Explanation, command
@@ -56,6 +56,7 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
     start = Text(
         "{partition} now starts at offset {start}.", partition=str(names[0]), start=positions[0].start
     )
+
     severity = Severity.WARNING if facts.group.members else Severity.INFO
     if all(position.first - 1 == position.committed for position in positions):
         severity = Severity.INFO
@@ -64,6 +65,7 @@ def explain_deleted(facts: GroupFacts, names: Partitions) -> Explanation:
             "transactions, that was only a marker. Consumers resume according to auto.offset.reset.",
             partitions=join_truncated(names),
         )
+
     evidence = [*position_texts(facts, names), start]
     if facts.group.listing.type is GroupType.SHARE:
         answer = Text(
@@ -102,7 +104,7 @@ def waits_for_transaction(facts: GroupFacts, name: TopicPartition, progress: Par
 
 def explain_blocked(facts: GroupFacts, names: Partitions) -> Explanation:
     why = explain_blocker(facts.blockers[names[0]][1], facts.now_ms, facts.bootstrap)
-    assert why.severity is not None, "a group waits only for a late transaction"
+    assert why.severity is not None, "only a late transaction counts as blocking a group"
     answer = joined(
         Text("It has read {partitions} up to an open transaction.", partitions=join_truncated(names)),
         why.answer,

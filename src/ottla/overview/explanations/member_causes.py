@@ -1,4 +1,4 @@
-"""Causes of lag in a group's members: an empty group, an unassigned partition, or a stuck member."""
+"""Explains lag caused by a group's members: an empty group, unassigned partitions, a stuck member."""
 
 from ottla.client.core.admin.groups import GroupType
 from ottla.client.dead_letters.reader_entries import WaitReport
@@ -22,9 +22,10 @@ from ottla.protocol.ids import TopicPartition
 
 
 def is_unread(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
-    """Return whether a partition has a lag, but the group has no consumers.
+    """Return whether a partition is lagging while the group has no consumers.
 
-    Consumers with manual assignment, such as Flink's, commit without being members.
+    A group without members can still have consumers: those that use manual assignment, such as Flink's,
+    commit offsets without joining.
     """
     group = facts.group
     movement = facts.movement
@@ -44,6 +45,7 @@ def explain_no_members(facts: GroupFacts, names: Partitions) -> Explanation:
             "settings."
         ),
     )
+
     kind, _, connector = reader_of(facts.group.listing).partition(":")
     if kind == "sink":
         text = Text(
@@ -53,6 +55,7 @@ def explain_no_members(facts: GroupFacts, names: Partitions) -> Explanation:
             connector=connector,
         )
         check = Suggestion(text)
+
     evidence = position_texts(facts, names)
     if not facts.group.listing.protocol_type:
         evidence.append(Text("Consumers that assign partitions themselves can read without being members."))
@@ -74,6 +77,7 @@ def explain_unowned(facts: GroupFacts, names: Partitions) -> Explanation:
             position_texts(facts, names),
             see_members(facts),
         )
+
     names = [name for name in names if name.topic in read]
     answer = Text(
         "No member reads {partitions}. Members notice new partitions only after metadata.max.age.ms, and a "
@@ -92,19 +96,19 @@ def stands_still(facts: GroupFacts, name: TopicPartition, progress: PartitionPro
 
 
 def is_held(facts: GroupFacts, name: TopicPartition, progress: PartitionProgress) -> bool:
-    """Return whether a repartition topic of Streams stands still while an earlier record does."""
+    """Return whether a Streams repartition topic is stalled behind an earlier record that is stuck."""
     return _is_repartition(facts, name) and stands_still(facts, name, progress) and bool(_holders(facts))
 
 
 def _is_repartition(facts: GroupFacts, name: TopicPartition) -> bool:
-    """Return whether a topic has the name that Kafka Streams reserves for an application's repartitions."""
+    """Return whether a topic is named like one of this Streams application's repartition topics."""
     listing = facts.group.listing
     is_internal = listing.type is GroupType.STREAMS and name.topic.startswith(f"{listing.id}-")
     return is_internal and name.topic.endswith("-repartition")
 
 
 def _holders(facts: GroupFacts) -> list[tuple[TopicPartition, int]]:
-    """Return the positions of the records that the group reports as waiting, and of its stuck inputs."""
+    """Return the positions of the records that the group reports as blocked, plus its stuck inputs."""
     partitions = facts.group.partitions
     waiting = (report.record for report in facts.group.waits)
     reported = [(record.partition, record.offset) for record in waiting if record.partition in partitions]
@@ -143,11 +147,13 @@ def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
         host=owner.host.lstrip("/"),
         partition=str(names[0]),
     )
+
     where = "--topic", names[0].topic, "--partition", names[0].partition, "--offset", first.first
     show = Suggestion(
         Text("Read that member's log. To see the next record:"),
         command("console-consumer", facts.bootstrap, *where, "--max-messages", 1),
     )
+
     evidence = [standstill_text(facts, names), *position_texts(facts, names)]
     if _is_repartition(facts, names[0]):
         evidence.append(
@@ -164,7 +170,7 @@ def explain_stuck(facts: GroupFacts, names: Partitions) -> Explanation:
 def explain_wait(facts: GroupFacts, report: WaitReport) -> Explanation:
     """Explain a record that the group itself reports as waiting."""
     severity, _, remedy = wait_finding(report, facts.bootstrap)
-    assert remedy is not None, "each wait has a remedy"
+    assert remedy is not None, "wait_finding always suggests a remedy"
     names = [report.record.partition] if report.record.partition in facts.group.partitions else []
     cause = "consumer-stalled" if report.record.stalls_partition else "record-waits"
     return answer_about(facts, cause, severity, wait_text(report), position_texts(facts, names), remedy)

@@ -1,4 +1,4 @@
-"""How a group advances if nothing stops it: it is caught up, waits for a commit, or is too slow."""
+"""Explains the pace of a group that isn't blocked: caught up, waiting to commit, or too slow."""
 
 from ottla.client.core.admin.groups import GroupType
 from ottla.overview.explanations.explanation import Explanation
@@ -25,6 +25,7 @@ def explain_pace(facts: GroupFacts) -> Explanation:
     )
     if lagging:
         return _behind(facts, lagging)
+
     uncommitted = [
         name
         for name, progress in group.partitions.items()
@@ -39,6 +40,7 @@ def explain_pace(facts: GroupFacts) -> Explanation:
         return answer_about(
             facts, "no-commits", None, answer, position_texts(facts, uncommitted), watch_lag(facts)
         )
+
     if not group.partitions or any(progress.end is None for progress in group.partitions.values()):
         return explain_unknown_lag(facts)
     return answer_about(
@@ -67,6 +69,7 @@ def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
     if movement is None or movement.last.processed == movement.first.processed:
         answer = joined(waiting, Text("No commits seen yet. That is normal for up to a minute."))
         return answer_about(facts, "waiting", None, answer, evidence, watch_lag(facts))
+
     duration_ms, processed, written = (
         last - first for first, last in zip(movement.first, movement.last, strict=True)
     )
@@ -79,6 +82,7 @@ def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
             written=written,
         ),
     )
+
     if written <= processed or (group.behind_ms or 0) < LATE_MS:
         if resting := [name for name in lagging if facts.standstill_ms(name) >= SHORT_WATCH_MS]:
             answer = joined(
@@ -88,6 +92,7 @@ def _behind(facts: GroupFacts, lagging: Partitions) -> Explanation:
         return answer_about(
             facts, "advancing", None, joined(Text("Yes."), waiting), evidence, watch_lag(facts)
         )
+
     can_grow = group.listing.type is GroupType.SHARE or len(group.member_details) < len(group.partitions)
     advice = (
         Text("Start more members, or speed up processing.")

@@ -1,4 +1,4 @@
-"""Why does this group not advance? Each rule names one cause.
+"""Explains why a group isn't advancing, using one rule for each possible cause.
 
 For each partition, only the first matching cause is reported.
 """
@@ -33,7 +33,7 @@ from ottla.protocol.ids import TopicPartition
 
 
 def explain_progress(facts: GroupFacts) -> list[Explanation]:
-    """Return all causes for which a group does not advance, or else how it advances."""
+    """Return every reason why a group isn't advancing or, if there are none, explain its pace."""
     group = facts.group
     if group.is_forbidden:
         return [explain_unknown_lag(facts)]
@@ -41,16 +41,18 @@ def explain_progress(facts: GroupFacts) -> list[Explanation]:
         return [explain_undescribed(facts)]
     if group.members is None:
         return []
-    found = list(group_causes(facts))
-    found += (explain_wait(facts, report) for report in group.waits)
+
+    explanations = list(group_causes(facts))
+    explanations += (explain_wait(facts, report) for report in group.waits)
     stalled = {report.record.partition for report in group.waits}
     rest = {name: progress for name, progress in group.partitions.items() if name not in stalled}
+
     for applies, explain in _RULES:
         if names := [name for name, progress in rest.items() if applies(facts, name, progress)]:
-            found.append(explain(facts, sorted(names, key=lambda name: -(rest[name].lag or 0))))
+            explanations.append(explain(facts, sorted(names, key=lambda name: -(rest[name].lag or 0))))
             for name in names:
                 del rest[name]
-    return found or [explain_pace(facts)]
+    return explanations or [explain_pace(facts)]
 
 
 _Condition = Callable[[GroupFacts, TopicPartition, PartitionProgress], bool]

@@ -1,4 +1,4 @@
-"""Explains a group, a topic or a whole cluster: collects the facts, and applies the rules."""
+"""Entry points that gather the facts about a group, topic or cluster, and then explain them."""
 
 import asyncio
 from collections.abc import Collection, Sequence
@@ -27,26 +27,27 @@ from ottla.protocol.ids import TopicPartition
 
 _LOOK_INTERVAL_S: Final = 1.0
 _DELAYS_S: Final = 0.5
-"""Time for reading the ages of waiting records, for all groups together."""
+"""The total time allowed for reading the ages of waiting records, across all groups."""
 _SHOWN_PARTITIONS: Final = 3
 _TRANSACTIONS_TOPIC: Final = "__transaction_state"
 
 
 class Watched(NamedTuple):
-    """The latest state of groups, and how they moved before."""
+    """The groups' latest state, and how their offsets moved while they were being watched."""
 
     state: GroupsState
     movements: Movements
 
 
 async def watch_groups(cluster: Cluster, name: str | None, topic: str | None = None) -> Watched:
-    """Watch one group or all for up to six seconds, until each active group with a lag has advanced.
+    """Watch one group or all groups until every active, lagging one advances, or for six seconds.
 
-    With `topic`, only the lag in that topic counts. Raises ApiError, CallTimedOut, NotFound.
+    If `topic` is given, lag in other topics is ignored. Raises ApiError, CallTimedOut or NotFound.
     """
     state = await fetch_groups(cluster, name)
     movements = moved({}, state)
     since_ms = state.now_ms
+
     for _ in range(int(SHORT_WATCH_MS / 1000 / _LOOK_INTERVAL_S) + 1):
         if state.now_ms - since_ms >= SHORT_WATCH_MS or not _any_waits(
             Watched(state, movements), since_ms, topic
@@ -69,26 +70,29 @@ def _any_waits(watched: Watched, since_ms: int, topic: str | None) -> bool:
 
 
 async def explain_cluster(cluster: Cluster) -> list[Explanation]:
-    """Explain all that is wrong with partitions, transactions and groups. Raises ApiError, CallTimedOut."""
+    """Explain every problem with partitions, transactions and groups. Raises ApiError or CallTimedOut."""
     watched = await watch_groups(cluster, None)
     view = await cluster.refresh(None)
-    found, blockers = await _of_partitions(cluster, watched.state.brokers, _partitions(view, view.topics))
-    found += await _of_groups(cluster, watched, blockers)
-    return worst_first(explanation for explanation in found if explanation.severity is not None)
+    explanations, blockers = await _explain_partitions(
+        cluster, watched.state.brokers, _partitions(view, view.topics)
+    )
+    explanations += await _explain_groups(cluster, watched, blockers)
+    return worst_first(explanation for explanation in explanations if explanation.severity is not None)
 
 
 async def explain_topic(cluster: Cluster, topic: str, watched: Watched | None = None) -> list[Explanation]:
-    """Explain the replicas, transactions and readers of a topic.
+    """Explain the state of a topic's replicas, transactions and consumers.
 
-    Without `watched`, it watches the groups first. Raises ApiError, CallTimedOut, NotFound.
+    If `watched` isn't provided, the groups are watched first. Raises ApiError, CallTimedOut or NotFound.
     """
     brokers = await probe_brokers(cluster) if watched is None else watched.state.brokers
     names = _require_partitions(await cluster.refresh([topic, _TRANSACTIONS_TOPIC]), topic, cluster.address)
-    found, blockers = await _of_partitions(cluster, brokers, names)
-    if len(found) == len(blockers):
-        found.append(_healthy(cluster.view, names, cluster.address))
+    explanations, blockers = await _explain_partitions(cluster, brokers, names)
+    if len(explanations) == len(blockers):
+        explanations.append(_healthy(cluster.view, names, cluster.address))
     if not blockers and any(cluster.view.leader(name) in brokers.responding for name in names):
-        found.append(_not_blocked(topic, cluster.address))
+        explanations.append(_not_blocked(topic, cluster.address))
+
     watched = watched or await watch_groups(cluster, None, topic)
     readers = [group for group in watched.state.groups if not group.partitions.keys().isdisjoint(names)]
     narrowed = [
@@ -99,40 +103,44 @@ async def explain_topic(cluster: Cluster, topic: str, watched: Watched | None = 
         for group in readers
     ]
     state = watched.state._replace(groups=narrowed, brokers=brokers)
+
     await cluster.refresh({OFFSETS_TOPIC, *(name for group in readers for name in _subscribed(group))})
-    found += [
+    explanations += [
         explanation
-        for explanation in await _of_groups(cluster, Watched(state, watched.movements), blockers)
+        for explanation in await _explain_groups(cluster, Watched(state, watched.movements), blockers)
         if explanation.severity is not None
     ]
-    return worst_first(found)
+    return worst_first(explanations)
 
 
 async def explain_group(cluster: Cluster, name: str) -> list[Explanation]:
-    """Watch a group, and explain its progress and rebalances. Raises ApiError, CallTimedOut, NotFound."""
+    """Watch a group, and explain its progress and rebalances.
+
+    Raises ApiError, CallTimedOut or NotFound.
+    """
     try:
         watched = await watch_groups(cluster, name)
     except NotFound:
-        if (found := await explain_missing_group(cluster, name)) is None:
+        if (explanation := await explain_missing_group(cluster, name)) is None:
             raise
-        return [found]
+        return [explanation]
     return await explain_watched_group(cluster, watched)
 
 
 async def explain_watched_group(cluster: Cluster, watched: Watched) -> list[Explanation]:
-    """Explain a single group. `fetch_groups` must have just fetched that group through the same `cluster`."""
+    """Explain a single group, which `fetch_groups` must have just fetched using the same `cluster`."""
     (group,) = watched.state.groups
     lagging = [name for name, progress in group.partitions.items() if progress.lag]
     if lagging:
         await cluster.refresh([_TRANSACTIONS_TOPIC])
     blockers = await fetch_blockers(cluster, watched.state.brokers, lagging)
-    return worst_first(await _of_groups(cluster, watched, blockers))
+    return worst_first(await _explain_groups(cluster, watched, blockers))
 
 
 async def explain_missing_group(cluster: Cluster, name: str) -> Explanation | None:
     """Explain that a group was not found because it has no coordinator.
 
-    Returns None if the cluster names a coordinator, even if that broker is unreachable from here.
+    Returns None if the metadata lists a coordinator, even one that is unreachable from here.
     """
     await probe_brokers(cluster)
     view = await cluster.refresh([OFFSETS_TOPIC])
@@ -152,7 +160,7 @@ async def explain_missing_group(cluster: Cluster, name: str) -> Explanation | No
     )
 
 
-async def _of_partitions(
+async def _explain_partitions(
     cluster: Cluster, brokers: Brokers, names: Collection[TopicPartition]
 ) -> tuple[list[Explanation], list[Blocker]]:
     facts = await fetch_replica_facts(cluster, brokers, names)
@@ -161,7 +169,9 @@ async def _of_partitions(
     return [*explain_replicas(facts, cluster.address), *blocked], blockers
 
 
-async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Blocker]) -> list[Explanation]:
+async def _explain_groups(
+    cluster: Cluster, watched: Watched, blockers: Sequence[Blocker]
+) -> list[Explanation]:
     state = watched.state
     view = cluster.view
     groups = state.groups if state.is_one else await _with_delays(cluster, state)
@@ -170,13 +180,15 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
     blocked = {
         blocked.partition: (blocked.stable, blocker) for blocker in blockers for blocked in blocker.partitions
     }
+
     shards = {group.listing.id: shard for group in groups if (shard := _shard(view, group.listing.id))}
-    refusing = await _refusing(cluster, state.brokers, set(shards.values()))
+    refusing = await _shards_rejecting_writes(cluster, state.brokers, set(shards.values()))
     histories = await fetch_histories(
         cluster, [group for group in groups if state.is_one or _has_rebalanced(group, state.now_ms)]
     )
     missing = await _missing_topics(cluster, groups)
-    found: dict[str, list[Explanation]] = {}
+
+    by_group: dict[str, list[Explanation]] = {}
     for group in groups:
         id_ = group.listing.id
         facts = GroupFacts(
@@ -189,18 +201,19 @@ async def _of_groups(cluster: Cluster, watched: Watched, blockers: Sequence[Bloc
             blockers=blocked,
             refusing_shard=shards[id_] if shards.get(id_) in refusing else None,
         )
-        found[id_] = explain_progress(facts)
+        by_group[id_] = explain_progress(facts)
         if state.is_one or id_ in histories:
-            found[id_].append(
+            by_group[id_].append(
                 explain_rebalances(group, histories.get(id_, ()), state.now_ms, cluster.address)
             )
+
     gaps = [] if state.is_one or state.gap is None else [explain_gap(state.gap, cluster.address)]
-    explanations = summarised(found, cluster.address) + gaps
+    explanations = summarised(by_group, cluster.address) + gaps
     return [explanation._replace(is_about_groups=True) for explanation in explanations]
 
 
 async def _with_delays(cluster: Cluster, state: GroupsState) -> list[GroupProgress]:
-    """Add the ages of unprocessed records, within a time budget. Groups with members come first."""
+    """Add the ages of unprocessed records within a time budget, starting with groups that have members."""
     loop = asyncio.get_running_loop()
     groups = {}
     deadline_s = loop.time() + _DELAYS_S
@@ -212,7 +225,7 @@ async def _with_delays(cluster: Cluster, state: GroupsState) -> list[GroupProgre
     return [groups[group.listing.id] for group in state.groups]
 
 
-async def _refusing(
+async def _shards_rejecting_writes(
     cluster: Cluster, brokers: Brokers, shards: Collection[TopicPartition]
 ) -> set[TopicPartition]:
     facts = unhealthy_among(cluster.view, brokers, shards)
@@ -234,7 +247,11 @@ def _is_hidden(view: ClusterView, topic: str) -> bool:
 
 
 async def _missing_topics(cluster: Cluster, groups: Sequence[GroupProgress]) -> set[str]:
-    """Return the subscribed topics that do not exist. Only a request by name shows that a topic is hidden."""
+    """Return the subscribed topics that don't exist.
+
+    Unlisted topics are requested by name, because that is the only way to tell whether they are merely
+    hidden.
+    """
     subscribed = {topic for group in groups for topic in _subscribed(group)}
     unlisted = {topic for topic in subscribed if not cluster.view.partitions_of(topic)}
     view = await cluster.refresh(unlisted) if unlisted else cluster.view
@@ -254,7 +271,7 @@ def _partitions(view: ClusterView, topics: Collection[str]) -> list[TopicPartiti
 
 
 def _shard(view: ClusterView, group: str) -> TopicPartition | None:
-    """Return the partition of `__consumer_offsets` that stores a group, as Kafka computes it."""
+    """Return the `__consumer_offsets` partition that stores a group, using the same formula as Kafka."""
     offsets = view.topics.get(OFFSETS_TOPIC)
     if offsets is None or not offsets.partitions:
         return None

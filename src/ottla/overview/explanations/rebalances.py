@@ -1,4 +1,4 @@
-"""Why did this group rebalance? Ottla's coordinators remember the reasons of the last ten rebalances."""
+"""Explains why a group rebalanced, using the last ten reasons that Ottla's coordinators record."""
 
 import asyncio
 import re
@@ -20,17 +20,17 @@ from ottla.protocol.wire.messages.list_groups_response import ListGroupsResponse
 
 RECENT_MS: Final = 600_000
 _OFTEN: Final = 3
-"""A group that loses this many members within RECENT_MS has a problem."""
+"""Losing this many members within RECENT_MS is treated as a problem."""
 _RETURN_MS: Final = 300_000
-"""A member that joins within this time after a member was lost counts as the same member."""
+"""If a member joins this soon after one was lost, it is assumed to be the same member returning."""
 History = Sequence[LastRebalance]
-"""The rebalances of a group, the newest first."""
+"""A group's rebalances, newest first."""
 
 
 class _Cause(NamedTuple):
     name: str
     pattern: str
-    """Matches the reasons that coordinators give."""
+    """A regular expression that matches the reason reported by the coordinator."""
     answer: Text
     advice: Text | None = None
     is_failure: bool = False
@@ -87,16 +87,16 @@ _CAUSES: Final = (
 
 
 async def fetch_histories(cluster: Cluster, groups: Sequence[GroupProgress]) -> Mapping[str, History]:
-    """Get the last rebalances of groups. Apache Kafka does not report them."""
-    known = [group for group in groups if group.listing.last_rebalance is not None]
+    """Fetch each group's recent rebalances, which Apache Kafka doesn't report."""
+    rebalanced = [group for group in groups if group.listing.last_rebalance is not None]
     histories: dict[str, History] = {}
 
     async def ask(node: int) -> None:
-        names = [group.listing.id for group in known if group.coordinator == node]
+        names = [group.listing.id for group in rebalanced if group.coordinator == node]
         request = ListGroupsRequest(include_last_rebalance=True, include_earlier_rebalances_of=names)
         histories.update(await call_or_none(cluster, Call("listGroups", Node(node), request, _read)) or {})
 
-    await asyncio.gather(*map(ask, sorted({group.coordinator for group in known})))
+    await asyncio.gather(*map(ask, sorted({group.coordinator for group in rebalanced})))
     return histories
 
 
@@ -112,11 +112,12 @@ def _read(response: ListGroupsResponse) -> dict[str, History]:
 
 
 def explain_rebalances(group: GroupProgress, history: History, now_ms: int, bootstrap: str) -> Explanation:
-    """Explain the last rebalance of a group, or why it rebalances again and again."""
+    """Explain a group's last rebalance, or why it keeps rebalancing."""
     question = Text("Why did the group {group} rebalance?", group=group.listing.id)
     members = Suggestion(Text("To see the members:"), members_command(group, bootstrap))
     if not history:
         return _unknown(group, question, members)
+
     evidence = tuple(
         Text(
             "{age} ago: {reason}",
@@ -125,6 +126,7 @@ def explain_rebalances(group: GroupProgress, history: History, now_ms: int, boot
         )
         for rebalance in history
     )
+
     recent = [_cause_of(rebalance) for rebalance in history if now_ms - rebalance.since_ms <= RECENT_MS]
     losses = Counter(cause for cause in recent if cause.is_failure or cause.name == "member-left")
     cause = _cause_of(history[0])
@@ -140,14 +142,15 @@ def explain_rebalances(group: GroupProgress, history: History, now_ms: int, boot
             count=losses.total(),
             cause=cause.answer,
         )
+
     advice = () if cause.advice is None else (Suggestion(cause.advice),)
     if cause.name == "member-left" and group.listing.type is GroupType.SHARE:
-        advice = ()  # it has no static members
+        advice = ()  # share groups don't have static members
     return Explanation(cause.name, severity, question, answer, evidence, (*advice, members))
 
 
 def _severity_of_restarts(group: GroupProgress) -> Severity:
-    """Return UNKNOWN for consumers without offsets, whose crash loop looks like a rolling restart."""
+    """Return UNKNOWN if a group has no offsets, since a crash loop then looks like a rolling restart."""
     has_offsets = any(progress.committed is not None for progress in group.partitions.values())
     return Severity.INFO if has_offsets or group.members is None else Severity.UNKNOWN
 
@@ -157,7 +160,7 @@ def _cause_of(rebalance: LastRebalance) -> _Cause:
 
 
 def _has_come_back(history: History) -> bool:
-    """Return whether the last rebalance is only the return of a member that had failed."""
+    """Return whether the last rebalance was just a failed member rejoining."""
     if len(history) < 2 or history[0].since_ms - history[1].since_ms > _RETURN_MS:
         return False
     return _cause_of(history[0]) is _JOINED and _cause_of(history[1]).is_failure
@@ -178,7 +181,7 @@ def _unknown(group: GroupProgress, question: Text, members: Suggestion) -> Expla
 
 
 def state_of(group: GroupProgress) -> Text:
-    """Return the state of a group as evidence."""
+    """Describe a group's state, for use as evidence."""
     return Text(
         "Broker {id} coordinates the group. Its state is {state}, with {n} member."
         "|Broker {id} coordinates the group. Its state is {state}, with {n} members.",
@@ -204,6 +207,6 @@ def group_tool(group: GroupProgress) -> str:
 
 
 def members_command(group: GroupProgress, bootstrap: str) -> tuple[str, ...]:
-    if not group.members:  # Kafka's tools print nothing then, or refuse groups such as Connect's
+    if not group.members:  # Kafka's tools would print nothing, or reject groups such as Connect's
         return command("groups", bootstrap, group.listing.id)
     return command(group_tool(group), bootstrap, "--describe", "--members", "--group", group.listing.id)

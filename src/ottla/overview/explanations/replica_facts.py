@@ -35,7 +35,7 @@ _KEYS: Final = (
 
 @dataclass(slots=True)
 class ReplicaFacts:
-    """Facts about the unhealthy partitions. A fact that the user may not see is left out."""
+    """What is known about the unhealthy partitions, omitting anything that the user can't see."""
 
     brokers: Brokers
     partitions: Mapping[TopicPartition, PartitionView]
@@ -43,7 +43,7 @@ class ReplicaFacts:
     eligible: dict[TopicPartition, tuple[int, ...]] = field(default_factory=dict)
     """Replicas outside the ISR that have all committed records (KIP-966)."""
     configs: dict[str, dict[str, str | None]] = field(default_factory=dict)
-    """The configurations by topic."""
+    """Each topic's replication settings."""
     moving: dict[TopicPartition, Reassignment] = field(default_factory=dict)
     log_ends: dict[tuple[int, TopicPartition], int] = field(default_factory=dict)
     failed_directories: dict[int, list[str]] = field(default_factory=dict)
@@ -54,7 +54,7 @@ class ReplicaFacts:
 def unhealthy_among(view: ClusterView, brokers: Brokers, names: Collection[TopicPartition]) -> ReplicaFacts:
     """Return the partitions that are under-replicated or have no responding leader.
 
-    Fetches no further facts.
+    This only uses the cached metadata, so the other facts are left empty.
     """
     unhealthy = {}
     for name in names:
@@ -81,7 +81,7 @@ async def fetch_replica_facts(
 
 
 async def add_configs(cluster: Cluster, facts: ReplicaFacts) -> None:
-    """Add the replication settings of each topic whose configuration the user may read."""
+    """Add the replication settings for each topic whose configuration the user is allowed to read."""
     resources = [
         DescribeConfigsResource(
             resource_type=ConfigResourceType.TOPIC, resource_name=topic, configuration_keys=list(_KEYS)
@@ -104,10 +104,12 @@ async def _ask_broker(cluster: Cluster, facts: ReplicaFacts, broker: int) -> Non
     wanted = {name: LATEST for name, partition in facts.partitions.items() if broker in partition.replicas}
     if not wanted:
         return
+
     ends = await call_or_none(cluster, list_offsets(broker, wanted, of_any_replica=True)) or {}
     facts.log_ends |= {
         (broker, name): result.offset for name, result in ends.items() if result.error is ErrorCode.NONE
     }
+
     directories = await call_or_none(cluster, describe_log_dirs(broker, ())) or ()
     facts.failed_directories[broker] = [
         directory.path for directory in directories if directory.error is not None
@@ -121,6 +123,7 @@ async def _ask_any_broker(cluster: Cluster, facts: ReplicaFacts) -> None:
     nodes = cluster.view.nodes.values() if described is None else described.nodes
     facts.addresses = {node.id: f"{node.host}:{node.port}" for node in nodes}
     facts.fenced = frozenset() if described is None else described.fenced
+
     offline = {name.topic for name, partition in facts.partitions.items() if partition.leader < 0}
     with suppress(*FAILURES):
         for topic in await described_topics(cluster, sorted(offline)):
@@ -131,9 +134,10 @@ async def _ask_any_broker(cluster: Cluster, facts: ReplicaFacts) -> None:
 
 
 async def _ask_controller(cluster: Cluster, facts: ReplicaFacts) -> None:
-    """Add the facts that only the controller has. These requests time out if no controller is active."""
+    """Add the facts that only the controller knows. These requests time out if none is active."""
     if not facts.brokers.responding:
         return
+
     broker = await broker_with_controller(cluster, sorted(facts.brokers.responding))
     facts.has_controller = broker is not None
     if broker:

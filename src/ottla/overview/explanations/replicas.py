@@ -1,4 +1,4 @@
-"""Why is this partition offline or under-replicated? Partitions with the same causes share one answer."""
+"""Explains why partitions are offline or under-replicated, grouping those with the same causes."""
 
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
@@ -17,14 +17,14 @@ _CANNOT_LEAD = ("broker-fenced", "broker-unlisted", "broker-unreachable", "disk-
 
 class _Diagnosis(NamedTuple):
     state: str
-    """`offline`, `leader-unreachable`, `leader-unknown`, `below-min-isr`, `at-min-isr`, `min-isr-unknown`,
-    `under-replicated` or `reassigning`."""
+    """One of `offline`, `leader-unreachable`, `leader-unknown`, `below-min-isr`, `at-min-isr`,
+    `min-isr-unknown`, `under-replicated` or `reassigning`."""
     causes: tuple[tuple[int, str], ...]
-    """Brokers whose replicas are missing, each with the reason."""
+    """The brokers whose replicas are missing, each paired with the reason."""
     complete: tuple[int, ...] = ()
     """For an offline partition, the brokers that have all committed records."""
     needs_election: bool = False
-    """Whether the cluster reports that no complete replica can lead, while another replica could."""
+    """Whether the cluster reports that none of the complete replicas can lead, but another replica could."""
     to_release: int | None = None
     """If all replicas are withheld, the broker with the longest log."""
 
@@ -38,13 +38,13 @@ def explain_replicas(facts: ReplicaFacts, bootstrap: str) -> list[Explanation]:
 
 
 def blames_only_fenced_brokers(explanation: Explanation) -> bool:
-    """Return whether an explanation is about partitions that lack only the replicas of fenced brokers."""
+    """Return whether an explanation's only cause is that some replicas are on fenced brokers."""
     _, *reasons = explanation.cause.split("+")
     return reasons == ["broker-fenced"]
 
 
 def refuses_writes(facts: ReplicaFacts, name: TopicPartition) -> bool:
-    """Return whether an unhealthy partition has fewer replicas in sync than `min.insync.replicas`."""
+    """Return whether an unhealthy partition has fewer in-sync replicas than `min.insync.replicas`."""
     return len(facts.partitions[name].isr) < _min_isr(facts, name)
 
 
@@ -52,6 +52,7 @@ def _diagnose(facts: ReplicaFacts, name: TopicPartition) -> _Diagnosis:
     partition = facts.partitions[name]
     reasons = {broker: _reason(facts, name, broker) for broker in sorted(partition.replicas)}
     failed = tuple(cause for cause in reasons.items() if cause[1] in _CANNOT_LEAD)
+
     if partition.leader < 0 and may_have_leader(partition):
         return _Diagnosis("leader-unknown", failed)
     if set(reasons.values()) == {"log-shortened"}:
@@ -67,6 +68,7 @@ def _diagnose(facts: ReplicaFacts, name: TopicPartition) -> _Diagnosis:
         )
     if partition.leader not in facts.brokers.responding:
         return _Diagnosis("leader-unreachable", ((partition.leader, reasons[partition.leader]),))
+
     causes = tuple(cause for cause in reasons.items() if cause[0] not in partition.isr)
     spare = len(partition.isr) - _min_isr(facts, name)
     if spare >= 0 and all(reason == "being-added" for _, reason in causes):
@@ -82,7 +84,7 @@ def _min_isr(facts: ReplicaFacts, name: TopicPartition) -> int:
 
 
 def _reason(facts: ReplicaFacts, name: TopicPartition, broker: int) -> str:
-    """Return why the replica on a broker would be out of sync."""
+    """Return the most likely reason for a broker's replica to be out of sync."""
     if broker in facts.brokers.silent:
         return "broker-unreachable"
     if broker not in facts.brokers.responding:
@@ -111,10 +113,12 @@ def _explain(
     if diagnosis.state == "leader-unreachable" and not facts.has_controller:
         severity = Severity.CRITICAL
         effect = Text("If it has failed, clients can't read or write.")
+
     causes = [_cause(broker, reason) for broker, reason in diagnosis.causes]
     suggestions = [_advice(facts, names[0], *cause, bootstrap) for cause in diagnosis.causes]
     if diagnosis.to_release is not None:
         suggestions = [release_longest_log(names[0], diagnosis.to_release, bootstrap)]
+
     if not facts.has_controller:
         causes.append(
             Text("No active controller is responding, so leaders and in-sync replicas can't change.")
@@ -125,6 +129,7 @@ def _explain(
         causes.append(_holders(diagnosis.complete))
         if diagnosis.needs_election:
             suggestions.append(unclean_election(names[0], bootstrap))
+
     return Explanation(
         "+".join((diagnosis.state, *sorted({reason for _, reason in diagnosis.causes}))),
         severity,
@@ -156,6 +161,7 @@ def _effect(state: str, partitions: str, n: int) -> tuple[Severity, Text, Text]:
                 "replica takes over after broker.session.timeout.ms."
             ),
         )
+
     question = Text(
         "Why is {partitions} under-replicated?|Why are {partitions} under-replicated?",
         partitions=partitions,
@@ -265,6 +271,7 @@ def _evidence(facts: ReplicaFacts, diagnosis: _Diagnosis, name: TopicPartition) 
         )
     else:
         yield Text("min.insync.replicas is unknown: you don't have permission to see the configuration.")
+
     for broker, reason in diagnosis.causes:
         address = facts.addresses.get(broker, "?")
         if reason == "broker-fenced":
@@ -273,6 +280,7 @@ def _evidence(facts: ReplicaFacts, diagnosis: _Diagnosis, name: TopicPartition) 
             yield Text("Broker {id} ({address}) did not respond within 2 s.", id=broker, address=address)
         elif paths := facts.failed_directories.get(broker):
             yield Text("Broker {id} reports that {paths} is offline.", id=broker, paths=", ".join(paths))
+
     for broker in partition.replicas:
         if (broker, name) in facts.log_ends:
             yield Text(
@@ -284,7 +292,7 @@ def _evidence(facts: ReplicaFacts, diagnosis: _Diagnosis, name: TopicPartition) 
 
 
 def describe_replicas(name: TopicPartition, leader: int, replicas: Sequence[int], isr: Sequence[int]) -> Text:
-    """Return the metadata of a partition as evidence."""
+    """Describe a partition's leader, replicas and ISR, for use as evidence."""
     return Text(
         "{partition}: leader {leader}; replicas {replicas}; in sync {isr}.",
         partition=str(name),

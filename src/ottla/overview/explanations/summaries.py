@@ -1,4 +1,4 @@
-"""Keeps an answer about many groups short: groups with the same common cause share one explanation."""
+"""Keeps reports on many groups short, by merging explanations that have the same cause."""
 
 from collections.abc import Iterable, Mapping
 from typing import Final
@@ -16,22 +16,23 @@ _COMMON: Final = {
         "They can't commit offsets, because __consumer_offsets has too few in-sync replicas."
     ),
 }
-"""Causes that often hit many groups at once, with the answer for all of them."""
+"""Causes that often affect many groups at once, mapped to the combined answer."""
 
 
 def summarised(by_group: Mapping[str, Iterable[Explanation]], bootstrap: str) -> list[Explanation]:
-    """Return the explanations of all groups. Groups with the same common cause share one explanation."""
-    found: list[Explanation] = []
+    """Return the explanations for all groups, merging those that share a common cause."""
+    results: list[Explanation] = []
     shared: dict[str, dict[str, Explanation]] = {}
     for group, explanations in by_group.items():
         for explanation in explanations:
             if explanation.cause in _COMMON:
                 shared.setdefault(explanation.cause, {})[group] = explanation
             else:
-                found.append(explanation)
+                results.append(explanation)
+
     for alike in shared.values():
-        found += alike.values() if len(alike) == 1 else [_summary(alike, bootstrap)]
-    return found
+        results += alike.values() if len(alike) == 1 else [_summary(alike, bootstrap)]
+    return results
 
 
 def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
@@ -51,7 +52,7 @@ def _summary(alike: Mapping[str, Explanation], bootstrap: str) -> Explanation:
 
 
 def explain_gap(gap: Text, bootstrap: str) -> Explanation:
-    """Say that the answers leave out some groups."""
+    """Explain that some groups are missing from the answers."""
     return Explanation(
         "groups-missing",
         Severity.UNKNOWN,

@@ -1,4 +1,4 @@
-"""Why are `read_committed` consumers stuck? They can't read past the first record of an open transaction."""
+"""Explains why `read_committed` consumers are stuck behind an open transaction."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
@@ -23,7 +23,7 @@ from ottla.protocol.errors import ApiError, AuthorizationFailed
 from ottla.protocol.ids import TopicPartition
 
 _LONG_MS: Final = 10_000
-"""A transaction that is open for a shorter time is no problem."""
+"""A transaction isn't considered a problem until it has been open for this long."""
 _VERY_LONG_MS: Final = 60_000
 _TRANSACTIONS_MAX: Final = 50
 _SHOWN_PARTITIONS: Final = 5
@@ -31,7 +31,7 @@ _OPEN: Final = ("Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence")
 
 
 class Blocked(NamedTuple):
-    """A partition whose last stable offset is below its end."""
+    """A partition whose last stable offset is below its end offset."""
 
     partition: TopicPartition
     stable: int
@@ -39,17 +39,17 @@ class Blocked(NamedTuple):
 
 
 class Blocker(NamedTuple):
-    """The oldest open transaction of some partitions."""
+    """An open transaction, and the partitions in which it is the oldest one."""
 
     partitions: Sequence[Blocked]
     producer: ActiveProducer | None
-    """None if the leader does not report the producer."""
+    """The transaction's producer, or None if the leader doesn't report it."""
     transaction: DescribedTransaction | None
-    """None if no coordinator knows the transaction."""
+    """The coordinator's description, or None if none of the coordinators knows the transaction."""
     is_search_complete: bool
-    """Whether all coordinators have responded."""
+    """Whether every coordinator responded."""
     may_be_hidden: bool
-    """Whether ACLs can be the reason that `transaction` is None."""
+    """Whether `transaction` might be None only because ACLs hide it."""
 
     def age_ms(self, now_ms: int) -> int | None:
         if self.transaction is not None and self.transaction.started_at_ms is not None:
@@ -61,7 +61,8 @@ async def fetch_blockers(
     cluster: Cluster, brokers: Brokers, partitions: Collection[TopicPartition]
 ) -> list[Blocker]:
     """Find the open transactions that block `read_committed` consumers of these partitions."""
-    # The order of these lookups matters: records appended in between must not look like an open transaction.
+    # Look up the end offsets first, so that records appended between the two lookups don't look like an open
+    # transaction.
     ends = await known_offsets(cluster, brokers, partitions, LATEST)
     stable = await known_offsets(cluster, brokers, ends, LATEST, read_committed=True)
     blocked = [
@@ -69,11 +70,13 @@ async def fetch_blockers(
     ]
     if not blocked:
         return []
+
     producers = await _oldest_producers(cluster, blocked)
     by_producer: dict[int | None, list[Blocked]] = {}
     for held in blocked:
         producer = producers.get(held.partition)
         by_producer.setdefault(None if producer is None else producer.producer.id, []).append(held)
+
     oldest = sorted(
         {active.producer.id: active for active in sorted(producers.values())}.values(),
         key=lambda active: active.last_timestamp,
@@ -81,22 +84,27 @@ async def fetch_blockers(
     ids = [active.producer.id for active in oldest[:_TRANSACTIONS_MAX]]
     transactions, is_complete = await _transactions(cluster, brokers, ids)
     hides_ids = len(transactions) < len(ids) and await _hides_ids(cluster, min(brokers.responding))
-    # A transaction that has ended meanwhile would look like one that no coordinator knows.
+
+    # Check again, because a transaction that has just finished would look like one that no coordinator knows.
     again = await known_offsets(
         cluster, brokers, [held.partition for held in blocked], LATEST, read_committed=True
     )
+
     blockers = []
     for id_ in (*ids, None):
         still = [held for held in by_producer.get(id_, ()) if again.get(held.partition) == held.stable]
         transaction = transactions.get(id_)
         covered = [held for held in still if transaction and held.partition in transaction.partitions]
         if transaction is not None and transaction.state != "Ongoing":
-            covered = still  # the coordinator forgets partitions while it ends the transaction
-        for its, known in ((covered, transaction), ([held for held in still if held not in covered], None)):
-            if its:
-                producer = producers.get(its[0].partition)
+            covered = still  # the coordinator drops partitions while completing a transaction
+        for held_partitions, described in (
+            (covered, transaction),
+            ([held for held in still if held not in covered], None),
+        ):
+            if held_partitions:
+                producer = producers.get(held_partitions[0].partition)
                 may_be_hidden = hides_ids and transaction is None
-                blockers.append(Blocker(its, producer, known, is_complete, may_be_hidden))
+                blockers.append(Blocker(held_partitions, producer, described, is_complete, may_be_hidden))
     return blockers
 
 
@@ -107,29 +115,32 @@ async def _oldest_producers(
     for held in blocked:
         led.setdefault(cluster.view.leader(held.partition), []).append(held.partition)
     answers = await call_each(cluster, [describe_producers(*entry) for entry in led.items()])
-    found = {}
+
+    oldest = {}
     for answer in answers:
         for name, producers in (answer or {}).items():
             if not isinstance(producers, ApiError):
                 open_ = [producer for producer in producers if producer.transaction_start is not None]
                 if open_:
-                    found[name] = min(open_, key=lambda producer: producer.transaction_start or 0)
-    return found
+                    oldest[name] = min(open_, key=lambda producer: producer.transaction_start or 0)
+    return oldest
 
 
 async def _transactions(
     cluster: Cluster, brokers: Brokers, producer_ids: Sequence[int]
 ) -> tuple[Mapping[int | None, DescribedTransaction], bool]:
-    """Return open transactions by producer id, and whether all coordinators have responded."""
+    """Return the open transactions by producer id, and whether every coordinator responded."""
     if not producer_ids:
         return {}, False
     calls = [list_transactions(node, producer_ids=producer_ids) for node in sorted(brokers.responding)]
     lists = await call_each(cluster, calls)
-    found: dict[int | None, DescribedTransaction] = {}
+
+    transactions: dict[int | None, DescribedTransaction] = {}
     shards = cluster.view.topics.get("__transaction_state")
     leaders = {shard.leader for shard in shards.partitions.values()} if shards else set()
     is_complete = not brokers.silent and None not in lists and leaders <= brokers.responding
-    for listing in (listing for of_node in lists for listing in of_node or ()):
+
+    for listing in (listing for node_listings in lists for listing in node_listings or ()):
         call = describe_transaction(listing.transactional_id)
         described = await call_or_none(
             cluster, Call(call.name, Node(listing.coordinator), call.request, call.read)
@@ -137,12 +148,15 @@ async def _transactions(
         if described is None:
             is_complete = False
         elif described.state in _OPEN:
-            found[listing.producer_id] = described
-    return found, is_complete
+            transactions[listing.producer_id] = described
+    return transactions, is_complete
 
 
 async def _hides_ids(cluster: Cluster, broker: int) -> bool:
-    """Return whether the user lacks `Describe` on all transactional ids. Lists omit hidden ids silently."""
+    """Return whether the user lacks `Describe` on all transactional ids.
+
+    This needs a separate check, because listings silently omit the ids that the user can't see.
+    """
     try:
         await call_once(cluster, replace(describe_transaction("*"), to=Node(broker)))
     except FAILURES as error:
@@ -151,19 +165,20 @@ async def _hides_ids(cluster: Cluster, broker: int) -> bool:
 
 
 def explain_blocker(blocker: Blocker, now_ms: int, bootstrap: str) -> Explanation:
-    """Explain why consumers wait for a transaction, and how it can end."""
+    """Explain why consumers are waiting for a transaction, and how to resolve it."""
     names = join_truncated(held.partition for held in blocker.partitions)
     question = Text("Why are read_committed consumers of {partitions} stuck?", partitions=names)
     age_ms = blocker.age_ms(now_ms)
     if blocker.transaction is not None:
-        cause, answer, suggestions = _known(blocker.transaction, age_ms or 0, bootstrap)
+        cause, answer, suggestions = _explain_known(blocker.transaction, age_ms or 0, bootstrap)
     elif blocker.is_search_complete and blocker.producer is not None and not blocker.may_be_hidden:
-        cause, answer, suggestions = _hanging(blocker.partitions[0], bootstrap)
+        cause, answer, suggestions = _explain_hanging(blocker.partitions[0], bootstrap)
     else:
-        cause, answer, suggestions = _unidentified(bootstrap)
+        cause, answer, suggestions = _explain_unidentified(bootstrap)
+
     severity = _severity(age_ms)
     if severity is not None and blocker.may_be_hidden:
-        severity = Severity.INFO  # only a record's timestamp gives the age, and producers can choose it
+        severity = Severity.INFO  # the age comes from a record timestamp, which producers control
     return Explanation(cause, severity, question, answer, _evidence(blocker, now_ms), suggestions)
 
 
@@ -201,7 +216,7 @@ def _evidence(blocker: Blocker, now_ms: int) -> tuple[Text, ...]:
 _Answer = tuple[str, Text, tuple[Suggestion, ...]]
 
 
-def _known(transaction: DescribedTransaction, age_ms: int, bootstrap: str) -> _Answer:
+def _explain_known(transaction: DescribedTransaction, age_ms: int, bootstrap: str) -> _Answer:
     id_ = transaction.transactional_id
     if transaction.state != "Ongoing":
         answer = Text(
@@ -214,6 +229,7 @@ def _known(transaction: DescribedTransaction, age_ms: int, bootstrap: str) -> _A
             answer,
             (Suggestion(Text("To find such partitions:"), command("status", bootstrap)),),
         )
+
     answer = Text(
         "The producer {id} has had a transaction open for {age}. Consumers wait until it commits or aborts, "
         "or until its coordinator aborts it in {rest}.",
@@ -232,7 +248,7 @@ def _known(transaction: DescribedTransaction, age_ms: int, bootstrap: str) -> _A
     return "transaction-open", answer, (describe, terminate) if age_ms >= _LONG_MS else (describe,)
 
 
-def _hanging(first: Blocked, bootstrap: str) -> _Answer:
+def _explain_hanging(first: Blocked, bootstrap: str) -> _Answer:
     answer = Text(
         "An open transaction is not listed by any coordinator. It is hanging and will never complete, "
         "unless its transactional id is just hidden from you."
@@ -248,7 +264,7 @@ def _hanging(first: Blocked, bootstrap: str) -> _Answer:
     return "transaction-hanging", answer, (abort,)
 
 
-def _unidentified(bootstrap: str) -> _Answer:
+def _explain_unidentified(bootstrap: str) -> _Answer:
     answer = Text(
         "A transaction is open. Its owner is unknown: a coordinator is not responding, or you don't have "
         "permission to read the topic or describe the transactional id."

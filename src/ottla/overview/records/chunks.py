@@ -1,4 +1,4 @@
-"""Finds the matching records in what one fetch has returned for a partition."""
+"""Scans one partition's fetch response for matching records."""
 
 from collections import deque
 from collections.abc import Callable
@@ -15,11 +15,11 @@ from ottla.protocol.wire.messages.fetch_response import PartitionData
 _DECODED_BYTES_MAX: Final = 2**23
 """The maximum decoded size of one chunk. Decompressed batches can be far larger than the response."""
 _RECORD_BYTES: Final = 200
-"""Estimated memory overhead of each record, and of each header."""
+"""The estimated memory overhead per record and per header."""
 HEADERS_MAX: Final = 2**19
-"""The maximum total number of headers in a few hundred records.
+"""The maximum total number of headers to decode at once, across a few hundred records.
 
-A compressed batch of a few KB can contain 30 million headers.
+The limit is needed because a compressed batch of only a few KB can contain 30 million headers.
 """
 
 
@@ -29,11 +29,11 @@ class Chunk(NamedTuple):
     hits: deque[RawRecord]
     """The matching records, in reading order."""
     rest: Range
-    """The offsets that remain unread after all hits."""
+    """The range that is still unread once all the hits have been consumed."""
 
 
 class RecordFilter(NamedTuple):
-    """The filter and the limit of a step."""
+    """Which records a search step should return, and how many."""
 
     matching: Callable[[list[RawRecord]], list[RawRecord]]
     limit: int
@@ -41,7 +41,7 @@ class RecordFilter(NamedTuple):
 
 
 def weight(records: "list[RawRecord] | deque[RawRecord]") -> int:
-    """Estimate the memory of records in bytes."""
+    """Estimate how much memory the records use, in bytes."""
     total = _RECORD_BYTES * len(records)
     for record in records:
         total += len(record.key or b"") + len(record.value or b"")
@@ -51,14 +51,14 @@ def weight(records: "list[RawRecord] | deque[RawRecord]") -> int:
 
 
 def backwards_offset(unread: Range) -> int:
-    """Return the offset to fetch for the newest records of a range."""
+    """Return the offset to fetch from in order to get the newest records in a range."""
     return max(unread.low, unread.high - unread.span)
 
 
 def scan_forward(
     partition: TopicPartition, data: PartitionData, unread: Range, record_filter: RecordFilter
 ) -> Chunk:
-    """Search the data that was fetched from the offset `unread.low`. Raises CorruptBatch, InvalidRecord."""
+    """Search data that was fetched from `unread.low`. Raises CorruptBatch or InvalidRecord."""
     fetched = FetchedPartition(
         partition,
         data,
@@ -67,6 +67,7 @@ def scan_forward(
         check_crcs=True,
         headers_max=HEADERS_MAX,
     )
+
     hits = deque[RawRecord]()
     decoded = 0
     next_ms = unread.next_ms
@@ -76,6 +77,7 @@ def scan_forward(
         hits += record_filter.matching(records)
         decoded = decoded + weight(records)
         next_ms = records[-1].timestamp
+
     if len(hits) > record_filter.limit:
         surplus = hits[record_filter.limit]
         kept = deque(islice(hits, record_filter.limit))
@@ -86,11 +88,12 @@ def scan_forward(
 def sift_backwards(
     partition: TopicPartition, data: PartitionData, unread: Range, record_filter: RecordFilter, bytes_max: int
 ) -> Chunk:
-    """Search the data that was fetched from `backwards_offset`. Raises CorruptBatch, InvalidRecord.
+    """Search data that was fetched from `backwards_offset`. Raises CorruptBatch or InvalidRecord.
 
-    Kafka reads only forwards, so the fetch starts `unread.span` offsets before `unread.high`. If the response
-    ends before `unread.high`, it lacks the newest records, so the next fetch uses a smaller span. If the
-    response is well below `bytes_max`, for example after compaction, the next fetch uses a larger span.
+    Kafka can only read forwards, so the fetch starts `unread.span` offsets before `unread.high`. If the
+    response stops short of `unread.high`, the newest records are missing and the next fetch uses a smaller
+    span. If the response is well below `bytes_max`, for example after compaction, the next fetch uses a
+    larger span.
     """
     offset = backwards_offset(unread)
     headers = [header for _, header in batches(data.records or b"")]
@@ -98,6 +101,7 @@ def sift_backwards(
         return Chunk(deque(), unread)
     if headers[-1].last_offset + 1 < unread.high:
         return _with_shorter_span(unread, headers[-1].last_offset + 1 - offset)
+
     low = max(unread.low, min(offset, headers[0].base_offset))
     fetched = FetchedPartition(
         partition,
@@ -107,6 +111,7 @@ def sift_backwards(
         check_crcs=True,
         headers_max=HEADERS_MAX,
     )
+
     hits = deque[RawRecord](maxlen=record_filter.limit)
     decoded = 0
     next_ms = unread.next_ms
@@ -118,8 +123,10 @@ def sift_backwards(
         hits.extendleft(record_filter.matching(records))
         next_ms = next_ms if decoded else records[0].timestamp
         decoded += weight(records)
+
     if len(hits) == record_filter.limit:
         return Chunk(hits, Range(unread.low, hits[-1].offset, hits[-1].timestamp, unread.span))
+
     used = sum(header.size for header in headers if header.base_offset < unread.high)
     room = min(bytes_max // max(used, 1), _DECODED_BYTES_MAX // max(decoded, 1), 16)
     span = min(SPAN_MAX, unread.span * max(1, room * 3 // 4))

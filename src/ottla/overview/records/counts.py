@@ -1,4 +1,4 @@
-"""Estimates from offsets how many records each topic has in a period, without reading any of them."""
+"""Estimates how many records each topic has in a time range, using only offsets."""
 
 import asyncio
 from collections.abc import Sequence
@@ -17,9 +17,9 @@ _TOPICS_AT_ONCE: Final = 20
 async def estimate_counts(
     cluster: Cluster, topics: Sequence[str], since_ms: int | None, until_ms: int | None
 ) -> dict[str, int | None]:
-    """Return a count for each topic that exists and that the user may describe. Raises KafkaError.
+    """Estimate a count for each existing topic that the user can describe. Raises KafkaError.
 
-    The count is None if a partition is unavailable. It is too high after compaction and with transactions.
+    A count is None if any partition is unavailable. Compaction and transactions make it an overestimate.
     """
     await cluster.refresh(list(topics))
     silent_brokers = set[int]()
@@ -46,7 +46,7 @@ async def _count(leaders: Leaders, since_ms: int | None, until_ms: int | None) -
     total = 0
     for partition, end in ends.items():
         # A negative offset means that the partition has no record at or after that time.
-        start, stop = (found[partition].offset for found in (starts, stops))
+        start, stop = (offsets[partition].offset for offsets in (starts, stops))
         if start >= 0:
             total += max(0, (end.offset if stop < 0 else stop) - start)
     return total

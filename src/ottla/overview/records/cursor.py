@@ -1,4 +1,7 @@
-"""The unread offsets of a topic. The caller keeps the cursor between steps, so a server needs no state."""
+"""Cursors that track which offsets in a topic are still unread.
+
+The caller holds on to the cursor between steps, so that the server can be stateless.
+"""
 
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
@@ -23,7 +26,7 @@ _TopicName = Annotated[str, Meta(max_length=249)]
 
 
 class ReadRefused(Exception):
-    """The request is invalid. The only argument is a `Text` without the content of a stored record."""
+    """The request is invalid. Its only argument is a `Text`, which never quotes a stored record."""
 
     @property
     def text(self) -> Text:
@@ -32,12 +35,12 @@ class ReadRefused(Exception):
 
 
 class Range(Struct, array_like=True):
-    """The unread offsets of a partition: from `low` to before `high`."""
+    """A partition's unread offsets, from `low` (inclusive) to `high` (exclusive)."""
 
     low: _Offset
     high: _Offset
     next_ms: int | None = None
-    """Estimated timestamp of the next record. The partitions are merged by it."""
+    """The next record's estimated timestamp, which is used to merge the partitions in time order."""
     span: Annotated[int, Meta(ge=1, le=SPAN_MAX)] = FIRST_SPAN
     """How many offsets to fetch when reading backwards."""
 
@@ -47,7 +50,7 @@ class Range(Struct, array_like=True):
 
 
 class Cursor(Struct, array_like=True):
-    """The position of a reader in each partition."""
+    """A reader's position in each of a topic's partitions."""
 
     topic_id: bytes
     is_backwards: bool
@@ -56,14 +59,14 @@ class Cursor(Struct, array_like=True):
     opened_ms: _Offset
     """When the cursor was opened.
 
-    A live reader starts at this time in partitions that were unavailable then.
+    If a partition was unavailable at that point, a live reader later starts reading it from this time.
     """
     total: _Offset = 0
     """The number of unread offsets when the cursor was opened."""
     partitions: _Offset = 0
     """The partition count when the cursor was opened.
 
-    In partitions that are added later, all records count as new, whatever their timestamps.
+    Every record in a partition that is added later counts as new, regardless of its timestamp.
     """
     found_paths: set[str] = field(default_factory=set)
     """The search's field paths that occur in at least one scanned record."""
@@ -78,7 +81,7 @@ class Cursor(Struct, array_like=True):
         return max(0, 1 - self.remaining / self.total) if self.total else 1
 
     def hide_record_sizes(self) -> None:
-        """Reset the spans, which adapt to the records' sizes. A masked topic must not reveal those."""
+        """Reset the spans, because they adapt to record sizes, which a masked topic must not reveal."""
         for unread in self.ranges.values():
             unread.span = FIRST_SPAN
 
@@ -87,12 +90,12 @@ class Cursor(Struct, array_like=True):
 
     @classmethod
     def from_text(cls, text: str, partitions: int = 0) -> Self:
-        """Parse the result of `to_text`. The number of `partitions` limits its size. Raises ReadRefused."""
+        """Parse the output of `to_text`, with a size limit based on `partitions`. Raises ReadRefused."""
         return _from_text(cls, text, _SPARE_BYTES + partitions * _RANGE_BYTES_MAX)
 
 
 class TimelineCursor(Struct, array_like=True):
-    """The position of a search across topics. Its attributes mean the same as those of `Cursor`."""
+    """The position of a search across several topics. Its attributes mirror `Cursor`'s."""
 
     opened_ms: _Offset
     topics: Annotated[dict[_TopicName, Cursor], Meta(max_length=TOPICS_MAX)] = field(default_factory=dict)
@@ -115,7 +118,7 @@ class TimelineCursor(Struct, array_like=True):
 
     @classmethod
     def from_text(cls, text: str) -> Self:
-        """Parse the result of `to_text`. Raises ReadRefused."""
+        """Parse the output of `to_text`. Raises ReadRefused."""
         cursor = _from_text(cls, text, _TIMELINE_BYTES_MAX)
         if sum(len(topic.ranges) for topic in cursor.topics.values()) > _TIMELINE_PARTITIONS_MAX:
             raise ReadRefused(_INVALID)

@@ -1,7 +1,7 @@
-"""Recognizes the format of keys, values and headers, and masks them.
+"""Detects the format of keys, values and headers, then decodes and masks them.
 
-Display, search and export get only what this module returns. For a masked topic, the results have no stored
-bytes, no sizes, and no errors that depend on the content.
+Display, search and export only ever see this module's output. For a masked topic, that output doesn't include
+stored bytes, sizes, or errors that depend on the content.
 """
 
 import json as standard_json
@@ -32,22 +32,22 @@ _EMPTY_JSON: Final = re.compile(
     r'(?:"(?:segment|field_separator|encoding_characters)":"(?:[^"\\]|\\.)*+"'
     rf'|"(?:[^"\\]|\\.)*+":|"{MASK}"|[][{{}},])*+'
 ).fullmatch
-"""Matches masked JSON that has only names and punctuation left, including the JSON form of HL7."""
+"""Matches masked JSON in which only field names and punctuation remain, including the JSON form of HL7."""
 _EMPTY_HL7: Final = re.compile(r"MSH[^\w\s]+\r(?:\w{3}\r)*+").fullmatch
 _check_json: Final = json.Decoder(Raw).decode
 
 
 class Content(NamedTuple):
-    """A key, a value or the value of a header."""
+    """A decoded key, value or header value."""
 
     format: Format
     text: str
-    """Empty for binary data."""
+    """The decoded text, which is empty for binary data."""
     data: bytes | None = None
-    """The stored bytes. None in a masked topic, except for binary data that no rule concerns."""
+    """The stored bytes. In a masked topic this is None, except for binary data that no rule applies to."""
     schema_id: int | str | None = None
     problem: Text | None = None
-    """Why the data is not decoded."""
+    """Why the data couldn't be decoded."""
     type_name: str = ""
     """The name of the type in the registered schema, such as `Admitted`."""
 
@@ -57,13 +57,13 @@ class Content(NamedTuple):
 
     @property
     def number(self) -> int | None:
-        """The number, if the data could be from Kafka's IntegerSerializer or LongSerializer."""
+        """The integer value, if the data could have come from Kafka's IntegerSerializer or LongSerializer."""
         is_number = self.format == "binary" and self.data is not None and len(self.data) in (4, 8)
         return int.from_bytes(self.data or b"", signed=True) if is_number else None
 
 
 class DisplayRecord(NamedTuple):
-    """A decoded and masked record. None is a null key or value."""
+    """A decoded and masked record. A null key or value is represented as None."""
 
     topic: str
     partition: int
@@ -73,7 +73,7 @@ class DisplayRecord(NamedTuple):
     value: Content | None
     headers: tuple[tuple[str, Content | None], ...]
     size: int | None
-    """The size of key and value in bytes. None in a masked topic."""
+    """The combined size of the key and value in bytes, or None in a masked topic."""
     is_dead_letter: bool
 
 
@@ -84,25 +84,27 @@ _UNMASKABLE: Final = _MASKED._replace(
 
 
 class Decoder:
-    """Decodes the records of one topic. Its calls can block while they wait for the registry."""
+    """Decodes one topic's records. Its methods may block while waiting for the schema registry."""
 
     def __init__(
         self, schemas: Schemas, mask: DisplayMask | None = None, masks: DisplayMasks | None = None
     ) -> None:
-        """`mask` has the masking rules of this topic.
+        """Create a decoder that applies the given masking rules.
 
-        `masks` has the rules for dead letters from other topics.
+        Args:
+            mask: The masking rules for this topic.
+            masks: The rules for all topics, which are needed for dead letters that came from other topics.
         """
         self._schemas = schemas
         self.mask = mask
         self._masks = masks
-        self._of_values = mask if mask and not mask.shows_value else None
+        self._value_mask = mask if mask and not mask.shows_value else None
         self._with_origins = lru_cache(100)(self._new_with_origins)
 
     def of(self, record: RawRecord) -> "Decoder":
-        """Return the decoder for a record.
+        """Return the decoder to use for a record.
 
-        A dead letter is also masked by the rules of its original topic.
+        Dead letters need their own, because the original topic's masking rules also apply to them.
         """
         if not (record.headers and self._masks):
             return self
@@ -117,7 +119,7 @@ class Decoder:
         return own.show_with_value(record, own.value(record))
 
     def show_with_value(self, record: RawRecord, value: Content | None) -> DisplayRecord:
-        """Decode the rest of a record whose value is already decoded. Call it on the result of `of`."""
+        """Decode the rest of a record, reusing its value. Call this on the decoder returned by `of`."""
         size = None if self.mask else len(record.key or b"") + len(record.value or b"")
         return DisplayRecord(
             topic=record.topic,
@@ -144,18 +146,18 @@ class Decoder:
         if self.mask and not self.mask.rules:
             return _MASKED
         return self._decode(
-            record.value, *schema_id_of(record.value, record.headers, VALUE_HEADER), self._of_values
+            record.value, *schema_id_of(record.value, record.headers, VALUE_HEADER), self._value_mask
         )
 
     def hides_entirely(self, value: Content) -> bool:
-        """Return whether the mask has left nothing in a value that a search could find."""
-        if self._of_values is None:
+        """Return whether masking has removed everything searchable from a value."""
+        if self._value_mask is None:
             return False
         is_empty = _EMPTY_HL7 if value.format == "HL7" else _EMPTY_JSON
         return value.format == "masked" or bool(is_empty(value.text))
 
     def headers(self, record: RawRecord) -> tuple[tuple[str, Content | None], ...]:
-        """Return the headers whose names may be seen."""
+        """Decode the headers, omitting any that the mask doesn't allow."""
         if not record.headers:
             return ()
         return tuple(
@@ -170,9 +172,10 @@ class Decoder:
         return None if data is None else self._plain(data, None)
 
     def _decode(self, data: bytes, id_: int | str | None, start: int, mask: DisplayMask | None) -> Content:
-        """Decode and mask a key or value. A mask hides unstructured text entirely."""
+        """Decode and mask a key or value. If there is a mask, unstructured text is hidden entirely."""
         if id_ is None:
             return self._plain(data, mask)
+
         try:
             return self._registered(id_, data, start, mask)
         except Unmaskable:
@@ -197,6 +200,7 @@ class Decoder:
         else:
             _check_json(content)
             text = content.decode()
+
         stored = None if self.mask else data
         return Content(_FORMATS[schema.kind], text, stored, id_, type_name=type_name(schema, content))
 
@@ -204,6 +208,7 @@ class Decoder:
         if mask is None:
             format_, text = _recognize(data)
             return Content(format_, text, data if format_ == "binary" or not self.mask else None)
+
         try:
             if _JSON_START(data):
                 return Content("JSON", mask.in_tree(parsed(data)))
@@ -217,13 +222,15 @@ class Decoder:
 def _hl7_text(data: bytes) -> str:
     """Decode HL7 in its declared character set. Raises Unmaskable.
 
-    In another character set, a part of a character could look like a delimiter.
+    With the wrong character set, part of a multi-byte character could be mistaken for a delimiter.
     """
-    if data.isascii() and b"\x1b" not in data:  # ISO 2022 writes Japanese with ASCII bytes and escapes
+    if data.isascii() and b"\x1b" not in data:  # ISO 2022 encodes Japanese as ASCII bytes and escapes
         return data.decode()
+
     header = data.lstrip().partition(b"\r")[0].partition(b"\n")[0].decode("latin-1")
     try:
-        declared = declared_encoding(header) if header.startswith("MSH") else "utf-8"  # or a byte order mark
+        # Otherwise there's a BOM.
+        declared = declared_encoding(header) if header.startswith("MSH") else "utf-8"
         return decode(data, declared, "utf-8")[0]
     except Hl7Error:
         raise Unmaskable from None
@@ -235,10 +242,12 @@ def _recognize(data: bytes) -> tuple[Format, str]:
             return "HL7", _hl7_text(data)
         except Unmaskable:
             return "HL7", as_text(data)
+
     try:
         text = data.decode()
     except UnicodeError:
         return "binary", ""
+
     if _JSON_START(data):
         try:
             _check_json(data)
@@ -250,7 +259,7 @@ def _recognize(data: bytes) -> tuple[Format, str]:
 
 
 def as_text(data: bytes) -> str:
-    """Decode UTF-8, or else Latin-1, which loses no byte."""
+    """Decode as UTF-8, falling back to Latin-1, which preserves every byte."""
     try:
         return data.decode()
     except UnicodeError:
@@ -258,7 +267,7 @@ def as_text(data: bytes) -> str:
 
 
 def possible_texts(data: bytes) -> list[str]:
-    """Return the readings of binary data as UTF-8, as Latin-1 and, after a byte order mark, as UTF-16."""
+    """Decode binary data in each plausible way: UTF-8, Latin-1, and UTF-16 if there is a BOM."""
     texts = [data.decode(errors="replace"), as_text(data)]
     if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
         texts.append(data.decode("utf-16", errors="replace"))
@@ -272,5 +281,5 @@ def _protobuf_json(tree: Any) -> str:
 _avro_json: Any = standard_json.JSONEncoder(
     separators=(",", ":"), ensure_ascii=False, default=lambda data: data.decode("latin-1")
 ).encode
-"""Encodes Avro values as JSON. It allows NaN, and writes bytes as Latin-1 strings."""
+"""Encodes Avro values as JSON, allowing NaN and writing bytes as Latin-1 strings."""
 _ENCODERS: Final = {"AVRO": _avro_json, "PROTOBUF": _protobuf_json}

@@ -1,4 +1,4 @@
-"""Lays out decoded content as text, for the terminal and for pages."""
+"""Formats decoded content as text, for the terminal and the console."""
 
 import re
 from collections.abc import Iterator
@@ -23,24 +23,24 @@ _BYTES_PER_LINE: Final = 16
 
 
 def unescaped(json_text: str) -> str:
-    r"""Return the same JSON with `ü` for `\u00fc`."""
+    r"""Unescape characters in JSON text, so that `\u00fc` becomes `ü`."""
 
-    def character(found: re.Match[str]) -> str:
+    def character(match: re.Match[str]) -> str:
         try:
-            return found[0] if found[0] == "\\\\" else json.decode(f'"{found[0]}"', type=str)
-        except (MsgspecError, UnicodeError):  # half of a surrogate pair
-            return found[0]
+            return match[0] if match[0] == "\\\\" else json.decode(f'"{match[0]}"', type=str)
+        except (MsgspecError, UnicodeError):  # an unpaired surrogate
+            return match[0]
 
     return _ESCAPE.sub(character, json_text)
 
 
 def visible(text: str) -> str:
-    """Escape the characters that would control a terminal or reverse the text around them."""
-    return _INVISIBLE.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
+    """Escape terminal control characters, and characters that change the text direction."""
+    return _INVISIBLE.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
 def one_line(content: Content, length_max: int) -> str:
-    """Return the beginning of the content."""
+    """Return a one-line preview of the content, truncated to `length_max`."""
     if content.format == "binary":
         data = content.data or b""
         text = data[:length_max].hex(" ") + ("" if content.number is None else f" ({content.number})")
@@ -51,11 +51,12 @@ def one_line(content: Content, length_max: int) -> str:
 
 
 def in_full(content: Content, length_max: int) -> tuple[str, bool]:
-    """Return the content as multi-line text, and whether the text is truncated."""
+    """Return the content as multi-line text, and whether it was truncated."""
     if content.format == "binary":
         data = content.data or b""
         count = length_max // 4
         return "\n".join(_hex_lines(data[:count])), len(data) > count
+
     text = _formatted(content, indent=2) if content.is_json else content.text
     lines = text[:length_max].replace("\r\n", "\n")
     lines = lines.replace("\r", "\n").strip("\n") if content.format == "HL7" else lines
@@ -64,12 +65,12 @@ def in_full(content: Content, length_max: int) -> tuple[str, bool]:
 
 def tokens(json_text: str) -> Iterator[tuple[Token, str]]:
     """Split JSON into tokens for syntax highlighting. The JSON may be truncated."""
-    at = 0
-    for found in _TOKEN.finditer(json_text):
-        yield "", json_text[at : found.start()]
-        yield found.lastgroup, found[0]  # type: ignore[misc]
-        at = found.end()
-    yield "", json_text[at:]
+    position = 0
+    for match in _TOKEN.finditer(json_text):
+        yield "", json_text[position : match.start()]
+        yield match.lastgroup, match[0]  # type: ignore[misc]
+        position = match.end()
+    yield "", json_text[position:]
 
 
 def _formatted(content: Content, indent: int) -> str:
@@ -79,7 +80,7 @@ def _formatted(content: Content, indent: int) -> str:
         return text
     try:
         return unescaped(json.format(text, indent=indent))
-    except (MsgspecError, RecursionError):  # Avro can have NaN
+    except (MsgspecError, RecursionError):  # decoded Avro can contain NaN
         return text
 
 
@@ -90,7 +91,7 @@ def _depth(json_text: str) -> int:
 
 
 def _hex_lines(data: bytes) -> Iterator[str]:
-    for at in range(0, len(data), _BYTES_PER_LINE):
-        line = data[at : at + _BYTES_PER_LINE]
+    for offset in range(0, len(data), _BYTES_PER_LINE):
+        line = data[offset : offset + _BYTES_PER_LINE]
         letters = "".join(chr(byte) if 32 <= byte < 127 else "." for byte in line)
-        yield f"{at:08x}  {line.hex(' '):47}  {letters}"
+        yield f"{offset:08x}  {line.hex(' '):47}  {letters}"

@@ -1,4 +1,4 @@
-"""Converts records to strings that a person can edit, and these strings back to bytes."""
+"""Converts records to editable text, and converts the edited text back to bytes."""
 
 import json as standard_json
 import re
@@ -32,10 +32,10 @@ class Draft(NamedTuple):
     """An editable key or value."""
 
     format: str = "text"
-    """`text`, `json`, `schema`, `hl7`, `base64` or `null`."""
+    """One of `text`, `json`, `schema`, `hl7`, `base64` or `null`."""
     text: str = ""
     schema: str = ""
-    """The id of a schema, or a subject, whose newest version applies."""
+    """Either a schema id, or a subject whose latest version should be used."""
 
 
 def draft_of(content: Content | None) -> Draft:
@@ -44,6 +44,7 @@ def draft_of(content: Content | None) -> Draft:
         return Draft("null")
     if max(len(content.text), len(content.data or b"")) > _EDITED_MAX:
         raise ReadRefused(Text("The message is too large to edit here."))
+
     if content.is_json or (content.format == "HL7" and not _has_controls(content)):
         format_ = "schema" if content.schema_id else "json" if content.is_json else "hl7"
         return Draft(
@@ -57,7 +58,7 @@ def draft_of(content: Content | None) -> Draft:
 
 
 def key_draft(key: Content | None) -> Draft:
-    """Return a draft with the exact bytes of a key, because they decide its partition and its compaction."""
+    """Return a draft that preserves a key's exact bytes, since partitioning and compaction use them."""
     draft = draft_of(key)
     if key is None or draft.format not in ("json", "hl7", "text"):
         return draft
@@ -74,24 +75,29 @@ def faithful(
     is_key: bool = False,
     has_id_header: bool = False,
 ) -> Draft:
-    """Return a draft that gives the same value if it is not edited. Can block. Raises ReadRefused.
+    """Return a draft that encodes back to the same value if it is left unedited.
 
-    The displayed JSON loses information: the branch names of Avro unions, and the type and unknown fields of
-    a Protobuf message. With `has_id_header`, the id of the schema is in a header, whereas `encode` would put
-    it before the data.
+    The displayed JSON isn't always enough, because it loses the branch names in Avro unions, and a Protobuf
+    message's type and unknown fields. `has_id_header` means that the schema id is stored in a header, whereas
+    `encode` would put it in front of the data.
+
+    May block while waiting for the registry. Raises ReadRefused.
     """
     if content is None or content.schema_id is None:
         return draft
+
     try:
         schema = schemas.find(content.schema_id)
         prefix = id_prefix(content.schema_id)
     except NoSchema as error:
         raise ReadRefused(error.text) from None
-    assert content.data is not None, "masked records are not edited"
+    assert content.data is not None, "masked records can't be edited"
+
     if has_id_header:
         return Draft("base64", b64encode(content.data).decode())
     if schema.kind == "JSON" and not is_key:
         return draft
+
     from ottla.client.schemas.as_json import read_message
 
     stored = content.data.removeprefix(prefix)
@@ -100,6 +106,7 @@ def faithful(
         tree = avro_tree(schema, stored, has_labels=True)
         text = standard_json.dumps(tree, indent=2, default=lambda data: data.decode("latin-1"))
         candidates.append(draft._replace(text=text))
+
     is_unordered = schema.kind == "PROTOBUF" and not is_key
     for candidate in candidates:
         with suppress(ReadRefused):
@@ -112,10 +119,10 @@ def faithful(
 
 
 def header_lines(record: DisplayRecord) -> str:
-    """Return the text for `parse_headers`."""
+    """Format a record's headers as editable text that `parse_headers` can read back."""
     lines = []
     for name, content in record.headers:
-        name = _ESCAPED_IN_NAMES(lambda found: quote(found[0]), name)  # noqa: PLW2901
+        name = _ESCAPED_IN_NAMES(lambda match: quote(match[0]), name)  # noqa: PLW2901
         if content is None:
             lines.append(name)
         elif _is_typable(content) and "\n" not in content.text:
@@ -126,9 +133,9 @@ def header_lines(record: DisplayRecord) -> str:
 
 
 def parse_headers(text: str) -> list[Header]:
-    """Read lines such as `name=text`, `name:base64=AAE=`, or `name` for null. Raises ReadRefused.
+    """Parse lines such as `name=text`, `name:base64=AAE=`, or just `name` for null. Raises ReadRefused.
 
-    In a name, `%3D` is `=`, as in a URL.
+    Names are percent-encoded as in a URL, so `%3D` stands for `=`.
     """
     headers: list[Header] = []
     for line in filter(str.strip, text.replace("\r\n", "\n").split("\n")):
@@ -139,7 +146,7 @@ def parse_headers(text: str) -> list[Header]:
 
 
 def encode(draft: Draft, schemas: Schemas) -> bytes | None:
-    """Return the bytes of a draft. Can block while it waits for the registry. Raises ReadRefused."""
+    """Encode a draft as bytes. May block while waiting for the registry. Raises ReadRefused."""
     text = draft.text.replace("\r\n", "\n")
     try:
         match draft.format:
@@ -161,7 +168,7 @@ def encode(draft: Draft, schemas: Schemas) -> bytes | None:
 
 
 def _has_controls(content: Content) -> bool:
-    """Return whether an HTML form would change any character of the content, other than line ends."""
+    """Return whether an HTML form would alter any of the content, apart from its line endings."""
     text = content.text.replace("\r", "")
     return content.data is not None and visible(text) != text
 
@@ -188,7 +195,8 @@ def _from_base64(text: str) -> bytes:
 def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
     if (registry := schemas.registry) is None or not name:
         raise ReadRefused(Text("This needs a schema registry, and the subject or the id of a schema."))
-    from ottla.client.schemas.as_json import from_json  # its packages are an extra
+
+    from ottla.client.schemas.as_json import from_json  # needs optional dependencies
 
     try:
         if (id_ := _as_id(name)) is not None:
@@ -197,6 +205,7 @@ def _with_schema(text: bytes, name: str, schemas: Schemas) -> bytes:
             (id_, _), schema = registry.latest_blocking(name)
     except (RegistryError, ValueError) as error:
         raise ReadRefused(Text("The schema is not available: {reason}", reason=str(error))) from None
+
     try:
         return id_prefix(id_) + from_json(schema, text, is_readable=True)
     except (RegistryError, ValueError) as error:

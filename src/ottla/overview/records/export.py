@@ -1,4 +1,4 @@
-"""Writes a record as one line of JSON, and reads such a line."""
+"""Exports a record as one line of JSON, and parses such lines back into records."""
 
 from base64 import b64decode, b64encode
 from collections.abc import Sequence
@@ -17,7 +17,7 @@ _NULL: Final = Raw(b"null")
 
 
 class ExportedPart(NamedTuple):
-    """A key or a value that is to be written."""
+    """A key or value that is ready to be produced."""
 
     data: bytes | None
     needs_schema: bool = False
@@ -25,7 +25,7 @@ class ExportedPart(NamedTuple):
 
 
 class ExportedRecord(NamedTuple):
-    """A record without its position, which the topic that receives it decides."""
+    """A record without a partition or offset, since the destination topic assigns those."""
 
     key: ExportedPart
     value: ExportedPart
@@ -50,7 +50,7 @@ class _Line(Struct, rename="camel"):
 
 
 def json_line(topic: str, record: DisplayRecord) -> bytes:
-    """Return a record as JSON with a newline. JSON values are embedded, and binary data is in Base64."""
+    """Return a record as a line of JSON, embedding JSON values and encoding binary data as Base64."""
     line = {
         "topic": topic,
         "partition": record.partition,
@@ -76,7 +76,7 @@ def _fields(name: str, content: Content | None) -> dict[str, Any]:
 
 
 def _exact_key(key: Content | None) -> dict[str, str]:
-    """Return the spelling of a JSON key with white space, because its bytes decide its partition."""
+    """Preserve the exact text of a JSON key that has whitespace, since its bytes pick the partition."""
     if key is None or key.format != "JSON" or key.data is None or _value(key) == Raw(key.text):
         return {}
     return {"keyText": key.text}
@@ -87,17 +87,18 @@ def _value(content: Content) -> object:
         return b64encode(content.data or b"").decode()
     try:
         return Raw(json.format(content.text, indent=-1)) if content.is_json else content.text
-    except (MsgspecError, RecursionError):  # Avro can have NaN
+    except (MsgspecError, RecursionError):  # decoded Avro can contain NaN
         return content.text
 
 
 def parse_json_line(text: bytes) -> ExportedRecord:
-    """Read the result of `json_line`. Only `value` is required. Raises ValueError."""
+    """Parse a line written by `json_line`. Only `value` is required. Raises ValueError."""
     try:
         line = json.decode(text, type=_Line)
         key = _part(line.key, line.key_format)
         if line.key_text and json.decode(line.key_text) == json.decode(line.key):  # unless it was edited
             key = ExportedPart(line.key_text.encode())
+
         value = _part(line.value, line.value_format)
         old_ids = {name for name, part in ((KEY_HEADER, key), (VALUE_HEADER, value)) if part.needs_schema}
         headers = [
@@ -115,9 +116,11 @@ def _part(raw: Raw, format_: Format | None) -> ExportedPart:
         raise ValueError("The record is masked.")
     if raw == _NULL:
         return ExportedPart(None)
+
     needs_schema = format_ in ("Avro", "Protobuf", "JSON Schema")
     if needs_schema or not bytes(raw).startswith(b'"'):
         return ExportedPart(bytes(raw), needs_schema)
+
     text = json.decode(raw, type=str)
     if format_ == "HL7" and not text.isascii():
         return ExportedPart(Message.from_text(text).to_bytes())  # in its declared character set

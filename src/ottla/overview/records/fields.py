@@ -1,6 +1,6 @@
-"""Finds the values at a field path, for filters and columns. Paths use the syntax in `shown_fields.py`.
+"""Looks up values by field path, for filters and columns. See `shown_fields.py` for the syntax.
 
-The input is a record that is already masked, so no result can depend on a hidden field.
+Records are masked before they get here, so a result can never depend on a hidden field.
 """
 
 import re
@@ -25,7 +25,8 @@ _LITERAL_PATH: Final = re.compile(r"(\.[^.\[\]]+)+")
 _HL7_START: Final = re.compile(r"\ufeff?\s*MSH[^\w\s]{3}").match
 _ABSENT: Final = object()
 _PATH_MAX: Final = 200
-"""Listed paths are cut here. Otherwise one long name would be copied for every field below it."""
+"""The length at which listed paths are truncated, so that one long name isn't copied for every field nested
+under it."""
 
 
 def parse_path(text: str) -> str:
@@ -50,21 +51,21 @@ def parse_paths(text: str) -> tuple[str, ...]:
 
 
 class Fields:
-    """The fields of one record. Its value is parsed at most once."""
+    """Looks up fields in one record, parsing its value at most once."""
 
     def __init__(self, record: DisplayRecord) -> None:
         self._record = record
         self.problem: Text | None = None
-        """Why the value could not be parsed, after an attempt has failed."""
+        """Why the value couldn't be parsed. This is only set after an attempt has failed."""
 
     def at(self, path: str) -> list[Any]:
         """Return the values at a valid path: one for each array element, HL7 segment and repetition."""
         return [value for value in self._slots(path) if value is not _ABSENT]
 
     def comparable(self, path: str) -> list[Any]:
-        """Return the values that a condition can match, which include an HL7 field's first component.
+        """Return the values that a condition can match, including an HL7 field's first component.
 
-        People know a patient as `P-42`, whereas PID-3 contains `P-42^^^NORTH^MR`.
+        For example, users will search for the patient `P-42`, but PID-3 contains `P-42^^^NORTH^MR`.
         """
         place = HL7_RULE.fullmatch(path)
         is_hl7_field = place and place[2] and not place[3] and self.hl7
@@ -73,7 +74,7 @@ class Fields:
     def texts(self, path: str) -> list[str]:
         """Return the values at a path as text, with "" for each element or segment that lacks the field.
 
-        Without these gaps, a column of test results would not line up with a column of test names.
+        The blanks keep columns aligned, so that test results line up with test names, for example.
         """
         texts = ["" if value is _ABSENT else value_text(value) for value in self._slots(path)]
         return texts if any(texts) else []
@@ -96,13 +97,16 @@ class Fields:
         return [] if self._tree is NOT_JSON else _json_slots(self._tree, path.removeprefix(".").split("."))
 
     def scalars(self) -> Iterator[tuple[str, Any]]:
-        """Yield the path and the value of each scalar in a JSON value."""
+        """Yield the path and value of each scalar in a JSON value."""
         if isinstance(self._tree, dict | list):
             yield from _leaves(_payload(self._tree))
 
     @cached_property
     def hl7(self) -> Message | None:
-        """The HL7 message, if the value is one: as text or as JSON, with or without Connect's envelope."""
+        """The value as an HL7 message, or None.
+
+        It can be text or JSON, with or without Connect's envelope.
+        """
         value = self._record.value
         content: Any = value.text if value and value.format == "HL7" else _payload(self._tree)
         if isinstance(content, str) and content.startswith('"MSH'):  # JsonConverter without schemas
@@ -123,10 +127,12 @@ class Fields:
         value = self._record.value
         if value is None or value.format == "masked":
             return NOT_JSON
-        # JSON with NaN, a byte order mark or Latin-1 text is displayed as it is, but still has fields.
+        # JSON that contains NaN, a byte order mark or Latin-1 text is displayed unformatted, but its fields
+        # can still be searched.
         text = (value.text or as_text(value.data or b"")).removeprefix("\ufeff")
         if not (value.is_json or text.lstrip().startswith("{")):
             return NOT_JSON if value.format == "binary" else text
+
         tree = parse_json(text)
         if tree is NOT_JSON:
             self.problem = _UNREADABLE
@@ -134,7 +140,8 @@ class Fields:
 
 
 def _json_slots(tree: Any, names: list[str]) -> list[Any]:
-    is_outer_field = isinstance(tree, dict) and names[0] in tree  # masks spell out `payload.ward`
+    # Masks use the full path, such as `payload.ward`.
+    is_outer_field = isinstance(tree, dict) and names[0] in tree
     values = _flattened([tree if is_outer_field else _payload(tree)])
     for name in names:
         if name == "*":
@@ -146,19 +153,20 @@ def _json_slots(tree: Any, names: list[str]) -> list[Any]:
 
 
 def _payload(tree: Any) -> Any:
-    """Return a value without Connect's envelope. A mask may already have removed the envelope's schema."""
+    """Unwrap a value from Connect's envelope, whose schema may already have been removed by a mask."""
     is_envelope = isinstance(tree, dict) and tree.keys() - {"schema"} == {"payload"}
     return tree["payload"] if is_envelope else tree
 
 
 def _hl7_values(message: Message, segment: Segment, field: int, component: int) -> list[str]:
-    """Return a field's repetitions, or one component of each. The number 0 selects the enclosing part."""
+    """Return a field's repetitions, or one component of each. Zero selects the whole segment or field."""
     delimiters = message.delimiters
     is_header = segment is message.header  # its first two fields are the delimiters themselves
     if not field:
         return [delimiters.field.join(["MSH", *segment.fields[2:]] if is_header else segment.fields)]
     if is_header and field <= 2:
         return [segment.field(field)]
+
     texts = segment.field(field).split(delimiters.repetition)
     if component:
         texts = [part_of(text, delimiters.component, component) for text in texts]
@@ -179,7 +187,7 @@ def _flattened(values: list[Any]) -> list[Any]:
 
 
 def _leaves(tree: Any) -> Iterator[tuple[str, Any]]:
-    """Yield each scalar with its path. It uses no recursion, because values can be nested deeply."""
+    """Yield each scalar with its path, avoiding recursion because values can be deeply nested."""
     stack = [("", tree)]
     while stack:
         path, value = stack.pop()

@@ -1,4 +1,4 @@
-"""Parses, compares and prints the JSON values that searches work with."""
+"""Parses, compares and formats JSON values for searches."""
 
 import json
 from decimal import Decimal
@@ -13,7 +13,7 @@ _encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), def
 
 
 def parse_json(text: str) -> Any:
-    """Return the value with exact decimals, or NOT_JSON if the text is invalid or too large to parse."""
+    """Parse JSON with exact decimals, returning NOT_JSON if it is invalid or too large."""
     if len(text) > PARTS_MAX and sum(map(text.count, ",[{")) > PARTS_MAX:
         return NOT_JSON
     try:
@@ -31,7 +31,7 @@ def value_text(value: Any) -> str:
 
 
 class Term:
-    """A value that a user has typed. `7` equals the string "7", and the numbers 7 and 7.0."""
+    """A search term typed by the user. For example, `7` matches the string "7" and the numbers 7 and 7.0."""
 
     def __init__(self, text: str) -> None:
         self.text = text
@@ -40,12 +40,15 @@ class Term:
     def equals(self, value: Any) -> bool:
         if isinstance(value, str):
             return value == self.text
+
         pairs = [(value, self.parsed)]
-        for one, other in pairs:  # also visits the pairs that the loop appends
-            if isinstance(one, dict) and isinstance(other, dict) and one.keys() == other.keys():
-                pairs += [(one[name], other[name]) for name in one]
-            elif isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
-                pairs += zip(one, other, strict=True)
-            elif one != other or isinstance(one, bool) != isinstance(other, bool):  # in Python, True == 1
+        for actual, expected in pairs:  # also visits the pairs that the loop appends
+            if isinstance(actual, dict) and isinstance(expected, dict) and actual.keys() == expected.keys():
+                pairs += [(actual[name], expected[name]) for name in actual]
+            elif isinstance(actual, list) and isinstance(expected, list) and len(actual) == len(expected):
+                pairs += zip(actual, expected, strict=True)
+            elif actual != expected or isinstance(actual, bool) != isinstance(
+                expected, bool
+            ):  # in Python, True == 1
                 return False
         return True

@@ -1,4 +1,4 @@
-"""Compares keys by what they mean, because each serializer writes the same key differently."""
+"""Compares keys by value rather than by bytes, because serializers encode the same key differently."""
 
 from contextlib import suppress
 from typing import Any
@@ -8,7 +8,7 @@ from ottla.overview.records.json_values import NOT_JSON, Term, parse_json, value
 
 
 class ExactKey:
-    """A key to search for. `42` matches that text, the JSON `"42"`, and a 4-byte or 8-byte integer."""
+    """A key to search for. `42` matches the plain text, the JSON `"42"`, and a 4- or 8-byte integer."""
 
     def __init__(self, text: str) -> None:
         self._term = Term(text)
@@ -21,14 +21,14 @@ class ExactKey:
     def matches(self, key: Content) -> bool:
         if key.format == "masked":
             return False
-        # Compare the bytes whatever the format is: those of a large integer can look like text.
+        # Compare the raw bytes regardless of the format, because a large integer's bytes can look like text.
         if (key.data or key.text.encode(errors="replace")) in self._encodings:
             return True
         return key.format != "binary" and self._term.equals(_decoded(key))
 
 
 def key_text(key: Content | None) -> str:
-    """Return the text that finds this key in a search, or "" for a null, masked or opaque key."""
+    """Return the search text that matches this key, or "" for a null, masked or opaque key."""
     if key is None or key.format == "masked":
         return ""
     if key.format == "binary":

@@ -1,4 +1,4 @@
-"""Requests to the leaders of one topic. A broker that is down or frozen affects only its own partitions."""
+"""Sends requests to a topic's leaders, so that a failed broker only affects its own partitions."""
 
 import asyncio
 from collections.abc import Callable, Collection, Mapping
@@ -20,13 +20,14 @@ from ottla.protocol.wire.messages.fetch_response import PartitionData
 _CONNECTION: Final = "records"
 """The name of a separate connection, so that large responses do not delay other requests."""
 _BY_NAME_MAX: Final = 12
-"""The last version of Fetch and Produce with topic names instead of ids."""
+"""The last version of Fetch and Produce that identifies topics by name rather than by id."""
 _OFFSETS_TIMEOUT_S = 3
 _RECORDS_TIMEOUT_S = 5
 _STORE_WAIT_MS: Final = 2_000
-"""How long a fetch waits for tiered storage. Without `min_bytes`, it never waits for new records."""
+"""How long a fetch waits for tiered storage. It never waits for new records, because `min_bytes` isn't
+set."""
 _OFFSETS_PER_REQUEST: Final = 500
-"""Partitions per ListOffsets request. With more, a search by timestamp could time out."""
+"""The number of partitions per ListOffsets request. With more, a lookup by timestamp could time out."""
 _ATTEMPTS: Final = 3
 _FETCH_BYTES: Final = 2**22
 _PARTITION_BYTES_MAX: Final = 2**20
@@ -39,33 +40,33 @@ def bytes_per_partition(count: int) -> int:
 
 
 class Leaders:
-    """The partition leaders of a topic, cached for one read step. Results omit unavailable partitions."""
+    """A topic's partition leaders, cached for one read step. Results omit unavailable partitions."""
 
     def __init__(self, cluster: Cluster, topic: TopicView, silent: set[int]) -> None:
         self._cluster = cluster
         self.topic = topic
         self._silent = silent
-        """Brokers that have timed out. They are not asked again."""
+        """Brokers that have timed out, and won't be asked again."""
 
     @classmethod
     async def of(cls, cluster: Cluster, name: str) -> Self:
-        """Look up the leaders without creating the topic. Raises NotFound, ApiError, CallTimedOut."""
+        """Look up the leaders without creating the topic. Raises NotFound, ApiError or CallTimedOut."""
         return cls(cluster, await _described(cluster, name), set())
 
     @classmethod
     def from_view(cls, cluster: Cluster, name: str, silent: set[int]) -> Self:
-        """Like `of`, after the caller has refreshed the metadata. Topics can share their `silent` brokers."""
+        """Like `of`, but use metadata that the caller just refreshed. Topics can share the `silent` set."""
         return cls(cluster, _known_topic(cluster, name), silent)
 
     async def refresh(self, failures: int) -> None:
-        """Back off, and find the leaders again."""
+        """Back off, then look up the leaders again."""
         await self._cluster.back_off(failures)
         self.topic = await _described(self._cluster, self.topic.name)
 
     def leader(self, partition: int) -> int:
-        """Return the id of the leader, or NO_LEADER if there is none or it has timed out."""
-        known = self.topic.partitions.get(partition)
-        return NO_LEADER if known is None or known.leader in self._silent else known.leader
+        """Return a partition's leader, or NO_LEADER if there isn't one or it has timed out."""
+        view = self.topic.partitions.get(partition)
+        return NO_LEADER if view is None or view.leader in self._silent else view.leader
 
     async def offsets(
         self, partitions: Collection[int], time: int, *, is_committed_only: bool = False
@@ -103,9 +104,9 @@ class Leaders:
     async def fetch(
         self, offsets: Mapping[int, int], bytes_max: int | None = None, *, is_committed_only: bool
     ) -> dict[int, PartitionData]:
-        """Fetch up to `bytes_max` per partition, but at least one batch from the first. Raises ApiError.
+        """Fetch up to `bytes_max` per partition, but at least one batch for the first. Raises ApiError.
 
-        A result can have the error OFFSET_OUT_OF_RANGE, and no other.
+        The only error that can appear in a result is OFFSET_OUT_OF_RANGE.
         """
         limit = bytes_max or bytes_per_partition(len(offsets))
 
@@ -133,7 +134,7 @@ class Leaders:
         return await self._ask_each(offsets, ask)
 
     async def request(self, node: int, request: Message, timeout_s: float = _RECORDS_TIMEOUT_S) -> Any:
-        """Return the response, or None if the broker gives none."""
+        """Send a request and return its response, or None if the broker doesn't respond."""
         channel = None
         try:
             async with asyncio.timeout(timeout_s):
@@ -143,7 +144,7 @@ class Leaders:
         except TimeoutError:
             self._silent.add(node)
             if channel is not None:
-                channel.abort()  # later requests would wait behind this one
+                channel.abort()  # otherwise later requests would queue behind this one
         except Disconnected:
             pass
         return None
@@ -155,8 +156,10 @@ class Leaders:
         for number in partitions:
             led.setdefault(self.leader(number), []).append(number)
         led.pop(NO_LEADER, None)
-        found = await asyncio.gather(*(ask(*entry) for entry in led.items()))
-        return {partition: result for of_leader in found for partition, result in of_leader.items()}
+        results = await asyncio.gather(*(ask(*entry) for entry in led.items()))
+        return {
+            partition: result for leader_results in results for partition, result in leader_results.items()
+        }
 
 
 async def _described(cluster: Cluster, name: str) -> TopicView:
@@ -174,14 +177,14 @@ def _known_topic(cluster: Cluster, name: str) -> TopicView:
 
 
 def _is_success(code: int) -> bool:
-    """Return False for a temporary error. Raises ApiError for a final one."""
+    """Return True on success and False for a retriable error. Raises ApiError for any other error."""
     if code and not error_code(code).retriable:
         raise_error(code)
     return not code
 
 
 def unavailable_notices(partitions: Collection[int]) -> list[Text]:
-    """Return the sentence about partitions that were left out, if there are any."""
+    """Return a notice about the partitions that were skipped, if there are any."""
     numbers = ", ".join(map(str, sorted(partitions)[:10])) + ", …" * (len(partitions) > 10)
     text = Text(
         "Partition {numbers} is unavailable, so its messages are missing here."

@@ -1,4 +1,4 @@
-"""Keeps only the listed fields in the text of HL7 messages."""
+"""Masks the text of HL7 messages, keeping only the fields on an allowlist."""
 
 import re
 from collections.abc import Callable
@@ -11,12 +11,13 @@ from ottla.schemas.hl7.message import BLANKS
 
 _START: Final = re.compile(r"MSH([!-/:-@\[-`{-~])(?:(?!\1)[!-/:-@\[-`{-~]){2,5}(?=\1|[\r\n]|\Z)").match
 _SWALLOWED_SEGMENT: Final = re.compile(r"[\n\x0b\x1c][ \t]*[A-Z][A-Z0-9]{2}[^\w\s]").findall
-"""Finds a segment without a CR before it. Its fields would count as fields of the previous segment."""
+"""Finds segments that aren't preceded by a CR, whose fields would be mistaken for the previous segment's."""
 _INNER_SEGMENT: Final = re.compile(
     r"(?:(?<![A-Z])(?:PID|PD1|PV[12]|NK1|GT1|IN[123]|MRG|EVN|ORC|OB[RX]|NTE|DG1|AL1|PR[1T]|ROL|RX[AEO]|TXA)"
     r"|[ >\\]Z[A-Z0-9]{2})([^\w\s])"
 ).findall
-"""Finds the delimiter after each name of a segment with personal data, for example after `<CR>`."""
+"""Finds the delimiter that follows an embedded personal-data segment name, such as one after a literal
+`<CR>`."""
 _LINE_END: Final = re.compile(f"\r[{BLANKS}]*").sub
 _AROUND: Final = f"\ufeff{BLANKS}"
 
@@ -24,7 +25,7 @@ _Edit = Callable[[str], str]
 
 
 class Hl7Mask:
-    """Removes all unlisted fields and segments."""
+    """Removes every field and segment that isn't on the allowlist."""
 
     def __init__(self, places: Places) -> None:
         self._places = places
@@ -35,7 +36,9 @@ class Hl7Mask:
         start, text = _checked(message)
         edits = self._edits(start[3:6])
         lines = [line for line in text.split("\r") if line[:3] in edits]
-        # Every message has a second segment. Without a CR, it was joined in a way that is not known.
+
+        # Every message has at least two segments, so if there is no CR, they were joined in some way that we
+        # don't recognize.
         if "\r" not in text or any(start[3] in _INNER_SEGMENT(line, 3) for line in lines):
             raise Unmaskable
         return "".join(f"{edits[line[:3]](line)}\r" for line in lines)
@@ -43,7 +46,7 @@ class Hl7Mask:
     def _new_edits(self, delimiters: str) -> dict[str, _Edit]:
         edits = {}
         for name, places in ({"MSH": set[tuple[int, int]]()} | self._places).items():
-            if name == "MSH":  # MSH-1 is the separator itself, and MSH-2 has the other delimiters
+            if name == "MSH":  # MSH-1 is the separator itself, and MSH-2 lists the other delimiters
                 numbers = {(field and field - 1, part) for field, part in places if field not in (1, 2)}
                 first = 2
             else:
@@ -54,13 +57,18 @@ class Hl7Mask:
 
 
 def _checked(message: str) -> tuple[str, str]:
-    """Return `MSH` with the delimiters, and the segments with CR between them. Raises Unmaskable."""
+    """Validate and normalize a message, raising Unmaskable if it can't be masked safely.
+
+    Returns `MSH` followed by the delimiters, and the message's segments separated by CR.
+    """
     text = message.strip(_AROUND)
-    if (found := _START(text)) is None:
+    if (match := _START(text)) is None:
         raise Unmaskable
-    start = found[0]
-    separator = found[1]
+
+    start = match[0]
+    separator = match[1]
     text = _LINE_END("\r", text if "\r" in text else text.replace("\n", "\r"))
+
     if (
         _odd_line(separator)(text)
         or text.count(start[:5]) != 1
@@ -74,12 +82,12 @@ def _checked(message: str) -> tuple[str, str]:
 
 @lru_cache(10)
 def _odd_line(separator: str) -> Callable[[str], object]:
-    """Return a function that finds a line that is not a segment."""
+    """Return a function that searches for a line that isn't a valid segment."""
     return re.compile(rf"\r(?![A-Z][A-Z0-9][A-Z0-9](?:[{re.escape(separator)}\r]|\Z))").search
 
 
 def _components(places: set[tuple[int, int]]) -> dict[int, set[int]]:
-    """Return the components of the fields that are not listed as a whole."""
+    """Return the allowed components for each field that isn't allowed in its entirety."""
     fields = {field for field, _ in places if (field, 0) not in places}
     return {number: {part for field, part in places if field == number} for number in fields}
 
@@ -87,6 +95,7 @@ def _components(places: set[tuple[int, int]]) -> dict[int, set[int]]:
 def _keeping(places: set[tuple[int, int]], first: int, delimiters: str) -> _Edit:
     if (0, 0) in places:
         return str
+
     separator, component, repetition = list(delimiters)
     partly = [
         (field, _picker({part - 1 for part in parts}, component))
@@ -105,7 +114,7 @@ def _keeping(places: set[tuple[int, int]], first: int, delimiters: str) -> _Edit
 
 
 def _picker(indexes: set[int], separator: str) -> _Edit:
-    """Return a function that keeps only the parts at `indexes`, and hides how many parts follow."""
+    """Return a function that keeps only the parts at `indexes`, without revealing how many follow."""
     count = max(indexes) + 1
     padding = [""] * count
     get = itemgetter(*(index if index in indexes else -1 for index in range(count)), -1)

@@ -1,4 +1,4 @@
-"""Chooses the mask of a topic. What no rule lists is hidden."""
+"""Selects the mask for a topic. Anything that isn't explicitly allowed by a rule is hidden."""
 
 import re
 from collections.abc import Mapping
@@ -25,10 +25,10 @@ TOPIC_PATTERN: Final = re.compile(r"[A-Za-z0-9._*-]+")
 
 
 class DisplayMasks:
-    """The allowlists of all topics. If there is any, a topic without one is hidden."""
+    """The allowlists for all topics. Once any is configured, topics without an allowlist are hidden."""
 
     def __init__(self, rules: Mapping[str, str]) -> None:
-        """Parse comma-separated rules, given by topic patterns such as `patients.*`. Raises ValueError."""
+        """Parse comma-separated rules, keyed by topic patterns such as `patients.*`. Raises ValueError."""
         self._lists = {pattern: [rule.strip() for rule in text.split(",")] for pattern, text in rules.items()}
         for pattern, listed in self._lists.items():
             if not TOPIC_PATTERN.fullmatch(pattern):
@@ -39,14 +39,14 @@ class DisplayMasks:
         return bool(self._lists)
 
     def of(self, *topics: str) -> DisplayMask | None:
-        """Return the mask that shows only what all these topics show, or None if nothing is hidden."""
+        """Return a mask that shows only what all of these topics allow, or None if nothing is hidden."""
         if not self:
             return None
         mask = DisplayMask(*(listed for topic in topics for listed in self._lists_of(topic)))
         return None if mask.shows_all else mask
 
     def _lists_of(self, topic: str) -> list[list[str]]:
-        """Return the list for the exact name, or else the lists with the longest literal prefix."""
+        """Return the topic's own allowlist, or else the matching ones with the longest literal prefix."""
         if topic in self._lists:
             return [self._lists[topic]]
         prefixes = {pattern: pattern.index("*") for pattern in self._lists if fnmatchcase(topic, pattern)}
@@ -55,5 +55,5 @@ class DisplayMasks:
 
 
 def can_quote_record(header: str) -> bool:
-    """Return whether a header of a dead letter has free text, which masks hide even if it is listed."""
+    """Return whether a dead-letter header holds free text, which masks hide even if it's allowed."""
     return any(fnmatchcase(header.lower(), pattern) for pattern in _QUOTING_HEADERS)

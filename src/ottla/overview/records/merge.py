@@ -1,7 +1,8 @@
-"""Merges the partitions of one or more topics by timestamp, while keeping each partition's order.
+"""Merges partitions from one or more topics by timestamp, preserving the order within each partition.
 
-Each partition is ranked by the timestamp of its next match or, if that isn't fetched yet, by an estimate. A
-match is returned only when its partition ranks first, so no other partition can still hold an earlier one.
+Each partition is ranked by the timestamp of its next match, or by an estimate if that hasn't been fetched
+yet. A match is only returned when its partition ranks first, which ensures that no other partition still
+holds an earlier one.
 """
 
 import heapq
@@ -19,7 +20,7 @@ _PARTITIONS_PER_ROUND: Final = 64
 
 
 class _Rank(NamedTuple):
-    """A partition's place in the merge. The lowest is read first."""
+    """A partition's sort key in the merge. The lowest rank is read first."""
 
     time: float
     topic: str
@@ -34,20 +35,24 @@ async def merge_step(
     """Return up to `limit` matches, or fewer if the step runs out of time or memory.
 
     Args:
-        guard: Encloses each fetch from a topic. If it suppresses an error, it must remove the topic's scan.
+        guard: A context manager that wraps each fetch from a topic. If it suppresses an error, it must also
+            remove that topic's scan.
     """
     budget = StepBudget(sum(weight(chunk.hits) for scan in scans.values() for chunk in scan.chunks.values()))
-    found: list[RawRecord] = []
+    matches: list[RawRecord] = []
     while True:
-        queue = _pop_matches(scans, found, limit)
+        queue = _pop_matches(scans, matches, limit)
         if budget.is_full:
             for scan in scans.values():
                 scan.chunks.clear()
-        if not queue or len(found) >= limit or budget.is_full:
-            return found
-        # A new scan counts failures from zero, so a step that ended during a retry might never give up.
+        if not queue or len(matches) >= limit or budget.is_full:
+            return matches
+
+        # Don't end the step during a retry: the next scan would count failures from zero, and might never
+        # give up.
         if budget.is_late and not scans[queue[0].topic].is_retrying:
-            return found
+            return matches
+
         due = _due_partitions(scans, queue)
         bytes_max = bytes_per_partition(sum(map(len, due.values())))
         for topic, partitions in due.items():
@@ -58,7 +63,7 @@ async def merge_step(
 
 
 def _pop_matches(scans: Mapping[str, TopicScan], found: list[RawRecord], limit: int) -> list[_Rank]:
-    """Append the matches whose turn has come to `found`. Returns a heap of the unfinished partitions."""
+    """Move matches to `found` in merge order, and return a heap of the unfinished partitions."""
     queue = [
         _rank(scan, partition)
         for scan in scans.values()
@@ -66,6 +71,7 @@ def _pop_matches(scans: Mapping[str, TopicScan], found: list[RawRecord], limit: 
         if unread.size
     ]
     heapq.heapify(queue)
+
     while queue and _is_loaded(scans, queue[0]) and len(found) < limit:
         _, topic, partition = heapq.heappop(queue)
         scan = scans[topic]
@@ -79,7 +85,9 @@ def _due_partitions(scans: Mapping[str, TopicScan], queue: list[_Rank]) -> dict[
     """Return the partitions to fetch next, by topic, with the most urgent first."""
     count = 1 if scans[queue[0].topic].fetches_alone else _PARTITIONS_PER_ROUND
     due: dict[str, list[int]] = {}
-    for _, topic, partition in heapq.nsmallest(count, (at for at in queue if not _is_loaded(scans, at))):
+    for _, topic, partition in heapq.nsmallest(
+        count, (rank for rank in queue if not _is_loaded(scans, rank))
+    ):
         if topic not in due or not scans[topic].fetches_alone:
             due.setdefault(topic, []).append(partition)
     return due

@@ -1,4 +1,4 @@
-"""Opens a cursor on a topic, and extends the cursor of a live reader when records arrive."""
+"""Opens a cursor on a topic, and extends a live reader's cursor as new records arrive."""
 
 import asyncio
 from typing import Final, NamedTuple
@@ -21,13 +21,13 @@ class Selection(NamedTuple):
     """The lowest offset to read in each partition."""
     since_ms: int | None = None
     is_committed_only: bool = True
-    """Leave out aborted and open transactions, like a consumer with `read_committed`."""
+    """Whether to skip aborted and open transactions, like a `read_committed` consumer."""
 
 
 async def open_cursor(leaders: Leaders, selection: Selection) -> tuple[Cursor, list[Text]]:
-    """Return a cursor over the records that exist now, and notices about missing records.
+    """Return a cursor over the topic's current records, plus notices about any that are missing.
 
-    Raises ReadRefused, ApiError.
+    Raises ReadRefused or ApiError.
     """
     partitions = _partitions(leaders, selection)
     opened_ms = wall_ms()
@@ -35,6 +35,7 @@ async def open_cursor(leaders: Leaders, selection: Selection) -> tuple[Cursor, l
     since_ms = selection.since_ms
     ends = await leaders.offsets(partitions, LATEST, is_committed_only=is_committed_only)
     starts = await leaders.offsets(ends, EARLIEST if since_ms is None else max(since_ms, 0))
+
     ranges = {}
     for partition, start in starts.items():
         end = ends[partition].offset
@@ -42,6 +43,7 @@ async def open_cursor(leaders: Leaders, selection: Selection) -> tuple[Cursor, l
     notices = unavailable_notices([partition for partition in partitions if partition not in ranges])
     if selection.offset is not None:
         notices += _start_at(ranges, selection.offset)
+
     cursor = Cursor(leaders.topic.id, selection.is_backwards, is_committed_only, ranges, opened_ms)
     cursor.total = cursor.remaining
     cursor.partitions = len(leaders.topic.partitions)
@@ -60,15 +62,16 @@ def at_end(cursor: Cursor) -> Cursor:
 async def extend(
     leaders: Leaders, cursor: Cursor, selection: Selection, backlog_max: int | None = None
 ) -> list[Text]:
-    """Add the records that have arrived to a forward cursor, and return notices.
+    """Extend a forward cursor to include newly arrived records, and return any notices.
 
     Args:
-        backlog_max: Skip all but this number of unread offsets in each partition.
+        backlog_max: The most unread offsets to keep in each partition. Older ones are skipped.
     """
-    if cursor.topic_id != leaders.topic.id:  # the topic was deleted and created again
+    if cursor.topic_id != leaders.topic.id:  # the topic was deleted and recreated
         cursor.topic_id = leaders.topic.id
         cursor.ranges = {}
         cursor.partitions = 0
+
     partitions = _partitions(leaders, selection)
     skipped = 0
     ends = await leaders.offsets(partitions, LATEST, is_committed_only=cursor.is_committed_only)
@@ -77,6 +80,7 @@ async def extend(
     starts = await leaders.offsets(added, EARLIEST) | await leaders.offsets(unknown - added, cursor.opened_ms)
     for partition, start in starts.items():
         cursor.ranges[partition] = Range(ends[partition].offset if start.offset < 0 else start.offset, 0)
+
     for partition in ends.keys() & cursor.ranges:
         unread = cursor.ranges[partition]
         end = ends[partition].offset
@@ -85,6 +89,7 @@ async def extend(
         if backlog_max is not None and unread.size > backlog_max:
             skipped = skipped + 1
             unread.low = end - backlog_max
+
     notices = unavailable_notices([partition for partition in partitions if partition not in ends])
     return notices + [LEFT_OUT] * (skipped > 0)
 
@@ -113,12 +118,12 @@ def _start_at(ranges: dict[int, Range], offset: int) -> list[Text]:
 
 
 async def _estimate_times(leaders: Leaders, cursor: Cursor, selection: Selection) -> None:
-    """Estimate each partition's next timestamp, so that the first step need not fetch all partitions."""
+    """Estimate each partition's next timestamp, so that the first step needn't fetch them all."""
     filled = [partition for partition, unread in cursor.ranges.items() if unread.size]
     if len(filled) > 1:
         time = MAX_TIMESTAMP if cursor.is_backwards else max(selection.since_ms or 0, 0)
-        for partition, found in (await leaders.offsets(filled, time)).items():
-            cursor.ranges[partition].next_ms = found.timestamp if found.offset >= 0 else None
+        for partition, result in (await leaders.offsets(filled, time)).items():
+            cursor.ranges[partition].next_ms = result.timestamp if result.offset >= 0 else None
 
 
 async def _held_back(leaders: Leaders, cursor: Cursor) -> list[Text]:

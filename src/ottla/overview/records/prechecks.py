@@ -1,7 +1,8 @@
-"""Cheap tests that rule out a value before it is split into fields, which costs far more.
+"""Cheap checks that rule out a value before the much more expensive step of splitting it into fields.
 
-A test returns False only if parsing could not succeed, so it never decides a match. It sees only masked text.
-Otherwise, the response time would reveal whether a hidden field contains the term.
+A check only returns False if the full comparison couldn't succeed, so it never changes the result. Checks
+only see masked text, because otherwise the response time would reveal whether a hidden field contains the
+search term.
 """
 
 import re
@@ -63,7 +64,7 @@ class ConditionCheck:
         return (self._needle in value.text or self._may_be_disguised(value)) and self._path.may_occur(value)
 
     def _may_be_disguised(self, value: Content) -> bool:
-        """Return whether the value could spell the term in another way."""
+        """Return whether the value might contain the term in a different spelling, such as with escapes."""
         text = value.text
         if value.format == "HL7":
             start = text.index("MSH") + 3
@@ -74,7 +75,7 @@ class ConditionCheck:
             )
 
         return bool(
-            not value.is_json  # it may still have fields, or be malformed, which the search must report
+            not value.is_json  # it may still have fields, or be malformed, which must be reported
             or ("\\" in text and (self._has_short_escape or "\\u" in text))
             or (self._is_number and _EXPONENT(text))
             or (self._path.segment and "MSH" in text)  # the JSON form stores a field's components separately
@@ -82,7 +83,7 @@ class ConditionCheck:
 
 
 def _common_part(term: str, parsed: object) -> str:
-    """Return a string that every equal value contains, unless it is written with escapes or an exponent."""
+    """Return a substring of every equal value, unless the value uses escapes or an exponent."""
     if isinstance(parsed, dict | list):
         return ""
     if type(parsed) not in (int, Decimal):

@@ -1,4 +1,4 @@
-"""Reads one topic in short steps, without a group. Only the cursor is kept between steps."""
+"""Reads one topic in short steps without a group, keeping only a cursor between steps."""
 
 from typing import Final, NamedTuple
 
@@ -17,11 +17,11 @@ _EVERYTHING: Final = Search()
 
 
 class Step(NamedTuple):
-    """The result of one step."""
+    """The result of one read step."""
 
     records: list[DisplayRecord]
     notices: list[Text]
-    """Why records may be missing."""
+    """Messages that explain why records may be missing."""
 
 
 async def read_step(
@@ -29,23 +29,23 @@ async def read_step(
 ) -> Step:
     """Return up to `limit` matching records, and advance the cursor. `cursor.remaining` is 0 at the end.
 
-    Raises ReadRefused, ApiError, NotFound, CallTimedOut.
+    Raises ReadRefused, ApiError, NotFound or CallTimedOut.
     """
     matcher = Matcher(search, decoder, cursor.found_paths)
-    found, notices = await read_raw_step(
+    matches, notices = await read_raw_step(
         leaders, cursor, RecordFilter(matcher.matching, limit, cursor.is_committed_only)
     )
     if decoder.mask:
         cursor.hide_record_sizes()
-    shown = await in_thread(lambda: [decoder.show(record) for record in found]) if found else []
+    shown = await in_thread(lambda: [decoder.show(record) for record in matches]) if matches else []
     return Step(shown, [*notices, *matcher.notices])
 
 
 async def read_raw_step(
     leaders: Leaders, cursor: Cursor, record_filter: RecordFilter
 ) -> tuple[list[RawRecord], list[Text]]:
-    """Like `read_step`, but return the undecoded records, and why records may be missing."""
+    """Like `read_step`, but return undecoded records, along with notices about any that are missing."""
     scan = TopicScan(leaders, cursor, record_filter)
     scan.check_same_topic()
-    found = await merge_step({leaders.topic.name: scan}, record_filter.limit)
-    return found, scan.take_notices()
+    matches = await merge_step({leaders.topic.name: scan}, record_filter.limit)
+    return matches, scan.take_notices()

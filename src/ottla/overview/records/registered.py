@@ -1,4 +1,4 @@
-"""Converts between JSON and data with a registered schema. All calls can block."""
+"""Converts between JSON and data that uses a registered schema. Any of these calls may block."""
 
 import errno
 import json
@@ -18,17 +18,18 @@ if TYPE_CHECKING:
 _RETRY_S: Final = 5
 _FAILURES_MAX: Final = 10_000
 _NO_LISTENER: Final = (errno.ECONNREFUSED, errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT, errno.ENETUNREACH)
-"""Errors of a closed port on localhost. Without IPv6, the error for ::1 hides the refusal of 127.0.0.1."""
+"""The errors caused by a closed port on localhost. Without IPv6, the error for ::1 hides the refused
+connection to 127.0.0.1."""
 _UNKNOWN: Final = Text("The registry does not have its schema.")
 _NO_RESPONSE: Final = Text("The schema registry is not responding.")
 _REFUSED: Final = Text("The schema registry denied access to its schema.")
 NO_REGISTRY: Final = Text("It seems to have a schema, but no schema registry is configured.")
 REGISTRY_PROBLEMS: Final = (_NO_RESPONSE, _REFUSED)
-"""The problems that say nothing about the data."""
+"""Problems that are caused by the registry, rather than by the data."""
 
 
 class NoSchema(Exception):
-    """The schema of some data is not available."""
+    """The schema needed to decode some data isn't available."""
 
     def __init__(self, text: Text) -> None:
         super().__init__(text)
@@ -36,12 +37,12 @@ class NoSchema(Exception):
 
     @property
     def is_about_id(self) -> bool:
-        """Whether the error depends on the id. In a masked topic, the id could be a part of hidden data."""
+        """Whether the error depends on the schema id, which in a masked topic could be hidden data."""
         return self.text is _UNKNOWN
 
 
 class Schemas:
-    """A registry client that caches failures for a few seconds, so that an outage delays only one record."""
+    """A registry client that caches failures briefly, so that an outage doesn't delay every record."""
 
     def __init__(
         self,
@@ -50,38 +51,40 @@ class Schemas:
         is_optional: bool = False,
         advise: Callable[[str], None] | None = None,
     ) -> None:
-        """Wrap a client.
+        """Wrap a registry client.
 
         Args:
-            is_optional: True for a default registry, which the user has not named.
+            is_optional: Whether this is a default registry that the user didn't ask for explicitly.
             advise: Called with the settings to check when authentication or TLS fails.
         """
         self._advise = advise
         self.registry = registry
         self._is_optional = is_optional
         self._failures: dict[int | str | None, tuple[float, Text]] = {}
-        """The expiry time and reason of each cached failure, by schema id.
+        """The expiry time and reason for each cached failure, by schema id.
 
-        The key None applies to all ids.
+        An entry with the key None applies to every id.
         """
 
     def is_absent(self, error: RegistryError) -> bool:
-        """Return whether an optional registry has refused the connection, and so counts as no registry."""
+        """Return whether an optional registry refused the connection, and should be treated as absent."""
         reason = getattr(error.__cause__, "reason", None)
         return self._is_optional and isinstance(reason, OSError) and reason.errno in _NO_LISTENER
 
     def find(self, id_: int | str) -> "ResolvedSchema":
         """Return the schema with this id.
 
-        Raises NoSchema. The error omits the id, because the id could be a part of a masked value.
+        Raises NoSchema. The error doesn't include the id, because the id could be part of a masked value.
         """
         if self.registry is None:
             raise NoSchema(NO_REGISTRY)
         if id_ in self.registry:
             return self.registry.find_blocking(id_)
+
         for key in (None, id_):
             if (failure := self._failures.get(key)) and failure[0] > _now_s():
                 raise NoSchema(failure[1])
+
         try:
             return self.registry.find_blocking(id_)
         except ValueError:
@@ -96,6 +99,7 @@ class Schemas:
             else:
                 error = NoSchema(_REFUSED)
                 key = id_
+
         if len(self._failures) >= _FAILURES_MAX:
             self._failures.clear()
         self._failures[key] = _now_s() + _RETRY_S, error.text
@@ -107,9 +111,9 @@ def _now_s() -> float:
 
 
 def tree_of(schema: "ResolvedSchema", content: bytes) -> Any:
-    """Decode Avro or Protobuf to dictionaries and lists, without the branch names of unions.
+    """Decode Avro or Protobuf into dictionaries and lists, omitting union branch names.
 
-    Raises ValueError, RegistryError.
+    Raises ValueError or RegistryError.
     """
     if schema.kind == "PROTOBUF":
         return _protobuf_tree(schema, content)
@@ -119,7 +123,7 @@ def tree_of(schema: "ResolvedSchema", content: bytes) -> Any:
 
 
 def _protobuf_tree(schema: "ResolvedSchema", content: bytes) -> Any:
-    """Return a message with its default values. Otherwise a masked field would be missing when it is 0."""
+    """Decode a message, including defaults, so that a masked field's absence can't reveal that it is 0."""
     from google.protobuf import json_format
     from google.protobuf.message import DecodeError
 
@@ -135,18 +139,20 @@ def _protobuf_tree(schema: "ResolvedSchema", content: bytes) -> Any:
         )
     except (json_format.Error, DecodeError, TypeError):
         raise ValueError("it can't be written as JSON") from None
+
     return _in_schema_order(tree, message.DESCRIPTOR)
 
 
 def _in_schema_order(tree: Any, descriptor: Any) -> Any:
     """Order fields as in the schema, and all other names (in a map or an `Any`) alphabetically.
 
-    `MessageToDict` puts default values last, so the order would differ from record to record.
+    `MessageToDict` puts default values last, so without this the order would vary between records.
     """
     if isinstance(tree, list):
         return [_in_schema_order(item, descriptor) for item in tree]
     if not isinstance(tree, dict):
         return tree
+
     types = _message_types(descriptor)
     if descriptor and descriptor.GetOptions().map_entry:
         types = dict.fromkeys(sorted(tree), types["value"])
@@ -156,12 +162,12 @@ def _in_schema_order(tree: Any, descriptor: Any) -> Any:
 
 @lru_cache(1_000)
 def _message_types(descriptor: Any) -> dict[str, Any]:
-    """Return the descriptor of each field's message type. It is None for a scalar field."""
+    """Return each field's message type descriptor, or None for a scalar field."""
     return {field.name: field.message_type for field in descriptor.fields} if descriptor else {}
 
 
 def avro_tree(schema: "ResolvedSchema", content: bytes, *, has_labels: bool) -> Any:
-    """Decode Avro, with dates, times and decimals as strings. Raises ValueError, RegistryError."""
+    """Decode Avro, with dates, times and decimals as strings. Raises ValueError or RegistryError."""
     from ottla.client.schemas.avro_logical import as_text, with_logical_types
     from ottla.client.schemas.avro_plain import plain_avro
     from ottla.client.schemas.schema import parsed

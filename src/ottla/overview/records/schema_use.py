@@ -1,4 +1,4 @@
-"""Finds out whether the producers of a topic use a schema registry."""
+"""Detects whether a topic's producers use a schema registry."""
 
 from typing import Final
 
@@ -14,12 +14,16 @@ _RECORDS_MAX: Final = 100
 
 
 async def parts_with_schema(cluster: Cluster, topic: str) -> set[str]:
-    """Return `key` if the newest key has a schema id, likewise `value`. Raises KafkaError, ReadRefused."""
+    """Return which of `key` and `value` have a schema id in the topic's newest records.
+
+    Raises KafkaError or ReadRefused.
+    """
     leaders = await Leaders.of(cluster, topic)
     cursor, _ = await open_cursor(leaders, Selection(is_backwards=True, is_committed_only=False))
     records: list[DisplayRecord] = []
     while cursor.remaining and len(records) < _RECORDS_MAX and not any(record.value for record in records):
         records += (await read_step(leaders, cursor, Decoder(Schemas(None)), limit=_RECORDS_MAX)).records
+
     newest = {
         "key": next((record.key for record in records if record.key), None),
         "value": next((record.value for record in records if record.value), None),

@@ -1,4 +1,4 @@
-"""Searches records as people see them: decodes, masks, and then matches.
+"""Searches records as users see them, by decoding and masking each one before matching it.
 
 The search sees only what the decoder returns, so a match can't reveal a masked field.
 """
@@ -26,7 +26,7 @@ _REJECTED_KEY_BYTES_MAX: Final = 128
 
 
 class Condition(NamedTuple):
-    """A field that must equal a value, either as it was typed or without the spaces around it."""
+    """Requires a field to equal a value, either exactly as typed or with surrounding spaces removed."""
 
     path: str
     value: str
@@ -48,16 +48,16 @@ class Search(NamedTuple):
     key: str | None = None
     value: str = ""
     header: str = ""
-    """`NAME`, or `NAME=TEXT`."""
+    """A header that must be present, written as `NAME` or `NAME=TEXT`."""
     since_ms: int | None = None
     until_ms: int | None = None
     """The exclusive upper limit for timestamps.
 
-    Timestamps need not be in order, so records after this time are examined too.
+    Timestamps can be out of order, so the search doesn't stop when it reaches this time.
     """
     where: tuple[Condition, ...] = ()
     columns: tuple[str, ...] = ()
-    """The field paths to display. They don't filter, but the search checks that they exist."""
+    """The field paths to display. They don't filter records, but the search checks that they exist."""
     word: str = ""
     """A whole word to find in the key, the value or a header's value. See `Word`."""
 
@@ -92,15 +92,18 @@ class _Needle:
 
 
 def _is_integer(content: Content) -> bool:
-    """Return whether undecoded data counts as an integer, whose first bytes can look like a schema id.
+    """Return whether undecoded data is an integer whose first bytes merely look like a schema id.
 
-    Short Avro data can have the same size, so nothing counts as an integer while the registry is failing.
+    Short Avro data can be the same size, so nothing is treated as an integer while the registry is failing.
     """
     return content.number is not None and content.problem not in REGISTRY_PROBLEMS
 
 
 def _is_integer_key(key: Content, record: RawRecord, decoder: Decoder) -> bool:
-    """Like `_is_integer`, but a key probably has a schema if the value is undecoded for the same reason."""
+    """Like `_is_integer`, but for a key.
+
+    If the value couldn't be decoded for the same reason, the key probably has a schema too.
+    """
     if not _is_integer(key):
         return False
     value = decoder.value(record)
@@ -108,10 +111,10 @@ def _is_integer_key(key: Content, record: RawRecord, decoder: Decoder) -> bool:
 
 
 class Matcher:
-    """Applies a search to records. Its calls can block while the decoder waits for the registry."""
+    """Applies a search to records. Its methods may block while the decoder waits for the registry."""
 
     def __init__(self, search: Search, decoder: Decoder, found_paths: set[str] | None = None) -> None:
-        """The matcher adds each of the search's paths to `found_paths` once it has seen that field."""
+        """Create a matcher, which adds each search path to `found_paths` once it sees that field."""
         self._search = search
         self.decoder = decoder
         self._text = _Needle(search.text)
@@ -135,7 +138,7 @@ class Matcher:
 
     @property
     def notices(self) -> list[Text]:
-        """Why matching records may have been missed."""
+        """Messages that explain why matching records may have been missed."""
         return [
             Text("Some messages could not be searched. {reason}", reason=problem)
             for problem in sorted(self._problems)
@@ -172,7 +175,8 @@ class Matcher:
         for precheck in self._prechecks:
             is_match = is_match and precheck.may_match(value)
 
-        # Look at rejected records too: a field isn't missing just because its records don't match.
+        # Check rejected records too, so that a field isn't reported missing just because its records don't
+        # match.
         new_paths = [path for path, check in self._missing_paths.items() if check.may_occur(value)]
         if not (new_paths or (is_match and self._where)):
             return is_match
@@ -192,7 +196,7 @@ class Matcher:
         if wanted.matches(key):
             return True
 
-        # Never remember a hidden key: the time saved would reveal that it repeats.
+        # Never cache a hidden key, because the faster response would reveal that the key repeats.
         is_small = len(record.key or b"") <= _REJECTED_KEY_BYTES_MAX
         if is_small and not is_opaque and not self._affects_key(record):
             if len(self._rejected_keys) >= _REJECTED_KEYS_MAX:

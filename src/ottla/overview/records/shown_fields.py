@@ -1,4 +1,4 @@
-"""An allowlist: shows only the listed parts of records. Even the names of other parts are left out.
+"""An allowlist that shows only the listed parts of records, hiding even the names of other parts.
 
 | Rule | Shows |
 |---|---|
@@ -22,7 +22,7 @@ from ottla.schemas.hl7.message import Message
 
 
 class _Field:
-    """A node in the tree of the listed paths."""
+    """A node in the tree of allowed paths."""
 
     def __init__(self) -> None:
         self.below: dict[str, _Field] = {}
@@ -30,7 +30,7 @@ class _Field:
         self.shows_all = False
 
     def kept(self, tree: Any) -> Any:
-        """Return a copy with only the listed paths."""
+        """Return a copy of `tree` that contains only the allowed paths."""
         if self.shows_all:
             return tree
         if type(tree) is dict:
@@ -43,21 +43,23 @@ class _Field:
 
 
 class DisplayMask:
-    """The intersection of the allowlists of a topic."""
+    """The intersection of all the allowlists that apply to a topic."""
 
     def __init__(self, first: Iterable[str], *others: Iterable[str]) -> None:
-        """Parse and intersect the lists of rules. Raises ValueError."""
+        """Parse the rule lists and compute their intersection. Raises ValueError."""
         rules = list(map(canonical_rule, first))
         for other in others:
             pairs = [(one, two) for two in map(canonical_rule, other) for one in rules]
             rules = [one for one, two in pairs if covers(two, one)]
             rules += [two for one, two in pairs if covers(one, two)]
+
         self.rules = tuple(dict.fromkeys(rules))
         self.shows_key = "key" in rules
         self.shows_value = "*" in rules
         self.shows_all = {"*", "key", f"{HEADER}*"} <= set(rules)
         self._headers = [rule for rule in self.rules if rule.startswith(HEADER)]
         self._hl7 = Hl7Mask(places) if (places := hl7_places(rules)) else None
+
         self._root = _Field()
         for rule in self.rules:
             if rule != "key" and is_path(path := rule.removeprefix(".").removesuffix(".*")):
@@ -71,7 +73,7 @@ class DisplayMask:
         return any(covers(rule, HEADER + name) for rule in self._headers)
 
     def in_tree(self, tree: Any, encode: Callable[[Any], str] | None = None) -> str:
-        """Return the listed parts of a parsed value as JSON. Raises Unmaskable."""
+        """Return the allowed parts of a parsed value as JSON. Raises Unmaskable."""
         if type(tree) not in (dict, list):
             raise Unmaskable
         try:
@@ -81,7 +83,7 @@ class DisplayMask:
             raise Unmaskable from None
 
     def in_hl7(self, message: str) -> str:
-        """Return the listed parts of an HL7 message. Raises Unmaskable."""
+        """Return the allowed parts of an HL7 message. Raises Unmaskable."""
         if self._hl7 is None:
             raise Unmaskable
         return self._hl7.apply(message)
@@ -95,7 +97,7 @@ class DisplayMask:
 
 
 def _is_hl7(tree: Any) -> bool:
-    """Return whether a parsed value is the JSON of an HL7 message."""
+    """Return whether a parsed value is the JSON form of an HL7 message."""
     segments = tree.get("segments") if type(tree) is dict else None
     return type(segments) is list and all(
         type(segment) is dict and _is_segment(segment) for segment in segments
@@ -120,7 +122,7 @@ def canonical_rule(rule: str) -> str:
 
 
 def covers(wide: str, narrow: str) -> bool:
-    """Return whether one rule shows all that another shows."""
+    """Return whether the rule `wide` shows everything that `narrow` does."""
     if wide == narrow:
         return True
     if wide.startswith(HEADER) or narrow.startswith(HEADER):

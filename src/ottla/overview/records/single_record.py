@@ -1,4 +1,4 @@
-"""Reads and writes one record."""
+"""Reads or writes a single record."""
 
 import asyncio
 from collections.abc import Sequence
@@ -37,7 +37,7 @@ _UNCERTAIN: Final = (
     ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
     ErrorCode.NOT_LEADER_OR_FOLLOWER,
 )
-"""After these errors, the record may be in the log."""
+"""The errors after which the record may or may not have been written."""
 
 
 class Found(NamedTuple):
@@ -48,11 +48,12 @@ class Found(NamedTuple):
 
 
 async def read_record(leaders: Leaders, partition: int, offset: int) -> Found:
-    """Read the record at an offset. Raises NotFound with the reason, ReadRefused, ApiError."""
+    """Read the record at an offset. Raises NotFound (with the reason), ReadRefused or ApiError."""
     check_partition(leaders, partition)
     name = TopicPartition(leaders.topic.name, partition)
     data = await _fetch(leaders, partition, offset, is_committed_only=False)
     header = next((first for _, first in batches(data.records or b"")), None)
+
     if header is None:
         end = (await leaders.offsets([partition], LATEST)).get(partition)
         if end is not None and offset >= end.offset:
@@ -60,11 +61,13 @@ async def read_record(leaders: Leaders, partition: int, offset: int) -> Found:
         raise NotFound(Text("The message has been deleted."))
     if header.is_control and header.base_offset == offset:
         raise NotFound(Text("This offset holds a transaction marker, not a message."))
+
     record = await asyncio.to_thread(_record_at, name, data, offset, is_committed_only=False)
     if record is None:
         raise NotFound(Text("Log compaction has removed the message."))
     if not header.is_transactional:
         return Found(record, None)
+
     data = await _fetch(leaders, partition, offset, is_committed_only=True)
     if offset >= data.last_stable_offset:
         return Found(record, "open")
@@ -80,19 +83,21 @@ async def write_record(
     headers: Sequence[Header] = (),
     partition: int | None = None,
 ) -> tuple[int, int]:
-    """Write a record at most once, and return its partition and offset. Raises ReadRefused, ApiError.
+    """Write a record at most once, and return its partition and offset. Raises ReadRefused or ApiError.
 
-    Without `partition`, a key has the same partition as with Kafka's producer.
+    If `partition` is omitted, a keyed record goes to the same partition that Kafka's producer would choose.
     """
     now_ms = wall_ms()
     partition = _choose_partition(leaders, key, now_ms) if partition is None else partition
     check_partition(leaders, partition)
+
     batch = build_batch([Record(0, now_ms, key, value, tuple(headers))])
     data = TopicProduceData(
         name=leaders.topic.name, partition_data=[PartitionProduceData(index=partition, records=batch)]
     )
     request = ProduceRequest(acks=-1, timeout_ms=_WRITE_TIMEOUT_S * 1000, topic_data=[data])
-    if not await leaders.offsets([partition], LATEST):  # waits for a new leader: the write has no retries
+
+    if not await leaders.offsets([partition], LATEST):  # wait for a leader, since the write isn't retried
         raise _unavailable(partition)
     response = await leaders.request(leaders.leader(partition), request, _WRITE_TIMEOUT_S + 1)
     result = response and response.responses[0].partition_responses[0]
@@ -100,6 +105,7 @@ async def write_record(
         raise ReadRefused(
             Text("The broker has not confirmed the message. Look for it before you send it again.")
         )
+
     reasons = [error.batch_index_error_message for error in result.record_errors]
     raise_error(result.error_code, next(iter(reasons), result.error_message))
     return partition, result.base_offset
@@ -108,7 +114,7 @@ async def write_record(
 def has_usual_partition(leaders: Leaders, record: RawRecord) -> bool:
     """Return whether `write_record` would choose the record's partition.
 
-    The partition can differ, for example because librdkafka uses another hash function.
+    It might not, for example because librdkafka uses a different hash function.
     """
     return record.key is None or _choose_partition(leaders, record.key, 0) == record.partition
 
@@ -126,7 +132,7 @@ async def _fetch(leaders: Leaders, partition: int, offset: int, *, is_committed_
         fetched = await leaders.fetch({partition: offset}, is_committed_only=is_committed_only)
         if (data := fetched.get(partition)) is not None:
             end = data.last_stable_offset if is_committed_only else data.high_watermark
-            if data.records or data.error_code or offset >= end:  # otherwise tiered storage is too slow
+            if data.records or data.error_code or offset >= end:  # otherwise tiered storage timed out
                 return data
         await leaders.refresh(attempt)
     raise _unavailable(partition)

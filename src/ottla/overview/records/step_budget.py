@@ -1,4 +1,4 @@
-"""Limits the time and the memory of one read step, however many topics it reads."""
+"""Limits the time and memory used by one read step, no matter how many topics it reads."""
 
 import asyncio
 from typing import Final
@@ -8,11 +8,11 @@ _HELD_BYTES_MAX: Final = 2**24
 
 
 class StepBudget:
-    """What a step has used so far."""
+    """Tracks the time and memory that a step has used so far."""
 
     def __init__(self, held_bytes: int) -> None:
         self.held_bytes = held_bytes
-        """The estimated memory of all matching records."""
+        """The estimated memory used by all the matching records."""
         self.has_advanced = False
         self._clock = asyncio.get_running_loop().time
         self._deadline_s = self._clock() + _STEP_S
@@ -23,10 +23,10 @@ class StepBudget:
 
     @property
     def is_late(self) -> bool:
-        """Whether to stop fetching. A step without progress continues, or a slow read would never finish."""
+        """Whether to stop fetching. This waits for some progress, or a slow read would never finish."""
         return self.has_advanced and self._clock() > self._deadline_s
 
     @property
     def is_exceeded(self) -> bool:
-        """Whether to stop at once, even though that discards fetched data."""
+        """Whether to stop immediately, even though that discards fetched data."""
         return self.is_full or self._clock() > self._deadline_s + _STEP_S

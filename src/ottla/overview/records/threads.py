@@ -1,6 +1,7 @@
-"""The threads that decode records.
+"""A dedicated thread pool for decoding records.
 
-Decoding can wait for a frozen schema registry. In the default executor, it would block authentication too.
+Decoding can block on an unresponsive schema registry. If it ran in the default executor, it would then hold
+up authentication as well.
 """
 
 import asyncio

@@ -23,14 +23,16 @@ from ottla.overview.text import Text
 from ottla.protocol.errors import AuthorizationFailed
 
 _BUFFERED_RECORDS_MAX: Final = 20_000
-"""All partitions share this many fetched matches, so that one step's memory can hold some from each."""
+"""The number of fetched matches to buffer, shared among all partitions so that a step has room for some from
+each."""
 _NO_MASKS: Final = DisplayMasks({})
 
 
 class Timeline:
     """A search in progress. Its methods raise KafkaError if the cluster is unavailable.
 
-    A topic that is missing or denied produces a notice, and the search continues in the other topics.
+    If a topic is missing or access is denied, that produces a notice, and the search continues with the other
+    topics.
     """
 
     def __init__(
@@ -42,7 +44,11 @@ class Timeline:
         *,
         is_single_topic: bool = False,
     ) -> None:
-        """With `is_single_topic`, that topic's NotFound, AuthorizationFailed or ReadRefused is raised."""
+        """Set up a search.
+
+        With `is_single_topic`, the topic's NotFound, AuthorizationFailed and ReadRefused errors are raised
+        instead of being turned into notices.
+        """
         self._cluster = cluster
         self._search = search
         self._schemas = schemas
@@ -64,19 +70,19 @@ class Timeline:
         return sum(cursor.remaining for cursor in self.cursors.values())
 
     async def open(self, topics: Iterable[str], selection: Selection) -> None:
-        """Select the records that exist now."""
+        """Start a search over the records that the topics currently contain."""
         for topic, leaders in (await self._find_leaders(topics)).items():
             with self._guard(topic):
                 self.cursors[topic], notices = await open_cursor(leaders, selection)
                 self._add_notices(topic, notices)
 
     def seek(self, cursors: dict[str, Cursor]) -> None:
-        """Continue from other cursors."""
+        """Continue the search from the given cursors."""
         self.cursors = cursors
         self._scans.clear()
 
     async def extend(self, topics: Iterable[str], selection: Selection) -> None:
-        """Add the records that have arrived since the last call. A new topic is read from its beginning."""
+        """Add the records that have arrived since the last call. New topics are read from the beginning."""
         self._scans.clear()
         allowed = (topic for topic in topics if topic not in self.denied_topics)  # brokers log every denial
         for topic, leaders in (await self._find_leaders(allowed)).items():
@@ -95,15 +101,17 @@ class Timeline:
         """Scan for a fraction of a second, and return up to `limit` matching records."""
         await self._prepare_scans(limit)
         scans = dict(self._scans)
-        found = await merge_step(self._scans, limit, self._guard)
+        matches = await merge_step(self._scans, limit, self._guard)
+
         for topic, scan in scans.items():
             self._add_notices(topic, [*scan.take_notices(), *self._matchers[topic].notices])
             if scan.has_fetched:
                 self.fetched_topics.add(topic)
             if self._masks:
                 scan.cursor.hide_record_sizes()
+
         return await in_thread(
-            lambda: [self._matchers[record.topic].decoder.show(record) for record in found]
+            lambda: [self._matchers[record.topic].decoder.show(record) for record in matches]
         )
 
     def take_notices(self) -> list[Text]:
@@ -118,11 +126,16 @@ class Timeline:
         ]
 
     async def _prepare_scans(self, limit: int) -> None:
-        """Look up the leaders again, because the caller may have been blocked for hours, as by a pager."""
+        """Create any missing scans, and give every scan up-to-date leaders.
+
+        The leaders are looked up on each step, because the caller may have been blocked for hours, for
+        example by a pager.
+        """
         unfinished = [topic for topic, cursor in self.cursors.items() if cursor.remaining]
         partitions = sum(
             unread.size > 0 for cursor in self.cursors.values() for unread in cursor.ranges.values()
         )
+
         for topic, leaders in (await self._find_leaders(unfinished)).items():
             cursor = self.cursors[topic]
             if topic not in self._scans:
@@ -138,12 +151,12 @@ class Timeline:
     async def _find_leaders(self, topics: Iterable[str]) -> dict[str, Leaders]:
         names = list(topics)
         await self._cluster.refresh(names)
-        silent_brokers = set[int]()  # shared, so that a frozen broker costs one timeout, not one per topic
-        found = {}
+        silent_brokers = set[int]()  # shared, so that a hung broker only times out once
+        leaders = {}
         for topic in names:
             with self._guard(topic):
-                found[topic] = Leaders.from_view(self._cluster, topic, silent_brokers)
-        return found
+                leaders[topic] = Leaders.from_view(self._cluster, topic, silent_brokers)
+        return leaders
 
     @contextmanager
     def _guard(self, topic: str) -> Iterator[None]:

@@ -1,6 +1,7 @@
 """Finds the partitions in which a key needs a tombstone.
 
-A key can be in any partition: librdkafka hashes keys differently, and added partitions change the choice.
+A key can be in any partition, because librdkafka hashes keys differently and adding partitions changes the
+mapping.
 """
 
 from collections.abc import Callable, Iterable
@@ -19,29 +20,32 @@ from ottla.protocol.murmur2 import partition_for_key
 
 
 class TombstonePlan(NamedTuple):
-    """The tombstones that delete some keys from a topic."""
+    """The tombstones needed to delete a set of keys from a topic."""
 
     partitions: dict[bytes, set[int]]
-    """By key, its default partition and those that hold a value for it. Unavailable ones are left out."""
+    """For each key, its default partition plus any that hold a value for it. Unavailable partitions are
+    omitted."""
     gaps: list[str]
-    """Why a key may remain in other partitions."""
+    """The reasons why a key might remain in other partitions."""
 
 
 async def plan_tombstones(
     cluster: Cluster, topic: str, keys: Iterable[bytes], on_progress: Callable[[int, int], None]
 ) -> TombstonePlan:
-    """Scan a topic once for all keys. `on_progress` gets the numbers of read and of all offsets.
+    """Scan a topic once for all the keys, calling `on_progress` with the offsets read and the total.
 
     Raises NotFound or KafkaError if the topic can't be described.
     """
     leaders = await Leaders.of(cluster, topic)
     count = len(leaders.topic.partitions)
     plan = TombstonePlan({key: {partition_for_key(key, count)} for key in keys}, [])
+
     if count > 1 and plan.partitions:
         try:
             await _scan(leaders, plan, on_progress)
         except (KafkaError, ReadRefused) as error:
             plan.gaps.append(f"The topic can't be read: {error}")
+
     offline = {partition for partition in range(count) if leaders.leader(partition) == NO_LEADER}
     return TombstonePlan(
         {key: partitions - offline for key, partitions in plan.partitions.items()},
@@ -50,7 +54,7 @@ async def plan_tombstones(
 
 
 async def _scan(leaders: Leaders, plan: TombstonePlan, on_progress: Callable[[int, int], None]) -> None:
-    """Add the partitions that hold the keys, also in open transactions."""
+    """Add every partition that contains one of the keys to the plan, even in an open transaction."""
 
     def note(records: list[RawRecord]) -> list[RawRecord]:
         for record in records:

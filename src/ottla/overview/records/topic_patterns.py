@@ -13,19 +13,19 @@ from ottla.overview.topic_names import holds_program_state
 
 ALL_EXCLUDED: Final = Text("All selected topics are excluded, so there is nothing to search.")
 _PATTERN_MAX: Final = 249
-"""The length of the longest topic name. Compiling a far longer pattern would block the event loop."""
+"""The maximum length of a topic name. Compiling a much longer pattern would block the event loop."""
 
 
 class ResolvedTopics(NamedTuple):
-    """The topics to read."""
+    """The topics that a list of names and patterns resolved to."""
 
     names: list[str]
     notices: list[Text]
-    """One notice for each pattern that selects nothing."""
+    """A notice for each pattern that didn't match any topic."""
     internal: list[str]
     """The internal topics that the patterns skipped."""
     excluded: list[str]
-    """The topics that were selected but then excluded, as far as the user may describe them."""
+    """The topics that were selected but then excluded, limited to those that the user can describe."""
     is_all_excluded: bool = False
 
     @property
@@ -41,7 +41,7 @@ class ResolvedTopics(NamedTuple):
 
 
 def parse_topic_patterns(text: str) -> list[str]:
-    """Split a comma-separated list. Raises ReadRefused."""
+    """Split and validate a comma-separated list of names and patterns. Raises ReadRefused."""
     patterns = [pattern.strip() for pattern in text.split(",")]
     if not all(len(pattern) <= _PATTERN_MAX and TOPIC_PATTERN.fullmatch(pattern) for pattern in patterns):
         raise ReadRefused(
@@ -55,7 +55,7 @@ async def resolve_topics(
 ) -> ResolvedTopics:
     """Expand the patterns, and remove every topic that an exclusion matches. Raises KafkaError.
 
-    Brokers list only the topics that the user may describe.
+    Patterns only match topics that the user is allowed to describe, because brokers don't list the others.
     """
     names = {pattern for pattern in patterns if "*" not in pattern}
     wildcards = [pattern for pattern in patterns if "*" in pattern]

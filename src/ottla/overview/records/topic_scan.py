@@ -1,4 +1,4 @@
-"""Fetches and filters the partitions of one topic, and keeps its cursor at the next matching records."""
+"""Fetches and filters one topic's partitions, keeping its cursor at the next matching records."""
 
 from collections import Counter, deque
 from typing import Final
@@ -27,7 +27,7 @@ _FAILURES_MAX: Final = 3
 
 
 class TopicScan:
-    """The fetched matches of one topic.
+    """Buffers the matches that have been fetched from one topic.
 
     The cursor never moves past a match until `pop` has returned it. A scan can therefore be discarded at any
     time: a new scan with the same cursor fetches the remaining matches again.
@@ -40,8 +40,8 @@ class TopicScan:
         self.chunks: dict[int, Chunk] = {}
         """The chunks that still contain matches, by partition."""
         self.fetches_alone = False
-        """Whether the last fetch had nothing for its first partition. A broker waits for its disk or for
-        tiered storage only if no other partition has records."""
+        """Whether the last fetch returned nothing for its first partition, so the next should ask for just
+        one. A broker only waits for its disk or for tiered storage if no other partition has records."""
         self.has_fetched = False
         self._failures = Counter[int]()
         self._unavailable: list[int] = []
@@ -64,14 +64,14 @@ class TopicScan:
             raise ReadRefused(Text("The topic was deleted and recreated. Start again."))
 
     def pop(self, partition: int) -> RawRecord:
-        """Return the next match of a partition that is in `chunks`."""
+        """Return the next match from a partition, which must be in `chunks`."""
         chunk = self.chunks[partition]
         record = chunk.hits.popleft()
         self._advance(partition, chunk)
         return record
 
     async def load(self, partitions: list[int], bytes_max: int, budget: StepBudget) -> None:
-        """Fetch and filter up to `bytes_max` from each partition. Raises ReadRefused, ApiError, NotFound."""
+        """Fetch and filter up to `bytes_max` per partition. Raises ReadRefused, ApiError or NotFound."""
         cursor = self.cursor
         ranges = cursor.ranges
         offsets = {
@@ -83,10 +83,12 @@ class TopicScan:
         failed = [
             partition for partition in partitions if partition not in fetched or fetched[partition].error_code
         ]
+
         first = partitions[0]
         before = ranges[first].size, ranges[first].span
         succeeded = {partition: fetched[partition] for partition in partitions if partition not in failed}
         await in_thread(self._sift, succeeded, bytes_max, budget)
+
         is_stuck = first not in self.chunks and (ranges[first].size, ranges[first].span) == before
         self.fetches_alone = is_stuck and first not in failed
         if self.fetches_alone:
@@ -97,11 +99,12 @@ class TopicScan:
             self.check_same_topic()  # recovery refreshes the metadata
 
     def _advance(self, partition: int, chunk: Chunk) -> None:
-        """Move the cursor to the next hit of a chunk, or past the chunk."""
+        """Move the cursor to a chunk's next hit, or past the chunk if there are none left."""
         if not chunk.hits:
             self.chunks.pop(partition, None)
             self.cursor.ranges[partition] = chunk.rest
             return
+
         self.chunks[partition] = chunk
         unread = self.cursor.ranges[partition]
         hit = chunk.hits[0]
@@ -127,6 +130,7 @@ class TopicScan:
                 )
                 self._notices.append(text)
                 chunk = Chunk(deque(), Range(unread.high, unread.high))
+
             budget.has_advanced |= bool(chunk.hits) or chunk.rest.size < unread.size
             budget.held_bytes += weight(chunk.hits)
             self._advance(partition, chunk)
@@ -134,13 +138,14 @@ class TopicScan:
                 return
 
     async def _recover(self, failed: list[int], out_of_range: list[int]) -> None:
-        """Skip deleted records and find new leaders. Give up partitions that fail repeatedly."""
+        """Skip past deleted records, find new leaders, and give up on partitions that keep failing."""
         starts = await self.leaders.offsets(out_of_range, EARLIEST)
         ends = await self.leaders.offsets(starts, LATEST, is_committed_only=self.cursor.is_committed_only)
         for partition, end in ends.items():
             unread = self.cursor.ranges[partition]
             unread.low = max(unread.low, starts[partition].offset)
             unread.high = min(unread.high, end.offset)
+
         if len(ends) < len(failed):
             await self.leaders.refresh(max(self._failures.values()))
         for partition, unread in self.cursor.ranges.items():
@@ -150,4 +155,4 @@ class TopicScan:
             if is_lost and unread.size and partition not in self.chunks:
                 self._unavailable.append(partition)
                 self._failures.pop(partition, None)
-                unread.high = unread.low  # a live reader extends it again
+                unread.high = unread.low  # a live reader will extend it again

@@ -1,4 +1,4 @@
-"""Finds a word, such as a patient's id, in a key, a value or a header of any format."""
+"""Finds a word, such as a patient id, in a key, value or header of any format."""
 
 import json
 import re
@@ -18,7 +18,8 @@ _JSON_ESCAPES: Final = re.compile(f"{_JSON_ESCAPE}(?:{_JSON_ESCAPE})*+")
 _HL7_HEADER: Final = re.compile(r"MSH([^\w\s])([^\w\s]{3,5}?)(?:\1[^\r\n]{0,4096}|[\r\n])")
 _LINE_BREAKS: Final = re.compile(r"[\r\n\t]+")
 _NESTING_MAX: Final = 3
-"""JSON often contains other JSON as a string, for example in an envelope. Each level adds escapes."""
+"""How many levels of escaping to undo. JSON often embeds other JSON as a string, for example in an envelope,
+and each level adds escapes."""
 
 
 class Excerpt(NamedTuple):
@@ -37,8 +38,9 @@ class Word:
 
     def __init__(self, text: str) -> None:
         text = text.strip()
-        # The literal comes first, because `re` then skips ahead to it instead of trying every position.
-        # The lookbehind jumps over it. Comparing it again would take quadratic time in repetitive text.
+        # The literal comes first so that `re` can skip ahead to it instead of trying every position. The
+        # lookbehind then steps over the literal by length, because comparing it again would take quadratic
+        # time on repetitive text.
         self.pattern = re.compile(
             f"{re.escape(text)}(?![A-Za-z0-9])(?<![A-Za-z0-9].{{{len(text)}}})", re.DOTALL
         )
@@ -51,17 +53,17 @@ class Word:
         return self._find(content) is not None or bool(self._integer and self._integer.matches(content))
 
     def excerpt(self, content: Content, before_max: int, after_max: int) -> Excerpt | None:
-        """Return the first match in the text, with up to this many characters before and after it."""
-        if (found := self._find(content)) is None:
+        """Return the first match, with up to `before_max` and `after_max` characters of context."""
+        if (match := self._find(content)) is None:
             return None
 
-        text = found.string
-        start = max(0, found.start() - before_max)
-        end = found.end() + after_max
+        text = match.string
+        start = max(0, match.start() - before_max)
+        end = match.end() + after_max
         parts = (
-            "…" * (start > 0) + text[start : found.start()],
-            found[0],
-            text[found.end() : end] + "…" * (end < len(text)),
+            "…" * (start > 0) + text[start : match.start()],
+            match[0],
+            text[match.end() : end] + "…" * (end < len(text)),
         )
         return Excerpt(*(visible(_LINE_BREAKS.sub(" ⏎ ", part)) for part in parts))
 
@@ -72,13 +74,13 @@ class Word:
         texts = possible_texts(content.data or b"") if content.format == "binary" else [content.text]
         for text in texts:
             for reading in _readings(text):
-                if found := self.pattern.search(reading):
-                    return found
+                if match := self.pattern.search(reading):
+                    return match
         return None
 
 
 def _readings(text: str) -> Iterator[str]:
-    """Yield the text as it is, and then with its HL7 and JSON escapes resolved."""
+    """Yield the text unchanged, and then with its HL7 and JSON escapes resolved."""
     for _ in range(_NESTING_MAX + 1):
         yield text
         if "MSH" in text:
@@ -86,14 +88,14 @@ def _readings(text: str) -> Iterator[str]:
 
         if "\\" not in text:
             return
-        resolved = _JSON_ESCAPES.sub(lambda found: json.loads(f'"{found[0]}"'), text)
+        resolved = _JSON_ESCAPES.sub(lambda match: json.loads(f'"{match[0]}"'), text)
         if resolved == text:
             return
         text = resolved
 
 
 def _without_hl7_escapes(text: str) -> Iterator[str]:
-    """Resolve the escapes of an HL7 message, which may be embedded in other text."""
+    """Resolve the escapes in an HL7 message, which may be embedded in other text."""
     if (header := _HL7_HEADER.search(text)) is None:
         return
     try:

@@ -1,1 +1,1 @@
-"""The history of tiered topics, as a client can see it."""
+"""Reports the state of tiered storage, using only what is visible to a client."""

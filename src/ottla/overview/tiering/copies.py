@@ -1,4 +1,4 @@
-"""Follows `__remote_log_metadata`, in which the brokers list the segments that they copy to their store."""
+"""Follows `__remote_log_metadata`, where brokers record the segments they copy to tiered storage."""
 
 import asyncio
 from collections import defaultdict
@@ -26,12 +26,12 @@ from ottla.protocol.wire.metadata_records import decode_metadata_record
 from ottla.protocol.wire.primitives import ProtocolError, UnsupportedVersion
 
 _FINISHED: Final = 1
-"""The state of a complete copy. Higher states belong to its deletion."""
+"""The state of a finished copy. Higher values mean that it is being deleted or has been."""
 _UNREADABLE: Final = (CorruptBatch, InvalidRecord, UnsupportedCompression, ProtocolError, UnsupportedVersion)
 
 
 class Copy(NamedTuple):
-    """A segment in the store."""
+    """A segment that has been copied, or is being copied, to tiered storage."""
 
     last_offset: int
     size: int
@@ -40,23 +40,23 @@ class Copy(NamedTuple):
 
 @dataclass(slots=True)
 class PartitionCopies:
-    """The copies of one partition, and the attempts since the last complete one."""
+    """One partition's remote segments, and the upload attempts since the last successful one."""
 
     by_id: dict[bytes, Copy] = field(default_factory=dict)
     trying_since_ms: int | None = None
-    """When the first attempt after the last complete copy has started, by the broker's clock."""
+    """The start time of the first attempt since the last successful copy, by the broker's clock."""
     tried_offset: int = -1
-    """The last offset of the latest attempt."""
+    """The last offset in the segment that was most recently attempted."""
 
     def bytes_from(self, offset: int) -> int:
-        """Return the size of the complete copies that have records at or after `offset`."""
+        """Return the total size of the finished copies that contain records at or after `offset`."""
         return sum(
             copy.size for copy in self.by_id.values() if copy.is_finished and copy.last_offset >= offset
         )
 
 
 class RemoteCopies:
-    """The copies of all partitions. Each call of `catch_up` reads only the new records."""
+    """The remote segments of all partitions. Each `catch_up` call only reads the new metadata records."""
 
     def __init__(self, timeout_s: float = 30) -> None:
         self._timeout_s = timeout_s
@@ -68,22 +68,24 @@ class RemoteCopies:
         return self._partitions.get((topic_id, partition)) or PartitionCopies()
 
     async def catch_up(self, cluster: Cluster) -> bool:
-        """Read to the end. Return False if the topic is unavailable, forbidden or damaged, or time is up."""
+        """Read to the end. Return False on a timeout, or if the topic is unavailable, denied or corrupt."""
         try:
             return await self._read(await Leaders.of(cluster, REMOTE_LOG_METADATA_TOPIC))
         except (KafkaError, NotFound, *_UNREADABLE):
             return False
 
     async def _read(self, leaders: Leaders) -> bool:
-        if leaders.topic.id != self._source_id:  # another cluster has taken the address
+        if leaders.topic.id != self._source_id:  # a different cluster now runs at this address
             self._source_id = leaders.topic.id
             self._partitions.clear()
             self._positions.clear()
+
         indexes = leaders.topic.partitions
         starts = await leaders.offsets(indexes, EARLIEST)
         ends = await leaders.offsets(indexes, LATEST)
         if min(len(starts), len(ends)) < len(indexes):
             return False
+
         positions = self._positions
         positions |= {index: max(positions.get(index, 0), start.offset) for index, start in starts.items()}
         clock = asyncio.get_running_loop().time
@@ -117,6 +119,7 @@ class RemoteCopies:
     def _apply(self, record: Message) -> None:
         if not isinstance(record, RemoteLogSegmentMetadataRecord | RemoteLogSegmentMetadataUpdateRecord):
             return
+
         partition = record.remote_log_segment_id.topic_id_partition
         copies = self._partitions[bytes(partition.id), partition.partition]
         copy_id = bytes(record.remote_log_segment_id.id)
@@ -124,6 +127,7 @@ class RemoteCopies:
             copies.by_id[copy_id] = Copy(record.end_offset, record.segment_size_in_bytes)
             copies.trying_since_ms = copies.trying_since_ms or record.event_timestamp_ms
             copies.tried_offset = record.end_offset
+
         if record.remote_log_segment_state > _FINISHED:
             copies.by_id.pop(copy_id, None)
         elif record.remote_log_segment_state == _FINISHED and copy_id in copies.by_id:

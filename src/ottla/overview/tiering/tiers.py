@@ -1,4 +1,4 @@
-"""How much of each tiered partition is in the store, and whether its uploads are behind."""
+"""Reports how much of each partition is in tiered storage, and whether its uploads are behind."""
 
 import asyncio
 from collections.abc import Mapping
@@ -15,10 +15,11 @@ from ottla.protocol.ids import TopicPartition
 from ottla.protocol.wire.messages.list_offsets_response import ListOffsetsResponse
 
 STALLED_MS: Final = 10 * 60_000
-"""Uploads are behind if the leader has tried for so long, and completed no copy."""
+"""Uploads count as behind once the leader has been trying for this long without finishing a copy."""
 _BACKLOG_SEGMENTS: Final = 3
 _BACKLOG_BYTES_MIN: Final = 2**30
-"""Small segments pile up between two rounds of a leader, even if the store is fast."""
+"""The smallest backlog that counts as behind. Small segments pile up between a leader's upload rounds, even
+if the store is fast."""
 _ENABLE: Final = "remote.storage.enable"
 _COPY_DISABLE: Final = "remote.log.copy.disable"
 _LAG_MS: Final = "remote.copy.lag.ms"
@@ -27,44 +28,50 @@ _SEGMENT_BYTES: Final = "segment.bytes"
 
 
 class Tier(NamedTuple):
-    """The remote part of a tiered partition. Numbers are None if unknown."""
+    """The remote part of a tiered partition. Unknown values are None."""
 
     size: int | None = None
-    """Bytes of the copies in the store. The newest of them can also be on the disks."""
+    """The total size of the remote segments, in bytes. The newest ones may also still be on local disk."""
     local_start: int | None = None
     """The first offset on the leader's disk."""
     is_behind: bool = False
     is_unreadable: bool = False
-    """Whether the leader has found history that it can't read. Apache Kafka does not check."""
+    """Whether the leader has found remote data that it can't read. Apache Kafka doesn't check for this."""
 
 
 async def fetch_tiers(
     cluster: Cluster, brokers: Brokers, copies: RemoteCopies, sizes: Mapping[TopicPartition, int | None]
 ) -> dict[TopicPartition, Tier]:
-    """Return the tiered ones among the partitions whose local `sizes` are given."""
+    """Return the remote state of each tiered partition in `sizes`, which holds their local sizes."""
     names = _ENABLE, _COPY_DISABLE, _LAG_MS, _LAG_BYTES, _SEGMENT_BYTES
     configs = await fetch_topic_configs(cluster, sorted({name.topic for name in sizes}), names)
     tiered = [name for name in sizes if configs.get(name.topic, {}).get(_ENABLE) == "true"]
+
     tiers = dict.fromkeys(tiered, Tier())
-    for found in await asyncio.gather(
+    for leader_tiers in await asyncio.gather(
         *(_ask_leader(cluster, leader, tiered) for leader in brokers.responding)
     ):
-        tiers |= found
+        tiers |= leader_tiers
+
     is_current = bool(tiered) and await copies.catch_up(cluster)
     for name, tier in tiers.items():
         if is_current and (topic := cluster.view.topics.get(name.topic)):
-            own = copies.of(topic.id, name.partition)
+            partition_copies = copies.of(topic.id, name.partition)
             is_late = tier.local_start is not None and is_behind(
-                own, configs[name.topic], tier.local_start, local_size=sizes[name] or 0, now_ms=wall_ms()
+                partition_copies,
+                configs[name.topic],
+                tier.local_start,
+                local_size=sizes[name] or 0,
+                now_ms=wall_ms(),
             )
-            tiers[name] = tier._replace(size=own.bytes_from(0), is_behind=is_late)
+            tiers[name] = tier._replace(size=partition_copies.bytes_from(0), is_behind=is_late)
     return tiers
 
 
 async def _ask_leader(
     cluster: Cluster, leader: int, partitions: list[TopicPartition]
 ) -> dict[TopicPartition, Tier]:
-    """Return what a broker knows about those of the partitions that it leads."""
+    """Ask a broker for the tiered state of the partitions in `partitions` that it leads."""
     led = {name: EARLIEST_LOCAL for name in partitions if cluster.view.leader(name) == leader}
     if not led:
         return {}
@@ -74,28 +81,30 @@ async def _ask_leader(
 
 def _tiers_in(response: ListOffsetsResponse) -> dict[TopicPartition, Tier]:
     return {
-        TopicPartition(topic.name, found.partition_index): Tier(
-            local_start=found.offset, is_unreadable=found.has_unreadable_history
+        TopicPartition(topic.name, partition.partition_index): Tier(
+            local_start=partition.offset, is_unreadable=partition.has_unreadable_history
         )
         for topic in response.topics
-        for found in topic.partitions
-        if not found.error_code
+        for partition in topic.partitions
+        if not partition.error_code
     }
 
 
 def is_behind(
     copies: PartitionCopies, config: Mapping[str, str], local_start: int, *, local_size: int, now_ms: int
 ) -> bool:
-    """Return whether uploads fail, or are slower than the producers.
+    """Return whether uploads are failing, or aren't keeping up with producers.
 
-    A delay that the topic asks for (KIP-1241) does not count. Under a delay in time alone, the backlog has no
-    known limit, so only failures count.
+    An upload delay that is configured on the topic (KIP-1241) doesn't count. If that delay is only
+    time-based, there is no known limit on the backlog, so only failures count.
     """
     if config.get(_COPY_DISABLE) == "true":
         return False
+
     since_ms = copies.trying_since_ms
     if since_ms is not None and now_ms - since_ms >= STALLED_MS and copies.tried_offset >= local_start:
         return True
+
     lag_bytes = int(config.get(_LAG_BYTES, -1)) if int(config.get(_LAG_MS, 0)) else 0
     backlog_max = lag_bytes + max(_BACKLOG_BYTES_MIN, _BACKLOG_SEGMENTS * int(config[_SEGMENT_BYTES]))
     return lag_bytes >= 0 and local_size - copies.bytes_from(local_start) > backlog_max

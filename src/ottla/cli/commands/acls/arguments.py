@@ -1,4 +1,4 @@
-"""Converts a command line to ACLs or ACL filters, with the same meaning as a rule in `ottla apply`."""
+"""Converts command-line arguments to ACLs or ACL filters, following the rules of `ottla apply`."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -40,7 +40,7 @@ filter_options = combined(
 
 
 class UnsupportedOperation(click.UsageError):
-    """One of the resources doesn't have the operation Read or Write."""
+    """The Read or Write operation doesn't apply to one of the resources."""
 
 
 def complete_operations(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
@@ -51,11 +51,12 @@ def complete_operations(_: click.Context, __: click.Parameter, incomplete: str) 
 
 def parse_acls(principal: str, permission: str, operations: str, options: Mapping[str, Any]) -> list[Acl]:
     """Return one ACL for each operation on each resource. `permission` is `allow` or `deny`."""
-    rule = _rule({**options, permission: operations.split(",")})
+    rule = _parse_rule({**options, permission: operations.split(",")})
     if not patterns_of(rule):
         raise click.UsageError("Name a resource, for example with --topic, --group or --cluster.")
+
     with _usage_errors():
-        acls = sorted(set(acls_of(_principal(principal), rule)))
+        acls = sorted(set(acls_of(_parse_principal(principal), rule)))
         for acl in acls:
             _check_operation(acl)
             if not rule.literal:
@@ -69,11 +70,11 @@ def parse_filters(
     """Return one filter for each operation on each resource. An omitted field matches everything."""
     with _usage_errors():
         codes = [ANY] if operations is None else [operation_code(name) for name in operations.split(",")]
-    patterns: list[tuple[int, str | None, int]] = [*patterns_of(_rule(options))]
+    patterns: list[tuple[int, str | None, int]] = [*patterns_of(_parse_rule(options))]
     return [
         AclFilter(
             *pattern,
-            principal=None if principal is None else _principal(principal),
+            principal=None if principal is None else _parse_principal(principal),
             host=options["host"],
             operation=code,
             permission_type=ANY if permission is None else PermissionType[permission.upper()],
@@ -108,7 +109,7 @@ def _check_operation(acl: Acl) -> None:
 
 
 def _check_names(acl: Acl) -> None:
-    """Reject what looks like a pattern or a list. Kafka stores it literally, so it would never apply."""
+    """Reject names that look like patterns or lists. Kafka takes them literally, so they'd never match."""
     name = acl.resource_name
     is_invalid_topic = acl.resource_type == ResourceType.TOPIC and topic_name_error(name)
     if name != WILDCARD and (WILDCARD in name or is_invalid_topic):
@@ -116,19 +117,20 @@ def _check_names(acl: Acl) -> None:
             f"Invalid resource name {name!r}. A * works only at the end of a name. "
             "For several names, repeat the option."
         )
+
     kind, _, user = acl.principal.partition(":")
     if (kind != "User" and kind.lower() == "user") or (user != WILDCARD and user.endswith(WILDCARD)):
         raise click.UsageError(f"Invalid principal {acl.principal!r}. Use a full name, User:NAME, or '*'.")
 
 
-def _rule(options: Mapping[str, Any]) -> AclRule:
+def _parse_rule(options: Mapping[str, Any]) -> AclRule:
     rule = AclRule(**{field: value for field, value in options.items() if value is not None})
     if not all(name for _, name, _ in patterns_of(rule)):
         raise click.UsageError("A resource name is empty.")
     return rule
 
 
-def _principal(name: str) -> str:
+def _parse_principal(name: str) -> str:
     if name in ("", "User:"):
         raise click.UsageError("The name in PRINCIPAL is empty.")
     return principal_of(name)

@@ -56,6 +56,7 @@ def list_acls(target: TargetCluster, *words: str, as_json: bool, **options: Any)
     ]
     filters += [wanted._replace(principal="User:*") for wanted in filters if wanted.principal]
     acls = _matching(run_connected(target, partial(_all_acls, needed=Operation.DESCRIBE)), filters)
+
     if as_json:
         print(json.dumps({"acls": acls_json(acls)}, indent=2))
     else:
@@ -106,6 +107,7 @@ def delete(
             raise click.ClickException(f"No ACL matches. To list them: {target.command('acls', 'list')}")
         revoked = [acl for acl in acls if acl.permission_type == PermissionType.ALLOW]
         _check_lockout(cluster, revoked, existing)
+
         effect: Screen = ["Deletes these ACLs:", acls_table(acls)]
         if len(revoked) < len(acls):
             effect.append("Deleting a deny ACL can grant access. To keep those, add --permission allow.")
@@ -115,7 +117,7 @@ def delete(
                 "everyone can then access that resource."
             )
         await Confirmation(target, dry_run, yes, as_json).carry_out(
-            # Exact filters spare any ACL that someone creates while the user decides.
+            # Use exact filters, so that an ACL created while the user is deciding isn't deleted.
             partial(cluster.call, delete_acls([AclFilter(*acl) for acl in acls])),
             effect=effect,
             fields={"acls": acls_json(acls)},
@@ -152,6 +154,7 @@ def _create(
         existing = await _all_acls(cluster, Operation.ALTER)
         if permission == "deny":
             _check_lockout(cluster, acls, existing)
+
         effect: Screen = ["Creates these ACLs:", acls_table(acls)]
         if warning := first_cluster_acl_warning(acls, existing):
             effect.append(textwrap.fill(warning, width=90))

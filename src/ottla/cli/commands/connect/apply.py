@@ -1,4 +1,4 @@
-"""`ottla connect apply`: make the connectors equal to a directory of Kafka Connect's own files."""
+"""`ottla connect apply`: update connectors to match a directory of Kafka Connect config files."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -59,6 +59,7 @@ def _read_directory(directory: Path) -> dict[str, ConnectorDeclaration]:
             if target is TargetState.STOPPED
             else "RUNNING",
         )
+
     if not wanted:  # with --prune, a mistyped path would delete all connectors
         raise ApplyRefused(f"There is no .json or .properties file in {directory}.")
     return dict(sorted(wanted.items()))

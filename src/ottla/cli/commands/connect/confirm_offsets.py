@@ -1,4 +1,4 @@
-"""`ottla connect confirm-offsets`: let sinks continue on a cluster that was restored from a backup."""
+"""`ottla connect confirm-offsets`: let sinks resume on a cluster that was restored from a backup."""
 
 import json
 import sys
@@ -58,8 +58,8 @@ def command(endpoint: HttpEndpoint, connectors: tuple[str, ...], *, yes: bool, a
 
 
 def _show(name: str, offsets: list[_ConfirmedOffset]) -> None:
-    for found in offsets:
-        change = f" instead of {found['previous']}" if found["offset"] < found["previous"] else ""
-        print(f"{name}: {found['topic']}-{found['partition']} continues at {found['offset']}{change}.")
+    for entry in offsets:
+        change = f" instead of {entry['previous']}" if entry["offset"] < entry["previous"] else ""
+        print(f"{name}: {entry['topic']}-{entry['partition']} continues at {entry['offset']}{change}.")
     if not offsets:
         print(f"{name}: nothing to confirm.")

@@ -1,4 +1,4 @@
-"""Calls the REST interface of a worker for a command."""
+"""The REST client that the `ottla connect` subcommands use to call a worker."""
 
 import asyncio
 import sys
@@ -25,20 +25,20 @@ from ottla.web.tls import peer_context, tls_settings
 from ottla.web.users import Credentials
 
 worker_options = endpoint_options(CONNECT, is_change=True)
-"""The options of a command that changes connectors."""
+"""Shared options for the commands that change connectors."""
 _TIMEOUT_S = 100
-"""The HTTP timeout. It is longer than a worker takes for any request."""
+"""The HTTP timeout, which is longer than a worker takes to handle any request."""
 
 
 class WorkerClient:
-    """A client for the REST interface of one worker, with the user's credentials."""
+    """A client for one worker's REST API, authenticated with the user's credentials."""
 
     def __init__(self, url: str, peers: HttpClient, login: dict[str, str]) -> None:
         self._url = url
         self._client = RestClient([url], peers, login)
 
     async def call(self, method: str, path: str, body: object = None) -> Any:
-        """Return the JSON of the response. Raises ApplyRefused and PeerUnreachable."""
+        """Send a request and return the decoded JSON response. Raises ApplyRefused or PeerUnreachable."""
         try:
             return await self._client.call(method, path, body, timeout_s=_TIMEOUT_S)
         except HttpError as error:
@@ -54,7 +54,7 @@ class WorkerClient:
 
 
 def run_with_client(endpoint: HttpEndpoint, work: Callable[[WorkerClient], Awaitable[int]]) -> int:
-    """Return the exit code of `work`, or 1 after printing why it has failed."""
+    """Run `work` and return its exit code. If it fails, print the reason and return 1."""
     try:
         return asyncio.run(_run(endpoint, work))
     except PeerUnreachable as error:

@@ -1,4 +1,4 @@
-"""`ottla connect`: all connectors on one screen."""
+"""`ottla connect`: show the status of all connectors on one screen."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
@@ -15,7 +15,7 @@ from ottla.client.core.dead_letter import reader_name
 from ottla.ottla_command import ottla_command
 
 _SAMPLE_S: Final = 1.0
-"""Time between two samples. Tasks report their progress once a second."""
+"""The interval between samples. Tasks report their progress once per second."""
 _TITLES: Final = ("CONNECTOR", "TYPE", "STATE", "TASKS", "RECORDS/S", "LAG", "INVALID")
 _COLOURS: Final = {"RUNNING": "green", "FAILED": "red", "STUCK": "red"}
 Json = dict[str, Any]
@@ -35,6 +35,7 @@ async def _samples(client: WorkerClient) -> AsyncIterator[Json]:
     now_s = asyncio.get_running_loop().time
     before = await client.call("GET", "/ottla/overview")
     before_s = now_s()
+
     while True:
         await asyncio.sleep(before_s + _SAMPLE_S - now_s() if before["connectors"] else 0)
         overview = await client.call("GET", "/ottla/overview")
@@ -45,12 +46,13 @@ async def _samples(client: WorkerClient) -> AsyncIterator[Json]:
 
 
 def add_rates(overview: Json, before: Json, elapsed_s: float) -> None:
-    """Give each task its `records_per_second`. The count of a task starts at 0 after a restart."""
+    """Add `records_per_second` to each task, allowing for counts that were reset by a restart."""
     counts = {
         (connector["name"], t["id"]): t["records"]
         for connector in before["connectors"]
         for t in connector["tasks"]
     }
+
     for connector in overview["connectors"]:
         for task in connector["tasks"]:
             count = task["records"]
@@ -67,6 +69,7 @@ def screen(overview: Json) -> Screen:
         "",
     ]
     lines.append(table(_TITLES, map(_row, connectors)) if connectors else "No connectors.")
+
     notes = [f"{worker['url']}: {worker['error']}" for worker in workers if worker["error"]]
     for connector in connectors:
         notes += [f"{connector['name']}: {printable(connector['trace'])}"] if connector["trace"] else []
@@ -80,7 +83,8 @@ def screen(overview: Json) -> Screen:
 def _task_notes(task: Json) -> Iterator[str]:
     if task["duplicates"]:
         yield f"duplicates dropped: {task['duplicates']}"
-    # The trace of a running task says where it waits, but not why. That of a failed task is its error.
+    # A running task's trace says where it is waiting but not why, whereas a failed task's trace already
+    # contains the error.
     if task["last_error"] and (task["state"] == "RUNNING" or not task["trace"]):
         yield f"last error: {printable(task['last_error'])}"
     if task["trace"]:
@@ -131,5 +135,7 @@ def _task_state(task: Json) -> str:
 
 
 def _has_problems(overview: Json) -> bool:
-    is_ill = any(_state(connector) in ("FAILED", "STUCK", "WARNING") for connector in overview["connectors"])
-    return is_ill or any(worker["error"] for worker in overview["workers"])
+    has_unhealthy_connector = any(
+        _state(connector) in ("FAILED", "STUCK", "WARNING") for connector in overview["connectors"]
+    )
+    return has_unhealthy_connector or any(worker["error"] for worker in overview["workers"])

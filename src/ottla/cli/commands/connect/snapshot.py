@@ -1,4 +1,4 @@
-"""`ottla connect snapshot` and `dismiss`: the two answers to a warning of change data capture."""
+"""`ottla connect snapshot` and `dismiss`: the two ways to resolve a change data capture warning."""
 
 import json
 from urllib.parse import quote

@@ -1,4 +1,4 @@
-"""`ottla connect start`: run a worker. Its defaults match a node from `ottla start`."""
+"""`ottla connect start`: run a worker, with defaults that suit a node run by `ottla start`."""
 
 from pathlib import Path
 from typing import Any
@@ -30,7 +30,8 @@ _DEFAULTS = {
     "value.converter.schemas.enable": "false",
     "allowed.paths": _FILES,
 }
-"""Settings of a worker without a file. The topic names are from Kafka's `connect-distributed.properties`."""
+"""Worker settings to use when no file is given. The topic names come from Kafka's
+`connect-distributed.properties`."""
 
 
 @click.command("start")
@@ -63,12 +64,13 @@ def _properties(options: dict[str, Any]) -> dict[str, str]:
     target = service_target(options, properties, {BROKERS: BROKERS.key})
     prefixes = ("", "producer.", "consumer.", "admin.")
     properties |= {prefix + key: text for prefix in prefixes for key, text in target.properties().items()}
-    given = {
+
+    from_options = {
         "bootstrap.servers": target.bootstrap,
         "listeners": None if options["port"] is None else f"http://localhost:{options['port']}",
         "plugin.path": options["plugin_path"],
     }
-    properties |= {key: text for key, text in given.items() if text is not None}
+    properties |= {key: text for key, text in from_options.items() if text is not None}
     return properties | dict(options["overrides"])
 
 

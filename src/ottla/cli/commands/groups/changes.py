@@ -61,6 +61,7 @@ def reset_offsets(
         plan = await offset_resets.plan_reset(
             cluster, state.brokers, group, target=position, topic=topic, partition=partition
         )
+
         await Confirmation(target, **options).carry_out(
             partial(offset_resets.apply_reset, cluster, name, plan.moves),
             effect=_plan_screen(plan),

@@ -70,6 +70,7 @@ def skip(
         request = await reader_requests.plan_skip(readers, reader, partition, int(parts[3] or NO_OFFSET))
         _ask(f"Skip {at} for {reader}?", reader_requests.SKIP_WARNING, is_agreed=yes)
         await audit_request(readers, reader, audit_topic, "consumer.skip", {"origin": at})
+
         topic, letter, text = await reader_requests.skip(readers, request, timeout_s)
         result = {"skipped": letter is not None, "deadLetterTopic": topic, "id": letter and str(letter)}
         print(json.dumps(result, indent=2) if as_json else printable(text))
@@ -107,10 +108,12 @@ def reprocess(
         plan = await reader_requests.plan_resend(readers, reader, topic, selection)
         ranges = ", ".join(f"{request.partition}@{request.offsets}" for request in plan.requests)
         _ask(f"Send {ranges} again to {reader}?", plan.warning, is_agreed=yes)
+
         offsets = [f"{request.partition.partition}@{request.offsets}" for request in plan.requests]
         await audit_request(
             readers, reader, audit_topic, "consumer.reprocess", {"topic": topic, "ranges": offsets}
         )
+
         statuses = await reader_requests.send_again(readers, plan, timeout_s)
         if as_json:
             print(json.dumps(list(map(resend_json, statuses)), indent=2))

@@ -50,13 +50,13 @@ def _show(target: TargetCluster, group: str | None, view: dict[str, Any]) -> int
         readers = Readers(cluster)
 
         def with_requests(state: GroupsState) -> Screen:
-            waits = (wait for found in state.groups for wait in found.waits)
+            waits = (wait for progress in state.groups for wait in progress.waits)
             return [*screen(state), *wait_lines(waits, target), *_requests(readers, state)]
 
         def as_json(state: GroupsState) -> Any:
             return {
-                found.listing.id: _group_as_json(found) | _requests_as_json(readers, found.reader)
-                for found in state.groups
+                progress.listing.id: _group_as_json(progress) | _requests_as_json(readers, progress.reader)
+                for progress in state.groups
             }
 
         return await Overview(with_requests, as_json).show(partial(_fetch, readers, group), **view)
@@ -65,7 +65,7 @@ def _show(target: TargetCluster, group: str | None, view: dict[str, Any]) -> int
 
 
 async def _fetch(readers: Readers, name: str | None) -> GroupsState:
-    """Get all groups or one. A group that does not exist now can still have requests."""
+    """Fetch one group or all groups, including any that no longer exist but still have requests."""
     await readers.refresh(READING_S)
     if name is None:
         state = await fetch_groups(readers.cluster, None)
@@ -81,7 +81,7 @@ async def _fetch(readers: Readers, name: str | None) -> GroupsState:
 
 
 def _requests(readers: Readers, state: GroupsState) -> Screen:
-    """List the open requests. For one group, also list the recent ones."""
+    """List the open requests, plus the recent ones if only one group is shown."""
     rows: list[tuple[str, ...]] = []
     for group in state.groups:
         if group.reader is None:
@@ -94,6 +94,7 @@ def _requests(readers: Readers, state: GroupsState) -> Screen:
                 records = f"{status.request.partition}@{status.request.offsets}"
                 progress = f"{status.state}: {status.obstacle or f'{status.finished} finished'}"
                 rows.append((group.listing.id, "reprocess", records, progress))
+
     unread: Screen = [unread_text(topic, reason) for topic, reason in readers.unread.items()]
     return ["", table(("GROUP", "REQUEST", "RECORDS", "STATE"), rows), *unread] if rows else unread
 
@@ -110,13 +111,13 @@ def _requests_as_json(readers: Readers, reader: str | None) -> dict[str, Any]:
 
 def screen(state: GroupsState) -> Screen:
     if not state.is_one and state.gap is not None:
-        return [*(_all(state.groups) if state.groups else ()), styled(state.gap, "yellow")]
+        return [*(_groups_table(state.groups) if state.groups else ()), styled(state.gap, "yellow")]
     if not state.groups:
         return ["There are no groups yet. A group is created when a consumer with a group.id subscribes."]
-    return _one(state.groups[0], state.now_ms) if state.is_one else _all(state.groups)
+    return _group_details(state.groups[0], state.now_ms) if state.is_one else _groups_table(state.groups)
 
 
-def _all(groups: list[GroupProgress]) -> Screen:
+def _groups_table(groups: list[GroupProgress]) -> Screen:
     rows = [
         (
             group.listing.id,
@@ -132,7 +133,7 @@ def _all(groups: list[GroupProgress]) -> Screen:
     return [table(("GROUP", "TYPE", "STATE", "MEMBERS", "PARTITIONS", "LAG", "TOPICS"), rows)]
 
 
-def _one(group: GroupProgress, now_ms: int) -> Screen:
+def _group_details(group: GroupProgress, now_ms: int) -> Screen:
     rows = [
         (
             topic_partition.topic,
@@ -146,13 +147,15 @@ def _one(group: GroupProgress, now_ms: int) -> Screen:
         )
         for topic_partition, progress in group.partitions.items()
     ]
+
     listing = group.listing
     title = styled(listing.id, "bold", f" ({listing.type.value.lower()} group): ")
     head: Screen = [title + styled(*_state(group))]
     if (last := listing.last_rebalance) is not None:
-        at = datetime.fromtimestamp(last.since_ms // 1000, UTC).astimezone()
+        started = datetime.fromtimestamp(last.since_ms // 1000, UTC).astimezone()
         ago = duration_text(max(0, now_ms - last.since_ms))
-        head.append(f"Last rebalance: {at:%Y-%m-%d %H:%M:%S}, {ago} ago. Reason: {last.reason}")
+        head.append(f"Last rebalance: {started:%Y-%m-%d %H:%M:%S}, {ago} ago. Reason: {last.reason}")
+
     if group.error is not None:
         head.append(styled(f"The coordinator did not describe the group: {group.error}", "red"))
     titles = ("TOPIC", "PARTITION", "CURRENT OFFSET", "END OFFSET", "LAG", "BEHIND", "CLIENT ID", "HOST")
@@ -160,7 +163,7 @@ def _one(group: GroupProgress, now_ms: int) -> Screen:
 
 
 def _state(group: GroupProgress) -> tuple[str, str]:
-    """Return the state of a group, and its style."""
+    """Return the text and style with which to display a group's state."""
     state = group.listing.state
     if group.waits:
         return (f"{state.value}, stalled", "red") if group.is_stalled else (f"{state.value}, waits", "yellow")

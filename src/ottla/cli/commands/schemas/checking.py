@@ -1,4 +1,4 @@
-"""`ottla schemas check`: compares the types of topics in the code with a registry, and changes nothing."""
+"""`ottla schemas check`: check the topic types in user code against a registry, without changing it."""
 
 import os
 import sys
@@ -31,6 +31,7 @@ def check(client: RegistryClient, topics: tuple[str, ...]) -> Output:
             raise ValueError(f"{name} has no Topic whose key or value has a schema, such as JsonSchema(…).")
         for subject, schema in schemas:
             _check(client, subject, schema, results)
+
     lines = [line for subject, problems in results.items() for line in verdict(subject, problems)]
     as_json = [{"subject": subject, "problems": problems} for subject, problems in results.items()]
     return Output(lines, as_json, any(results.values()))
@@ -39,19 +40,23 @@ def check(client: RegistryClient, topics: tuple[str, ...]) -> Output:
 def _check(
     client: RegistryClient, subject: str, schema: ResolvedSchema, results: dict[str, list[str]]
 ) -> SchemaResponse | None:
-    """Add the results for a schema and its references. Returns its version, if it is registered."""
-    known = {name: _check(client, name, referenced, results) for name, referenced in schema.references}
+    """Check a schema and its references, adding to `results`. Return its version if it's registered."""
+    registered = {name: _check(client, name, referenced, results) for name, referenced in schema.references}
     problems = results.setdefault(subject, [])
-    if not all(known.values()):
+    if not all(registered.values()):
         problems += local_problems(client, subject, schema, {})
         return None
-    references = tuple(Reference(name, name, found.version) for name, found in known.items() if found)
+
+    references = tuple(
+        Reference(name, name, response.version) for name, response in registered.items() if response
+    )
     request = SchemaDefinition(kind=schema.kind, text=schema.text, references=references)
     try:
         return client.look_up(subject, request, normalize=False)
     except RegistryError as error:
         if error.error_code not in (Code.SUBJECT_NOT_FOUND, Code.SCHEMA_NOT_FOUND):
             raise
+
     problems += [problem for problem in problems_of(client, subject, request) if problem not in problems]
     return None
 
@@ -67,13 +72,14 @@ def _topics(name: str) -> list[Topic[Any, Any]]:
     module_name, _, attribute = name.partition(":")
     sys.path.insert(0, os.getcwd())
     try:
-        found = vars(import_module(module_name.removesuffix(".py").replace("/", ".")))
-    except (Exception, SystemExit) as error:  # noqa: BLE001  # a module can raise anything
+        namespace = vars(import_module(module_name.removesuffix(".py").replace("/", ".")))
+    except (Exception, SystemExit) as error:  # noqa: BLE001  # importing a module can raise anything
         raise ValueError(
             f"The module {module_name} can't be imported: {type(error).__name__}: {error}"
         ) from None
+
     return [
         value
-        for key, value in found.items()
+        for key, value in namespace.items()
         if isinstance(value, Topic) and attribute in ("", key, value.name)
     ]

@@ -40,8 +40,8 @@ def show(client: RegistryClient, subject: str, version: str) -> Output:
     """Print a schema."""
     if version != "latest" and not version.isdecimal():
         raise click.UsageError("VERSION must be a number, or `latest`.")
-    found = client.version(subject, LATEST if version == "latest" else int(version))
-    return Output([*_lines(found)], to_builtins(found))
+    schema = client.version(subject, LATEST if version == "latest" else int(version))
+    return Output([*_lines(schema)], to_builtins(schema))
 
 
 @click.command()
@@ -50,10 +50,11 @@ def show(client: RegistryClient, subject: str, version: str) -> Output:
 @with_registry
 def diff(client: RegistryClient, subject: str, versions: tuple[int, ...]) -> Output:
     """Compare two versions, by default the last two."""
-    known = client.call("GET", f"{subject_path(subject)}/versions", list[int])
-    numbers = [*versions, known[-1]][:2] if versions else known[-2:]
+    existing = client.call("GET", f"{subject_path(subject)}/versions", list[int])
+    numbers = [*versions, existing[-1]][:2] if versions else existing[-2:]
     if len(numbers) < 2 or len(versions) > 2:
-        raise ValueError(f"A comparison needs two versions. {subject} has {', '.join(map(str, known))}.")
+        raise ValueError(f"A comparison needs two versions. {subject} has {', '.join(map(str, existing))}.")
+
     old, new = (client.version(subject, number) for number in numbers)
     lines = list(
         unified_diff(_lines(old), _lines(new), f"version {numbers[0]}", f"version {numbers[1]}", lineterm="")
@@ -80,18 +81,21 @@ def register(
         raise click.UsageError(
             "The file name must end with .avsc for Avro, .json for JSON Schema, or .proto."
         )
+
     try:
         text = path.read_text(encoding="utf-8-sig")
     except OSError as error:
         raise ValueError(f"{path} can't be read: {error.strerror}.") from None
+
     references = tuple(_reference(client, argument) for argument in reference)
     schema = SchemaDefinition(kind=KINDS_BY_SUFFIX[path.suffix], text=text, references=references)
     if (problems := problems_of(client, subject, schema)) or dry_run:
         return Output(verdict(subject, problems), {"subject": subject, "problems": problems}, bool(problems))
+
     client.register(subject, schema, normalize=False)
-    found = client.look_up(subject, schema, normalize=False)
-    line = f"{path} is version {found.version} of {subject}, with the id {found.id}."
-    return Output([line], {"subject": subject, "version": found.version, "id": found.id})
+    registered = client.look_up(subject, schema, normalize=False)
+    line = f"{path} is version {registered.version} of {subject}, with the id {registered.id}."
+    return Output([line], {"subject": subject, "version": registered.version, "id": registered.id})
 
 
 @click.command("config")
@@ -106,15 +110,15 @@ def register(
 def configure(client: RegistryClient, subject: str, compatibility: str | None, policy: str | None) -> Output:
     """Show or set a subject's compatibility rules."""
     path = subject_path(subject, "config")
-    given = {"compatibility": compatibility, "compatibilityPolicy": policy}
-    if changes := {key: value for key, value in given.items() if value is not None}:
+    requested = {"compatibility": compatibility, "compatibilityPolicy": policy}
+    if changes := {key: value for key, value in requested.items() if value is not None}:
         client.call("PUT", path, body=changes)
     config = client.call("GET", f"{path}?defaultToGlobal=true", dict)
     return Output([f"{key}: {value}" for key, value in config.items()], config)
 
 
 def problems_of(client: RegistryClient, subject: str, schema: SchemaDefinition) -> list[str]:
-    """Return why a subject would refuse a schema."""
+    """Return the reasons why a subject would reject a schema, if any."""
     try:
         result = client.call(
             "POST", f"/compatibility{subject_path(subject)}/versions?verbose=true", dict, schema
@@ -143,5 +147,5 @@ def _reference(client: RegistryClient, text: str) -> Reference:
     return Reference(name, target or name, client.version(target or name, LATEST).version)
 
 
-def _lines(found: SchemaResponse) -> list[str]:
-    return readable_lines(found.kind, found.text)
+def _lines(schema: SchemaResponse) -> list[str]:
+    return readable_lines(schema.kind, schema.text)

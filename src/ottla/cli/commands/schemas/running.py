@@ -1,4 +1,4 @@
-"""What the subcommands of `ottla schemas` share: options, the registry's client, output and errors."""
+"""Options, client setup, output and error handling shared by the `ottla schemas` subcommands."""
 
 import json
 from collections.abc import Callable
@@ -23,7 +23,7 @@ _NO_TLS = "Your credentials were not sent to the registry because it doesn't use
 
 
 class Output(NamedTuple):
-    """The output of a command, in a human-readable and a machine-readable form."""
+    """A command's output, in both human-readable and machine-readable form."""
 
     screen: Screen
     json: object
@@ -31,7 +31,7 @@ class Output(NamedTuple):
 
 
 def with_registry(work: Callable[..., Output], *, is_change: bool = False) -> Callback:
-    """Add the shared options, call `work` with a client of the registry, and print its output."""
+    """Add the shared options, call `work` with a registry client, and print its output."""
 
     @endpoint_options(REGISTRY, is_change=is_change)
     @json_option
@@ -42,10 +42,12 @@ def with_registry(work: Callable[..., Output], *, is_change: bool = False) -> Ca
         except (RegistryError, ConfigException, ValueError) as error:
             message = printable(str(error), keep="\n\t")
             is_outage = isinstance(error, RegistryError) and error.is_temporary and error.error_code is None
-            if is_outage and message.startswith("The schema registry"):  # not its identity provider
+            # The registry is down, not its identity provider.
+            if is_outage and message.startswith("The schema registry"):
                 start = ottla_command("registry")
                 message += f"\nTo start a registry: {start}\nTo use a different one, use --registry."
             raise click.ClickException(message) from None
+
         print(json.dumps(output.json, indent=2) if as_json else render(output.screen))
         return EXIT_PROBLEMS if output.has_problems else 0
 

@@ -1,4 +1,4 @@
-"""The nodes and partitions of a cluster and their problems, for `ottla status`."""
+"""Formats a cluster's nodes, partitions and problems for `ottla status`."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -42,16 +42,17 @@ def exit_code(state: ClusterState) -> int:
 
 
 def screen(state: ClusterState, *, has_other_problems: bool = False) -> Screen:
-    """Return the lines of the overview."""
+    """Return the cluster overview as lines of text."""
     topics = len({topic_partition.topic for topic_partition in state.partitions})
     lines: Screen = [
         styled(f"Cluster {state.id}", "bold", f": {len(state.partitions)} partitions of {topics} topics")
     ]
     lines += ["", table(_TITLES, [_row(state, node) for node in state.nodes])]
     lines += ["", _counts(state), *_power_cut(state), *_backup(state), *unchecked_lines(unchecked(state)), ""]
-    found = findings(state)
-    lines += finding_lines(found)
-    if not found and not has_other_problems:
+
+    problems = findings(state)
+    lines += finding_lines(problems)
+    if not problems and not has_other_problems:
         lines.append(styled("No problems found.", "green"))
     return lines
 
@@ -87,11 +88,11 @@ def _row(state: ClusterState, node: NodeState) -> tuple[str, ...]:
     if node.leads_quorum:
         condition += ", active controller"
     metadata = number_text(node.metadata_lag)
-    of_broker = ("", "", "")
+    broker_columns = ("", "", "")
     if "broker" in node.roles:
         lag = number_text(state.lag_of(node.id))
-        of_broker = (str(state.led_by(node.id)), str(state.replicas_at(node.id)), lag)
-    return (str(node.id), ", ".join(node.roles), node.address, condition, *of_broker, metadata)
+        broker_columns = (str(state.led_by(node.id)), str(state.replicas_at(node.id)), lag)
+    return (str(node.id), ", ".join(node.roles), node.address, condition, *broker_columns, metadata)
 
 
 def _counts(state: ClusterState) -> str:
@@ -119,6 +120,7 @@ def _power_cut(state: ClusterState) -> list[str]:
         return ["Whether a power cut can lose records is unknown: some flush settings could not be read."]
     if state.durability.survives_power_cut:
         return ["Acknowledged records survive a power cut on all nodes."]
+
     if state.durability.unsynced_brokers:
         advice = "To fsync each write before it is acknowledged:"
         change = f"--entity-type brokers --entity-default --add-config {BROKER_SETTING}=1"
@@ -134,7 +136,7 @@ def _power_cut(state: ClusterState) -> list[str]:
 
 
 def _node_json(state: ClusterState, node: NodeState) -> dict[str, Any]:
-    found: dict[str, Any] = {
+    fields: dict[str, Any] = {
         "id": node.id,
         "roles": list(node.roles),
         "address": node.address,
@@ -144,12 +146,12 @@ def _node_json(state: ClusterState, node: NodeState) -> dict[str, Any]:
         "metadataLag": node.metadata_lag,
     }
     if "broker" in node.roles:
-        found |= {
+        fields |= {
             "leaders": state.led_by(node.id),
             "replicas": state.replicas_at(node.id),
             "lag": state.lag_of(node.id),
         }
-    return found
+    return fields
 
 
 def finding_json(finding: Finding) -> dict[str, str]:

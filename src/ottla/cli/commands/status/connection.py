@@ -1,4 +1,4 @@
-"""The first step of `ottla status`: finds out why a client can't connect."""
+"""The first step of `ottla status`, which diagnoses why a client can't connect."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
@@ -18,7 +18,7 @@ from ottla.server.config.definitions import BROKER
 from ottla.server.config.misspelt import similar
 
 _OWN_KEYS: Final = ("bootstrap.servers", "sasl.jaas.config", "sasl.mechanism", "security.protocol")
-"""Settings that only clients have. Clients share all other TLS and SASL settings with nodes."""
+"""Client-only settings. All other TLS and SASL settings are shared by clients and nodes."""
 _SECURITY: Final = "org.apache.kafka.common.security"
 _MODULES: Final = {
     "PLAIN": f"{_SECURITY}.plain.PlainLoginModule",
@@ -26,20 +26,22 @@ _MODULES: Final = {
     "SCRAM-SHA-512": f"{_SECURITY}.scram.ScramLoginModule",
     "OAUTHBEARER": f"{_SECURITY}.oauthbearer.OAuthBearerLoginModule",
 }
-"""The login module that Java clients need for a mechanism."""
+"""The login module that Java clients need for each SASL mechanism."""
 
 
 async def check(target: TargetCluster) -> ConnectionCheck:
-    """Check the client's settings and its connections. Raises ClickException if a setting is invalid."""
+    """Check the client's settings and connections, raising ClickException if a setting is invalid."""
     source = target.command_config or "KAFKA_*"
     try:
         check_client_properties(resolve_variables(target.properties()))
-    except ConfigException as mistake:  # only a warning, because the other commands may work with it
+    except ConfigException as mistake:  # only warn, because other commands may still work
         click.echo(f"Warning: {source}: {mistake.sentence}", err=True)
+
     try:
         settings = ClientProperties(target.properties()).settings("ottla-cli")
     except ConfigException as error:
         raise click.ClickException(f"{source}: {error.sentence}") from None
+
     try:
         addresses = [address for _, address in parse_bootstrap(target.bootstrap)]
     except ConfigException as error:
@@ -65,11 +67,12 @@ def step_json(step: StepResult) -> dict[str, Any]:
 
 def check_client_properties(given: Mapping[str, str]) -> None:
     """Raise ConfigException if a setting is misspelt, or if Java clients can't use the login module."""
-    known = {*_OWN_KEYS, *[name for name in BROKER.names() if name.startswith(("sasl.", "ssl."))]}
+    valid_names = {*_OWN_KEYS, *[name for name in BROKER.names() if name.startswith(("sasl.", "ssl."))]}
     for name in given:
-        meant = None if name in known else similar(name, known)
-        if meant is not None:
-            raise ConfigException(f"Did you mean {meant} instead of {name}?")
+        suggestion = None if name in valid_names else similar(name, valid_names)
+        if suggestion is not None:
+            raise ConfigException(f"Did you mean {suggestion} instead of {name}?")
+
     needed = _MODULES.get(given.get("sasl.mechanism", ""))
     if needed is None or "sasl.jaas.config" not in given:
         return

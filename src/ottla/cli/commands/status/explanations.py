@@ -1,4 +1,4 @@
-"""Explanations as text and as JSON, for `ottla status`."""
+"""Formats explanations as text or JSON for `ottla status`."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -11,7 +11,7 @@ _SHOWN_MAX: Final = 20
 
 
 def screen(explanations: Sequence[Explanation], config: str | None = None) -> Screen:
-    """Return the lines of the first explanations. Suggested commands get `config` as `--command-config`."""
+    """Format the first few explanations, adding `--command-config CONFIG` to suggested commands."""
     lines: Screen = []
     for explanation in explanations[:_SHOWN_MAX]:
         lines += ["", *_lines(explanation, config)]
@@ -55,8 +55,8 @@ def as_json(explanations: Sequence[Explanation], config: str | None) -> Any:
 
 
 def _command_text(words: tuple[str, ...], config: str | None) -> str:
-    """Return a suggested command, with `--command-config` before any subcommand of a Kafka tool."""
+    """Format a suggested command, placing `--command-config` before any Kafka tool subcommand."""
     if config is None:
         return ottla_command(*words)
-    at = words.index("--bootstrap-server") if "--bootstrap-server" in words else len(words)
-    return ottla_command(*words[:at], "--command-config", config, *words[at:])
+    position = words.index("--bootstrap-server") if "--bootstrap-server" in words else len(words)
+    return ottla_command(*words[:position], "--command-config", config, *words[position:])

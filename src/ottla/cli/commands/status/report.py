@@ -1,4 +1,4 @@
-"""Prints the report of `ottla status`: a failed connection check, the state, and the explanations."""
+"""Prints the `ottla status` report: any connection failure, the current state, and explanations."""
 
 import asyncio
 import json
@@ -14,14 +14,14 @@ from ottla.overview.explanations.explanation import Explanation
 
 
 class Report(NamedTuple):
-    """The status of a cluster, a group or a topic. `lines` has its state as text, `fields` as JSON."""
+    """The status of a cluster, group or topic, both as text (`lines`) and as JSON (`fields`)."""
 
     lines: Screen
     fields: Mapping[str, Any]
     explanations: Sequence[Explanation]
     exit_code: int
     repeats: Sequence[Explanation] = ()
-    """The explanations whose cause `lines` names already. Only the JSON has them."""
+    """Explanations whose cause already appears in `lines`. They are only included in the JSON output."""
 
     def screen(self, command_config: str | None = None) -> Screen:
         state = self.lines[:-1] if self.lines[-1] == "" else self.lines
@@ -32,7 +32,7 @@ class Report(NamedTuple):
 def show_report(
     target: TargetCluster, reports_of: Callable[[Cluster], AsyncIterator[Report]], view: dict[str, Any]
 ) -> int:
-    """Check the connection, print one report or watch them, and return the exit code."""
+    """Check the connection, print the report once or continuously, and return the exit code."""
     check = asyncio.run(connection.check(target))
     steps = {"connection": [connection.step_json(step) for step in check.steps]}
     if not check.succeeded and not view["as_json"]:

@@ -1,4 +1,4 @@
-"""The reports about a cluster, a group and a topic. Each generator yields a current report on demand."""
+"""Generators that yield a fresh report on a cluster, group or topic each time they are advanced."""
 
 from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import contextmanager
@@ -26,7 +26,10 @@ from ottla.protocol.errors import AuthorizationFailed
 
 
 async def cluster_reports(cluster: Cluster) -> AsyncIterator[Report]:
-    """Report on the cluster. Applications don't change the exit code, because rolling restarts wait for 0."""
+    """Yield reports on the cluster.
+
+    Application problems don't affect the exit code, because rolling restarts wait for it to be 0.
+    """
     copies = RemoteCopies()
     letters = DeadLetterTopics(cluster)
     while True:
@@ -39,6 +42,7 @@ async def cluster_reports(cluster: Cluster) -> AsyncIterator[Report]:
         except FAILURES as error:
             failure = f"Groups and transactions could not be checked: {error}"
             has_timed_out = isinstance(error, CallTimedOut)
+
         lines = nodes.screen(state, has_other_problems=bool(explanations or failure))
         hanging = (explanation for explanation in explanations if explanation.cause == "transaction-hanging")
         yield Report(
@@ -51,7 +55,7 @@ async def cluster_reports(cluster: Cluster) -> AsyncIterator[Report]:
 
 
 async def group_reports(cluster: Cluster, name: str) -> AsyncIterator[Report]:
-    """Report on a group. It needs only `Describe` on the group."""
+    """Yield reports on a group. This only requires the `Describe` permission on the group."""
     access = await check_group(cluster, name)
     while True:
         with _naming_missing_permission(access):
@@ -66,17 +70,22 @@ async def group_reports(cluster: Cluster, name: str) -> AsyncIterator[Report]:
 
 
 async def topic_reports(cluster: Cluster, name: str) -> AsyncIterator[Report]:
-    """Report on a topic. It needs only `Describe` on the topic. Its groups don't change the exit code."""
+    """Yield reports on a topic. This only requires the `Describe` permission on the topic.
+
+    Problems with the topic's consumer groups don't affect the exit code.
+    """
     access = await check_topic(cluster, name)
     while True:
         with _naming_missing_permission(access):
             explanations = await explain_topic(cluster, name)
+
         partitions = await fetch_topics(cluster, name)
         state = await diagnose(cluster)
         findings = topic_findings(state, name)
         unchecked = ["the disks"] if state.disk_survey.lacks_data else []
         notes = [*nodes.unchecked_lines(unchecked), *nodes.finding_lines(findings)]
         own = [explanation for explanation in explanations if not explanation.is_about_groups]
+
         yield Report(
             lines=[*connection.screen([access]), "", *topics.screen(partitions), "", *notes],
             fields={
@@ -92,7 +101,7 @@ async def topic_reports(cluster: Cluster, name: str) -> AsyncIterator[Report]:
 
 @contextmanager
 def _naming_missing_permission(access: StepResult) -> Iterator[None]:
-    """Add the command that grants access to the error about a group or topic that the user can't see."""
+    """If the user can't see a group or topic, add the command that grants access to the error."""
     try:
         yield
     except (NotFound, AuthorizationFailed) as error:

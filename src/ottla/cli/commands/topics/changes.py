@@ -50,11 +50,15 @@ def create(
     **counts: Any,
 ) -> None:
     """Create a topic."""
-    given = {name: count for name, count in counts.items() if count is not None}
+    explicit_counts = {name: count for name, count in counts.items() if count is not None}
     configs = {key: without_unit(key, text) for key, text in config}
     run_connected(
-        target, lambda cluster: create_topic(cluster, topic, configs=configs, exist_ok=if_not_exists, **given)
+        target,
+        lambda cluster: create_topic(
+            cluster, topic, configs=configs, exist_ok=if_not_exists, **explicit_counts
+        ),
     )
+
     if as_json:
         print(json.dumps({"status": "done", "cluster": target.bootstrap, "topic": topic}, indent=2))
     else:
@@ -72,10 +76,12 @@ def alter_config(
     target: TargetCluster, topic: str, values: list[tuple[str, str]], unset: tuple[str, ...], **options: bool
 ) -> None:
     """Change topic settings, such as retention."""
-    given: dict[str, str | None] = {**dict(values), **dict.fromkeys(unset)}
-    if not given or len(given) < len(values) + len(unset):
+    settings: dict[str, str | None] = {**dict(values), **dict.fromkeys(unset)}
+    if not settings or len(settings) < len(values) + len(unset):
         raise click.UsageError("Specify each setting once, with --set KEY=VALUE or --unset KEY.")
-    _change(Confirmation(target, **options), topic, lambda planner: planner.settings(given), done="Changed")
+    _change(
+        Confirmation(target, **options), topic, lambda planner: planner.settings(settings), done="Changed"
+    )
 
 
 @click.command("add-partitions")

@@ -19,7 +19,7 @@ from ottla.overview.units import with_unit
 from ottla.protocol.errors import AuthorizationFailed
 
 _Description = tuple[TopicsState, list[ConfigEntry] | None]
-"""A topic, and its settings if the user may see them."""
+"""A topic's state and its settings, or None for the settings if the user can't view them."""
 _ALWAYS_SHOWN: Final = ("cleanup.policy", "min.insync.replicas", "retention.bytes", "retention.ms")
 
 
@@ -61,13 +61,14 @@ def describe(target: TargetCluster, topic: str, **view: Any) -> int:
 def _description_screen(description: _Description) -> Screen:
     state, entries = description
     if entries is None:
-        return [*_one(state), "", "You don't have permission to see the settings of this topic."]
+        return [*_partitions_table(state), "", "You don't have permission to see the settings of this topic."]
+
     rows = [
         (entry.name, with_unit(entry.name, entry.value or ""), entry.source.name)
         for entry in entries
         if not entry.is_default or entry.name in _ALWAYS_SHOWN
     ]
-    return [*_one(state), "", table(("SETTING", "VALUE", "SOURCE"), rows)]
+    return [*_partitions_table(state), "", table(("SETTING", "VALUE", "SOURCE"), rows)]
 
 
 def _description_json(description: _Description) -> Any:
@@ -81,10 +82,10 @@ def screen(state: TopicsState) -> Screen:
     if not state.partitions:
         command = ottla_command(*create_command(state.bootstrap, "NAME"))
         return [f"There are no topics yet. To create one: {command}"]
-    return _one(state) if state.is_one else _all(state)
+    return _partitions_table(state) if state.is_one else _topics_table(state)
 
 
-def _all(state: TopicsState) -> Screen:
+def _topics_table(state: TopicsState) -> Screen:
     titles = _size_titles(state)
     rows = [
         (
@@ -109,7 +110,7 @@ def _problems_text(partitions: list[PartitionState]) -> str:
     return ", ".join(texts[:3]) + (f" and {len(texts) - 3} more" if len(texts) > 3 else "")
 
 
-def _one(state: TopicsState) -> Screen:
+def _partitions_table(state: TopicsState) -> Screen:
     [partitions] = state.partitions.values()
     titles = _size_titles(state)
     rows = [
