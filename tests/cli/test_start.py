@@ -202,7 +202,7 @@ def test_an_invalid_argument_is_reported_in_one_line(
 
 def test_a_directory_that_cannot_be_created_is_reported_in_one_line(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
-    assert "Can't make the directory file/data: Not a directory." in refused(["file/data"], tmp_path)
+    assert "Can't create the directory file/data: Not a directory." in refused(["file/data"], tmp_path)
 
 
 def test_a_malformed_property_is_reported_in_one_line(tmp_path: Path) -> None:

@@ -108,11 +108,11 @@ def command(path: str | None, overrides: list[tuple[str, str]], **options: objec
 
 def _check(arguments: StartArguments) -> None:
     if arguments.properties_file is not None and (arguments.directory is not None or arguments.temporary):
-        raise click.UsageError("With FILE, set the directory there, as log.dirs.")
+        raise click.UsageError("When you pass FILE, set the directory with log.dirs in that file.")
     if arguments.properties_file is not None and arguments.registry_port:
-        raise click.UsageError("With FILE, run the schema registry with the command `registry`.")
+        raise click.UsageError("When you pass FILE, run the schema registry with the `registry` command.")
     if arguments.properties_file is not None and arguments.metrics_port is not None:
-        raise click.UsageError("With FILE, set the port for metrics there, as ottla.metrics.listener.")
+        raise click.UsageError("When you pass FILE, set the metrics port with ottla.metrics.listener.")
     if arguments.temporary and arguments.directory is not None:
         raise click.UsageError("--temporary can't be combined with a directory.")
     if arguments.secure and (arguments.properties_file is not None or arguments.nodes > 1):
@@ -326,7 +326,7 @@ def _directory(arguments: StartArguments) -> str:
         os.makedirs(directory, DATA_DIRECTORY_MODE, exist_ok=True)
     except OSError as error:
         raise CannotStart(
-            f"Can't make the directory {directory}: {error.strerror}. Choose another with --dir."
+            f"Can't create the directory {directory}: {error.strerror}. Choose another with --dir."
         ) from error
     return directory
 

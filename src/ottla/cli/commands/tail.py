@@ -232,7 +232,7 @@ class _Tail:
             try:
                 await self._follow()
             except NotFound:
-                self._report(["The topic was deleted. Waiting for a new one, until Ctrl+C."])
+                self._report(["The topic was deleted. Waiting for it to be recreated. Press Ctrl+C to stop."])
             except CallTimedOut:
                 self._report([f"No broker is responding at {self._cluster.address}. Trying again."])
         return EXIT_PROBLEMS if self._has_gaps else 0
