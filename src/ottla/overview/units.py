@@ -55,4 +55,6 @@ def with_unit(key: str, value: str) -> str:
 
 
 def _units_of(key: str) -> Mapping[str, int]:
-    return _DURATIONS_MS if key.endswith(".ms") else _SIZES if key.endswith(".bytes") else {}
+    if key.endswith(".ms"):
+        return _DURATIONS_MS
+    return _SIZES if key.endswith(".bytes") else {}

@@ -176,7 +176,9 @@ class ClusterState:
             for partition in self.partitions.values()
         )
         known = [lag for (follower, _), lag in self.lags.items() if follower == broker]
-        return max(known) if known else None if follows else 0
+        if known:
+            return max(known)
+        return None if follows else 0
 
     def offline(self) -> list[TopicPartition]:
         """Return the partitions without a leader, which clients can't read or write."""

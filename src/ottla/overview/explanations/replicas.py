@@ -75,7 +75,9 @@ def _diagnose(facts: ReplicaFacts, name: TopicPartition) -> _Diagnosis:
         return _Diagnosis("reassigning", causes)
     if name.topic not in facts.configs:
         return _Diagnosis("min-isr-unknown", causes)
-    return _Diagnosis("below-min-isr" if spare < 0 else "under-replicated" if spare else "at-min-isr", causes)
+    if spare < 0:
+        return _Diagnosis("below-min-isr", causes)
+    return _Diagnosis("under-replicated" if spare else "at-min-isr", causes)
 
 
 def _min_isr(facts: ReplicaFacts, name: TopicPartition) -> int:

@@ -185,7 +185,9 @@ def explain_blocker(blocker: Blocker, now_ms: int, bootstrap: str) -> Explanatio
 def _severity(age_ms: int | None) -> Severity | None:
     if age_ms is None:
         return Severity.INFO
-    return Severity.CRITICAL if age_ms >= _VERY_LONG_MS else Severity.WARNING if age_ms >= _LONG_MS else None
+    if age_ms >= _VERY_LONG_MS:
+        return Severity.CRITICAL
+    return Severity.WARNING if age_ms >= _LONG_MS else None
 
 
 def _evidence(blocker: Blocker, now_ms: int) -> tuple[Text, ...]:

@@ -46,7 +46,9 @@ def draft_of(content: Content | None) -> Draft:
         raise ReadRefused(Text("The message is too large to edit here."))
 
     if content.is_json or (content.format == "HL7" and not _has_controls(content)):
-        format_ = "schema" if content.schema_id else "json" if content.is_json else "hl7"
+        format_ = "json" if content.is_json else "hl7"
+        if content.schema_id:
+            format_ = "schema"
         return Draft(
             format_,
             in_full(content, 2**30)[0],

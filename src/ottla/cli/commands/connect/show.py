@@ -57,7 +57,9 @@ def add_rates(overview: Json, before: Json, elapsed_s: float) -> None:
         for task in connector["tasks"]:
             count = task["records"]
             earlier = counts.get((connector["name"], task["id"])) or 0
-            added = None if count is None else count - earlier if count >= earlier else count
+            added = count
+            if count is not None and count >= earlier:
+                added = count - earlier
             task["records_per_second"] = None if added is None else round(added / elapsed_s)
 
 
