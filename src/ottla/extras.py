@@ -25,7 +25,7 @@ class MissingExtra(ModuleNotFoundError):
 
 @contextmanager
 def needs_extra(extra: str) -> Iterator[None]:
-    """Turn a failed import inside the `with` block into MissingExtra.
+    """Turn a ModuleNotFoundError inside the `with` block into MissingExtra.
 
     If blocks are nested, the innermost one determines which extra is reported.
     """

@@ -1,7 +1,7 @@
 """Inspects a cluster and diagnoses its problems, for both the command line and the console.
 
-This package gathers data and describes what it finds, but leaves rendering to its callers. It only uses the
-client protocol, with short timeouts, so that it can still report on a partly unavailable cluster.
+This package gathers data and describes what it finds, but leaves rendering to its callers. It connects as an
+ordinary client, and mostly uses short timeouts so that it can still report on a partly unavailable cluster.
 
 - `topics`, `groups` and `transactions` fetch the state of those resources.
 - `cluster` checks the nodes, and reports each problem as a `Finding` with a `Suggestion`.
@@ -10,5 +10,5 @@ client protocol, with short timeouts, so that it can still report on a partly un
 - `topic_changes`, `offset_resets`, `dead_letters` and `reader_requests` plan and make changes.
 
 Messages are `Text` objects, so that the console can translate them. Start with `findings` and `brokers`,
-which most of the other modules build on.
+which many of the other modules build on.
 """

@@ -1,4 +1,4 @@
-"""Finds a cluster's open dead letters, and replays or discards them."""
+"""Finds a cluster's open dead letters, and requests their replay or discards them."""
 
 import asyncio
 import re

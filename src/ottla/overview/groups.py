@@ -313,7 +313,7 @@ async def with_delays(cluster: Cluster, brokers: Brokers, group: GroupProgress, 
                 written_ms, _ = await time_of_record(cluster, leader, name, progress.first, progress.end)
             except AuthorizationFailed:
                 recent = (await known_offsets(cluster, brokers, [name], now_ms - LATE_MS)).get(name)
-                # + 1: skip a marker.
+                # Add 1 to allow for a transaction marker.
                 is_late = recent is not None and (recent < 0 or recent > progress.first + 1)
                 partitions[name] = progress.unreadable()._replace(has_late_record=is_late)
             except KafkaError:  # the age stays unknown
@@ -329,7 +329,7 @@ async def time_of_record(
     """Return the time of the first non-aborted record between `offset` and `end`. Raises KafkaError.
 
     A `read_committed` fetch can stop at an open transaction, or partway through a long aborted one. In that
-    case, fall back to the first record of any kind.
+    case, fall back to the first record, whether or not it was committed.
     """
     for read_committed in (True, False):
         for _ in range(_FETCHES_MAX):

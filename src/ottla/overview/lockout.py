@@ -62,7 +62,7 @@ def first_cluster_acl_warning(created: Iterable[Acl], existing: Iterable[Acl]) -
 
 
 async def password_lockout(cluster: Cluster, user: str, mechanisms: Iterable[str]) -> Text | None:
-    """Return why changing or deleting a password could lock out the brokers, or None if it can't."""
+    """Return why changing or deleting a password could lock out the brokers, or None if it is safe."""
     if f"User:{user}" in await application_principals(cluster):
         return None
     if not (used := await broker_mechanisms(cluster)):
@@ -105,7 +105,7 @@ def possible_own_principals(settings: ClientSettings, existing: Iterable[Acl]) -
 async def application_principals(cluster: Cluster) -> set[str]:
     """Return the principals that have ACLs, but none on the cluster resource.
 
-    These aren't brokers, because a broker either has a cluster ACL or is a super user.
+    These are assumed not to be brokers, because a broker either has a cluster ACL or is a super user.
     """
     acls = await existing_acls(cluster, AclFilter())
     return {acl.principal for acl in acls} - {acl.principal for acl in acls if _is_on_cluster(acl)}

@@ -26,8 +26,8 @@ _AMOUNT: Final = re.compile(r"\+?([0-9]{1,19}(?:\.[0-9]{1,2})?)\s*([a-zA-Z]*)")
 """Matches a number and its unit. Only two decimals are allowed, because `1.000` means one thousand in
 Spanish."""
 _BARE_RETENTION_MIN: Final = 10_000
-"""The smallest retention accepted without a unit. A lower number is unlikely to mean milliseconds or bytes,
-and would delete everything."""
+"""The smallest positive retention accepted without a unit. A lower number is unlikely to mean milliseconds or
+bytes, and would delete everything."""
 
 
 def without_unit(key: str, text: str) -> str:

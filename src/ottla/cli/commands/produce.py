@@ -216,7 +216,7 @@ def _read_keys(key: str | None, serialize: _Serializer) -> list[bytes]:
 def _write_tombstones(
     target: TargetCluster, topic: str, keys: list[bytes], *, headers: list[tuple[str, bytes]]
 ) -> int:
-    """Write tombstones to every partition that may contain the keys, and return the exit code."""
+    """Find the partitions that need tombstones for the keys, write them, and return the exit code."""
     with (
         explaining_denial(target, topic, Operation.READ),
         progress_bar(f"Finding the keys in {topic}") as on_progress,

@@ -12,7 +12,7 @@ from ottla.overview.disks import survey_disks
 
 
 async def diagnose(cluster: Cluster) -> ClusterState:
-    """Fetch a cluster's state and everything its findings need. Raises ApiError or CallTimedOut."""
+    """Fetch a cluster's state, and check its setup, disks and writes. Raises ApiError or CallTimedOut."""
     state = await fetch_cluster(cluster)
     if state.lacks_controller and (broker := await broker_with_controller(cluster, state.responding)):
         # The first broker can't reach the controllers, so its metadata may be stale. Ask one that can.

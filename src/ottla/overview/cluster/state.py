@@ -204,10 +204,11 @@ class ClusterState:
         ]
 
     def is_left_by_followers(self, broker: int) -> bool:
-        """Return whether every running follower of this broker has dropped out of at least one ISR.
+        """Return whether a leader has lost all of its running followers.
 
-        One partition per follower is enough, because followers stay in sync in idle partitions. A single lost
-        follower doesn't count, since that follower could just as well be at fault.
+        A follower counts as lost if it replicates a partition whose ISR has shrunk to the leader alone. One
+        such partition is enough, because followers stay in sync in idle partitions. A single lost follower
+        doesn't count, since that follower could just as well be at fault.
         """
         others = set(self.responding) - {broker}
         followers: set[int] = set()

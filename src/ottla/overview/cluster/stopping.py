@@ -82,7 +82,7 @@ def _replica_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBloc
 def _space_blockers(state: ClusterState, node: NodeState) -> Iterator[StopBlocker]:
     """Yield a blocker if another broker is low on disk space.
 
-    Leaders can only keep accepting writes without that broker as long as no broker is fenced.
+    Leaders can carry on without that broker only while no broker is fenced.
     """
     short = {disk.broker for disk in state.disk_survey.disks if disk.is_low_on_space}
     if len(short) != 1 or node.id in short or node.is_fenced or not state.replicas_at(node.id):

@@ -150,7 +150,7 @@ def explain_rebalances(group: GroupProgress, history: History, now_ms: int, boot
 
 
 def _severity_of_restarts(group: GroupProgress) -> Severity:
-    """Return UNKNOWN if a group has no offsets, since a crash loop then looks like a rolling restart."""
+    """Return UNKNOWN for consumers with no offsets, whose crash loop looks like a rolling restart."""
     has_offsets = any(progress.committed is not None for progress in group.partitions.values())
     return Severity.INFO if has_offsets or group.members is None else Severity.UNKNOWN
 

@@ -153,7 +153,7 @@ async def _transactions(
 
 
 async def _hides_ids(cluster: Cluster, broker: int) -> bool:
-    """Return whether the user lacks `Describe` on all transactional ids.
+    """Return whether ACLs may hide transactional ids, because the user lacks `Describe` on `*`.
 
     This needs a separate check, because listings silently omit the ids that the user can't see.
     """

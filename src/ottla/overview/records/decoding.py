@@ -229,7 +229,7 @@ def _hl7_text(data: bytes) -> str:
 
     header = data.lstrip().partition(b"\r")[0].partition(b"\n")[0].decode("latin-1")
     try:
-        # Otherwise there's a BOM.
+        # A header that doesn't start with "MSH" starts with a byte order mark.
         declared = declared_encoding(header) if header.startswith("MSH") else "utf-8"
         return decode(data, declared, "utf-8")[0]
     except Hl7Error:

@@ -17,7 +17,7 @@ _NULL: Final = Raw(b"null")
 
 
 class ExportedPart(NamedTuple):
-    """A key or value that is ready to be produced."""
+    """A key or value to produce, which may still need to be encoded with a schema."""
 
     data: bytes | None
     needs_schema: bool = False

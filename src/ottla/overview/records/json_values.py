@@ -47,8 +47,7 @@ class Term:
                 pairs += [(actual[name], expected[name]) for name in actual]
             elif isinstance(actual, list) and isinstance(expected, list) and len(actual) == len(expected):
                 pairs += zip(actual, expected, strict=True)
-            elif actual != expected or isinstance(actual, bool) != isinstance(
-                expected, bool
-            ):  # in Python, True == 1
+            # Compare the types too, because True == 1 in Python.
+            elif actual != expected or isinstance(actual, bool) != isinstance(expected, bool):
                 return False
         return True

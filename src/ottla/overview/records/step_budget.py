@@ -23,7 +23,7 @@ class StepBudget:
 
     @property
     def is_late(self) -> bool:
-        """Whether to stop fetching. This waits for some progress, or a slow read would never finish."""
+        """Whether to stop fetching. Always False before any progress, or a slow read would never finish."""
         return self.has_advanced and self._clock() > self._deadline_s
 
     @property

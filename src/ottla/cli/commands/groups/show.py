@@ -65,7 +65,7 @@ def _show(target: TargetCluster, group: str | None, view: dict[str, Any]) -> int
 
 
 async def _fetch(readers: Readers, name: str | None) -> GroupsState:
-    """Fetch one group or all groups, including any that no longer exist but still have requests."""
+    """Fetch one group or all groups, including any that don't currently exist but have requests."""
     await readers.refresh(READING_S)
     if name is None:
         state = await fetch_groups(readers.cluster, None)
