@@ -1,4 +1,4 @@
-"""Opens `ottla.metrics.listener`. The code that serves it is imported at the first connection."""
+"""Opens the port for `ottla.metrics.listener`, and imports its handler on the first connection."""
 
 import asyncio
 import os
@@ -17,7 +17,7 @@ _BACKLOG: Final = 16
 
 
 class MetricsListener:
-    """The port for `/metrics`, `/health` and `/ready`."""
+    """Accepts HTTP connections for `/metrics`, `/health` and `/ready`."""
 
     def __init__(self, address: HostPort, new_endpoint: Callable[[], "MetricsEndpoint"]) -> None:
         self._address = address
@@ -40,7 +40,7 @@ class MetricsListener:
             ) from error
 
     async def close(self) -> None:
-        """Stop listening. Connections end with the tasks of the node."""
+        """Stop listening. Open connections are closed later, when the node cancels its tasks."""
         if self._server is not None:
             await stop_listening(self._server)
 

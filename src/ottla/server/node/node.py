@@ -1,4 +1,4 @@
-"""One node: starts and stops its metadata log, controller and broker in Kafka's order."""
+"""Starts and stops a node's metadata log, controller and broker, in the same order as Kafka."""
 
 import logging
 from collections.abc import Mapping
@@ -47,11 +47,11 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("kafka.server.KafkaRaftServer")
 _HANDOVER_TIMEOUT_MS = 5_000
-"""Time limit for handing over the leadership of the quorum when the node stops."""
+"""How long a stopping node waits for another voter to take over as quorum leader."""
 
 
 class Node:
-    """A running node."""
+    """A Kafka node, which acts as a broker, a controller or both."""
 
     def __init__(self, config: NodeConfig, platform: Platform) -> None:
         self.config = config.with_absolute_paths()
@@ -65,9 +65,10 @@ class Node:
         self.broker: BrokerServer | None = None
         self.services: Services | None = None
         self.tls_contexts: dict[str, CurrentContext] = {}
-        """The TLS context of each encrypted listener, by name."""
+        """The TLS context for each encrypted listener, keyed by listener name."""
         self.has_started = self.is_stopping = False
         self._metrics_listener: MetricsListener | None = None
+
         self.response_memory = ResponseMemory(platform.clock, self.deadlines)
         self.acceptor = Acceptor(
             platform.clock,
@@ -81,6 +82,7 @@ class Node:
             sockets_max=platform.sockets_max,
             backlog=config.values.number("socket.listen.backlog.size"),
         )
+
         self._resources = Resources(
             self.config, platform, self.configs, self.deadlines, self.tasks, self.dialer, self.acceptor
         )
@@ -90,24 +92,24 @@ class Node:
             self.acceptor.inter_broker_listener = inter_broker_listener(config.values, config.protocols)
 
     def reason_not_ready(self) -> str | None:
-        """Return why the node is not ready, in one sentence, or None if it is ready."""
+        """Return a sentence explaining why the node is not ready, or None if it is ready."""
         metadata = self.replica.metadata if self.has_started and self.replica is not None else None
         is_fenced = self.broker is not None and self.broker.lifecycle.may_be_fenced
         return self._readiness.reason_not_ready(metadata, is_stopping=self.is_stopping, is_fenced=is_fenced)
 
     @cached_property
     def _readiness(self) -> "Readiness":
-        from ottla.server.node.monitoring.readiness import Readiness  # most nodes of tests are never asked
+        from ottla.server.node.monitoring.readiness import Readiness  # lazy, because tests rarely need it
 
         return Readiness(self.config.node_id)
 
-    def _endpoint(self, host: str, started: Now) -> "MetricsEndpoint":
+    def _new_metrics_endpoint(self, host: str, started: Now) -> "MetricsEndpoint":
         from ottla.server.node.monitoring.endpoint import MetricsEndpoint
 
-        return MetricsEndpoint(host, self.tasks, self.reason_not_ready, partial(self._scrapes, started))
+        return MetricsEndpoint(host, self.tasks, self.reason_not_ready, partial(self._new_scrapes, started))
 
-    def _scrapes(self, started: Now) -> "Scrapes":
-        from ottla.server.node.monitoring.scrapes import Scrapes  # probes alone do not need it
+    def _new_scrapes(self, started: Now) -> "Scrapes":
+        from ottla.server.node.monitoring.scrapes import Scrapes  # health probes don't need this import
 
         return Scrapes(
             self._resources,
@@ -125,12 +127,14 @@ class Node:
         """
         config = self.config
         platform = self.platform
+
         if (address := metrics_listener(config.values)) is not None:
-            new_endpoint = partial(self._endpoint, address.host, platform.clock.now())
+            new_endpoint = partial(self._new_metrics_endpoint, address.host, platform.clock.now())
             self._metrics_listener = MetricsListener(address, new_endpoint)
-            await self._metrics_listener.open()  # first, so that /health succeeds while long logs load
+            await self._metrics_listener.open()  # first, so that /health succeeds while large logs load
             check_metrics_port(address.port, config.listeners)
-        found = prepare_log_directories(
+
+        directories = prepare_log_directories(
             platform.disk,
             platform.entropy,
             platform.clock.now().wall_ms,
@@ -138,8 +142,9 @@ class Node:
             config.log_dirs,
             config.metadata_log_dir,
         )
-        meta = found.formatted[config.metadata_log_dir]
+        meta = directories.formatted[config.metadata_log_dir]
         assert meta.cluster_id is not None, "checked when the directories were read"
+
         services = self.services = Services(
             node_id=config.node_id,
             cluster_id=meta.cluster_id,
@@ -151,33 +156,39 @@ class Node:
             response_memory=self.response_memory,
         )
         services.configs = self.configs
-        services.configs.follow(self._follow)
+        services.configs.follow(self._apply_connection_limits)
+
         replica = self.replica = build_replica(self._resources, meta)
         replica.metadata.subscribe(self._apply_quotas)
-        if "broker" not in config.roles:  # a broker applies them in order with its partitions
+        if "broker" not in config.roles:  # a broker applies config changes in step with its partitions
             replica.metadata.subscribe(
                 lambda _, delta: update_node_configs(config.node_id, self.configs, delta)
             )
+
         if config.values.text("ottla.audit.log.file"):
             from ottla.server.node.security.audit_file import open_audit_log
 
             services.audit_log = open_audit_log(config.values, platform.clock)
         authorizer = services.authorizer = build_authorizer(config, replica.metadata)
+
         if "controller" in config.roles:
             self.controller = build_controller(self._resources, services, replica)
             await self.controller.open_listeners(self._prepare_listener, early=True)
         replica.start()
         if self.controller is not None:
             await self.controller.open_listeners(self._prepare_listener, early=False)
+
         if "broker" in config.roles:
             if authorizer is not None:
                 from ottla.server.node.security.lockout import check_broker
 
                 await check_broker(config, replica.metadata, authorizer)
-            self.broker = build_broker(self._resources, services, replica.metadata, found.formatted)
+            self.broker = build_broker(self._resources, services, replica.metadata, directories.formatted)
             await self.broker.start(self._prepare_listener)
+
         if self.controller is not None:
             self.controller.announce()
+
         replica.driver.log.use_workers()
         self.has_started = True
         _log.info("[KafkaRaftServer nodeId=%d] Kafka Server started", config.node_id)
@@ -185,7 +196,10 @@ class Node:
     async def _prepare_listener(
         self, listener: Listener, apis: Mapping[int, Api], services: Services
     ) -> OpenListener:
-        """Load a listener's security, and return a function that opens its port. Raises ConfigException."""
+        """Load a listener's security settings, and return a function that opens its port.
+
+        Raises ConfigException.
+        """
         security = await server_security(listener, self.config, self.configs, services, self.tls_contexts)
         pipeline = RequestPipeline(apis, listener, services, security)
 
@@ -205,7 +219,7 @@ class Node:
             self.acceptor.rates.use_quotas(image.client_quotas)
             self._hosts_with_quotas.follow(self.acceptor.rates.hosts())
 
-    def _follow(self, values: BrokerValues) -> None:
+    def _apply_connection_limits(self, values: BrokerValues) -> None:
         self.acceptor.rates.max_per_second = values.number("max.connection.creation.rate")
         self.acceptor.limit(
             values.number("max.connections"),
@@ -215,14 +229,16 @@ class Node:
         self._hosts_with_limits.follow(self.acceptor.limits.by_address_max)
 
     async def stop(self) -> None:
-        """Stop in order: hand over partitions, close the logs, leave the quorum."""
+        """Shut down gracefully: hand over the partitions, close the logs, then leave the quorum."""
         self.is_stopping = True
         has_quorum = self.broker is None or await self.broker.stop()
         if self.replica is not None:
             await self.replica.stop(_HANDOVER_TIMEOUT_MS if has_quorum else 0)
+
         await self.acceptor.close()
         if self._metrics_listener is not None:
             await self._metrics_listener.close()
+
         await self.tasks.cancel()
         await self.dialer.close()
         self.deadlines.close()

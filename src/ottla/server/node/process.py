@@ -1,4 +1,4 @@
-"""Runs a node as a process: event loop, signals and directory locks."""
+"""Runs a node as a process, with its event loop, signal handlers and directory locks."""
 
 import asyncio
 import logging
@@ -39,13 +39,13 @@ from ottla.server.runtime.peers.broker_lifecycle import RegistrationFailed
 _log = logging.getLogger("kafka.server.KafkaServer")
 _FOREVER_MS: Final = 2**62
 _SILENCE_S: Final = 1.0
-"""Time after which the node logs why it is still stopping, and accepts a second signal."""
+"""How long shutdown may take before the node logs the reason and accepts a second signal."""
 _GIL_WAIT_S: Final = 0.0002
 """The GIL switch interval: how long the event loop waits for a busy worker thread after a system call."""
 
 
 class CannotStart(Exception):
-    """The node can't start. The message says why in one sentence."""
+    """The node can't start. The message explains why in one sentence."""
 
 
 def run_node(
@@ -63,12 +63,14 @@ def run_node(
     dump_stacks_on_sigquit()
     check_node_supported(config)
     warn_about_ignored(config)
+
     config = _with_host_name(config)
     raise_open_files_limit()
     if has_tiered_storage(config.values):
         from ottla.host.allocator import share_one_arena
 
         share_one_arena()
+
     try:
         check_ports(config.listeners)
         with DirectoryLocks((*config.log_dirs, config.metadata_log_dir)):
@@ -77,11 +79,11 @@ def run_node(
                 prepare(config, platform)
             _run(Node(config, platform), on_started)
     except (PortTaken, StorageError, RegistrationFailed) as refusal:
-        raise CannotStart(f"{refusal}{_advice(config, refusal, properties_file)}") from refusal
+        raise CannotStart(f"{refusal}{_formatting_advice(config, refusal, properties_file)}") from refusal
     except (CheckpointDamaged, SegmentOverflow, *UNREADABLE) as damage:
         raise CannotStart(f"{damage}. Restore the file, or the whole directory that it is in") from damage
     except OSError as error:
-        raise CannotStart(_sentence(config, error)) from error
+        raise CannotStart(_describe_os_error(config, error)) from error
 
 
 def _run(node: Node, on_started: Callable[[Node], None] | None) -> None:
@@ -112,18 +114,19 @@ async def _serve_and_report_health(node: Node, on_started: Callable[[Node], None
 
 
 async def _serve(node: Node, on_started: Callable[[Node], None] | None) -> None:
-    """Start the node, wait for a signal and stop it. A signal can also interrupt the start."""
+    """Start the node, wait for a signal, then stop it. A signal can also interrupt startup."""
     loop = asyncio.get_running_loop()
     stop_requested = asyncio.Event()
 
-    def ask(received: signal.Signals) -> None:
+    def request_stop(received: signal.Signals) -> None:
         _log.info("Terminating process due to signal %s", received.name)
         stop_requested.set()
 
-    on_stop_signal(ask)
+    on_stop_signal(request_stop)
     starting = loop.create_task(_start(node))
     waiting = loop.create_task(stop_requested.wait())
     await asyncio.wait((starting, waiting), return_when=asyncio.FIRST_COMPLETED)
+
     if not starting.done():
         starting.cancel()
         await asyncio.gather(starting, return_exceptions=True)
@@ -136,22 +139,25 @@ async def _serve(node: Node, on_started: Callable[[Node], None] | None) -> None:
         if on_started is not None:
             on_started(node)
         await waiting
+
     await _stop(node, stop_requested)
 
 
 async def _stop(node: Node, stop_requested: asyncio.Event) -> None:
-    """Stop the node. If that takes long, log why, and stop without cleaning up at a second signal."""
+    """Stop the node. If shutdown is slow, log the reason and let a second signal kill the node."""
     stop_requested.clear()
     stopping = asyncio.ensure_future(node.stop())
     await asyncio.wait((stopping,), timeout=_SILENCE_S)
+
     if not stopping.done():
         _log.warning(
             "Still stopping: the node waits a few seconds for a controller to take over. Ctrl-C stops it "
             "immediately; the next start then recovers its logs."
         )
-        again = asyncio.ensure_future(stop_requested.wait())
-        await asyncio.wait((stopping, again), return_when=asyncio.FIRST_COMPLETED)
-        again.cancel()
+        second_signal = asyncio.ensure_future(stop_requested.wait())
+        await asyncio.wait((stopping, second_signal), return_when=asyncio.FIRST_COMPLETED)
+        second_signal.cancel()
+
     if stopping.done():
         stopping.result()
     else:
@@ -163,6 +169,7 @@ async def _start(node: Node) -> None:
     limit_ms = node.config.values.number("server.max.startup.time.ms")
     preloader = Preloader(node.config)
     preloader.before_start()
+
     try:
         async with asyncio.timeout(limit_ms / 1000 if limit_ms < _FOREVER_MS else None):
             await node.start()
@@ -171,6 +178,7 @@ async def _start(node: Node) -> None:
             f"The node did not start within server.max.startup.time.ms={limit_ms}. Give it more time, or "
             "find out what holds it up."
         ) from None
+
     assert node.replica is not None, "the node has started"
     preloader.use_image(node.replica.metadata.image)
     node.replica.metadata.subscribe(lambda image, _: preloader.use_image(image))
@@ -185,9 +193,10 @@ def _local_platform(config: NodeConfig) -> Platform:
 
 
 def _with_host_name(config: NodeConfig) -> NodeConfig:
-    """Advertise the name of this machine for listeners on all addresses, like Kafka."""
+    """Advertise this machine's host name for listeners that bind to all interfaces, as Kafka does."""
     if all(listener.host for listener in config.advertised):
         return config
+
     name = socket.getfqdn()
     advertised = (replace(listener, host=listener.host or name) for listener in config.advertised)
     return config._replace(advertised=tuple(advertised))
@@ -201,18 +210,19 @@ def _new_loop() -> asyncio.AbstractEventLoop:
     return uvloop.new_event_loop()
 
 
-def _advice(config: NodeConfig, refusal: Exception, properties_file: str) -> str:
-    """Return a sentence that says how to format the directories, if they are not formatted."""
+def _formatting_advice(config: NodeConfig, refusal: Exception, properties_file: str) -> str:
+    """Return advice on formatting the directories, or an empty string if they are formatted."""
     if "No readable meta.properties" not in str(refusal):
         return ""
-    begins_quorum = "controller" in config.roles and not config.voters
-    how = ["--config", properties_file, "--cluster-id", uuid_text(SystemEntropy().uuid())]
-    command = ottla_command("storage", "format", *how, *(["--standalone"] if begins_quorum else []))
-    joins = "use its id" + (", and --no-initial-controllers for --standalone" if begins_quorum else "")
+
+    founds_quorum = "controller" in config.roles and not config.voters
+    arguments = ["--config", properties_file, "--cluster-id", uuid_text(SystemEntropy().uuid())]
+    command = ottla_command("storage", "format", *arguments, *(["--standalone"] if founds_quorum else []))
+    joins = "use its id" + (", and --no-initial-controllers for --standalone" if founds_quorum else "")
     return f" Format log.dirs={','.join(config.log_dirs)} (if the cluster exists, {joins}): {command}"
 
 
-def _sentence(config: NodeConfig, error: OSError) -> str:
+def _describe_os_error(config: NodeConfig, error: OSError) -> str:
     where = error.filename or ",".join(config.log_dirs)
     return f"{error.strerror or error}: {where}. See log.dirs (--dir)."
 

@@ -1,4 +1,4 @@
-"""Rate-limits log lines that any client can cause, so that clients can't fill the disk."""
+"""Rate-limits the log lines that clients can trigger, so that they can't fill the disk."""
 
 import logging
 from typing import Final
@@ -6,18 +6,18 @@ from typing import Final
 from ottla.server.core.state_machine.now import Now
 
 _NAME_CHARACTERS_MAX: Final = 255
-"""Length limit for names in log lines. Every valid topic name fits."""
+"""The maximum length of a name in a log line, which is enough for any valid topic name."""
 _LINE_CHARACTERS: Final = 200
-"""A long line counts against the limit as one extra line per this many characters of escaped arguments."""
+"""Every run of this many characters in a line's escaped arguments counts as an extra line."""
 
 
 class LimitedLog:
-    """Writes a limited number of lines in each period, and counts the omitted lines."""
+    """Writes a limited number of lines per period, and counts the lines that it drops."""
 
     def __init__(
         self, logger: logging.Logger, summary: str, *, lines_max: int = 20, period_ms: int = 1_000
     ) -> None:
-        """`summary` is the message that reports omitted lines, with `%s` for their number."""
+        """`summary` is the message that reports dropped lines, with `%s` for the count."""
         self._logger = logger
         self._summary = summary
         self._lines_max = lines_max
@@ -35,7 +35,7 @@ class LimitedLog:
             self._logger.log(level, text, *arguments)
 
     def admits(self, mono_ms: int, *arguments: object) -> bool:
-        """Count a line with these arguments, and return whether the caller may write it."""
+        """Count a line with these arguments against the limit, and return whether it may be logged."""
         period = mono_ms // self._period_ms
         if period != self._period:
             if self._omitted:
@@ -43,13 +43,15 @@ class LimitedLog:
             self._period = period
             self._logged = 0
             self._omitted = 0
+
         if self._logged >= self._lines_max:
             self._omitted += 1
             return False
+
         self._logged += 1 + len(ascii(arguments)) // _LINE_CHARACTERS
         return True
 
 
 def shortened(name: str) -> str:
-    """Return a name that a client has chosen, cut if it is too long for a log."""
+    """Truncate a client-supplied name if it is too long for the log."""
     return name if len(name) <= _NAME_CHARACTERS_MAX else f"{name[:_NAME_CHARACTERS_MAX]}..."

@@ -1,11 +1,12 @@
-"""Runs a replicated state machine: a coordinator, or the controller.
+"""Runs a replicated state machine, which is either a coordinator or the controller.
 
-The runner appends the records of decisions, and sends the responses when the records are committed.
+The runner appends the records that each decision produces, and sends the responses once those records are
+committed.
 
-Decisions of one event-loop iteration are appended together. The state changes immediately, so that the next
-command sees it. If the append fails, the previous state is restored and all these commands are refused. A
-decision without records, such as for most heartbeats, is complete immediately, unless an earlier decision
-waits to be appended.
+Decisions made in the same event loop iteration are appended together. The state is updated immediately, so
+that the next command sees the change. If the append fails, the previous state is restored and every command
+in the batch is rejected. A decision that produces no records, like most heartbeats, completes immediately
+unless an earlier decision is waiting to be appended.
 """
 
 import asyncio
@@ -36,39 +37,39 @@ class Machine(Protocol[State, SoftState, Record]):
     def decide(
         self, state: State, soft: SoftState, command: Any, ticket: Ticket, now: Now
     ) -> Context[Record, SoftState]:
-        """Run `command`, and return the context with its results."""
+        """Run `command`, and return a context that holds its results."""
 
     def apply_all(self, state: State, records: Sequence[Record]) -> State:
-        """Apply new records, which follow the last one."""
+        """Apply records that directly follow the last one applied."""
 
     def forget(self, soft: SoftState, tickets: frozenset[Ticket]) -> SoftState:
-        """Return `soft` without these commands, which were refused."""
+        """Return `soft` with the rejected commands in `tickets` removed."""
 
 
 _COMMIT_CHECK_MS = 10
 _RETRY_MS = 500
-"""Delay before an event is processed again if its records could not be appended."""
+"""How long to wait before retrying an event whose records couldn't be appended."""
 
 
 class MachineLog(Protocol[Written]):
-    """The log of a machine."""
+    """The log that a state machine writes its records to."""
 
     def fits(self, records: Sequence[Written]) -> bool:
-        """Return whether each record is small enough for a batch. Raises StringTooLong."""
+        """Return whether every record is small enough to fit in a batch. Raises StringTooLong."""
 
     def append(self, records: Sequence[Written]) -> int:
-        """Append all records or none, and return the offset after the last one.
+        """Append the records atomically, and return the offset after the last one.
 
-        Raises ApiError with the error for clients.
+        Raises ApiError with the error that clients should see.
         """
 
     @property
     def committed_end(self) -> int:
-        """Every record below this offset is committed."""
+        """The offset below which every record is committed."""
 
 
 class MachineRunner(Generic[State, SoftState, Record]):
-    """Runs one machine on one log, from loading to unloading."""
+    """Runs one state machine on top of its log, from when it is loaded until it is unloaded."""
 
     def __init__(
         self,
@@ -85,32 +86,37 @@ class MachineRunner(Generic[State, SoftState, Record]):
         on_fault: Callable[[Any], None] | None = None,
         carry_out: Callable[[Any], None] = lambda effect: None,
     ) -> None:
-        """Commands are refused if their records are not committed within `commit_timeout_ms`.
+        """Create a runner that starts from the loaded `state`.
 
-        `log_line` writes a line to the node's log. If a command fails an assertion, the command is refused
-        and passed to `on_fault`. Without `on_fault` the AssertionError is raised. `carry_out` sends an effect
-        to other nodes.
+        Args:
+            commit_timeout_ms: Commands fail if their records aren't committed within this time.
+            log_line: Writes a line to the node's log.
+            on_fault: Called with any command that fails an assertion, which is then rejected. Without this
+                callback, the AssertionError propagates.
+            carry_out: Sends an effect to other nodes.
         """
         self.machine = machine
-        """The pure core. The owner may replace it by a machine with other settings."""
+        """The pure core. The runner's owner may swap in a machine with different settings."""
         self._log = log
         self._log_line = log_line
         self._on_fault = on_fault
         self._carry_out = carry_out
         self._commit_timeout_ms = commit_timeout_ms
+
         self.state = state
         self.soft = soft
         self._clock = clock
         self._deadlines = deadlines
+
         self._timers: dict[Hashable, tuple[Timer, Deadline, int]] = {}
-        """The timers by key. Each is stored with the log end offset from before the append that set it."""
+        """The active timers by key, each with the log end offset from before the append that set it."""
         self._last_ticket = 0
         self._pending: dict[Ticket, _Request] = {}
         self._uncommitted: deque[tuple[int, list[_Response], Sequence[Any], Deadline | None]] = deque()
-        """The offset that must be committed, the responses and effects to send then, and their timeout."""
+        """Responses and effects that are waiting for an offset to be committed, along with their timeout."""
         self._batch: _Batch[State, SoftState, Record] | None = None
         self._earlier: deque[tuple[int, State, SoftState]] = deque()
-        """For each append that is not committed: its end offset, and the state before it."""
+        """The end offset of each uncommitted append, along with the state before that append."""
         self._end = self._committed_end = log.committed_end
         self._closed = False
         self._set_timers(timers)
@@ -120,18 +126,19 @@ class MachineRunner(Generic[State, SoftState, Record]):
         return self._closed
 
     def submit_alone(self, command: Command[Any, Response]) -> Deferred[Response]:
-        """Like `submit`, but with a separate append, so that a refused append affects no other command."""
+        """Like `submit`, but append separately so that a failure doesn't affect other commands."""
         self._append()
         deferred = self.submit(command)
         self._append()
         return deferred
 
     def submit(self, command: Command[Any, Response]) -> Deferred[Response]:
-        """Run `command`. The response is available when its records and all earlier records are committed."""
-        assert not self._closed, "an unloaded runner takes no commands"
+        """Run `command`, and respond once its records and all earlier ones are committed."""
+        assert not self._closed, "an unloaded runner doesn't accept commands"
         self._last_ticket += 1
         ticket = Ticket(self._last_ticket)
         deferred: Deferred[Response] = Deferred()
+
         self._pending[ticket] = (deferred, command)
         batch = self._decide(command, ticket)
         if batch is not None:
@@ -142,13 +149,14 @@ class MachineRunner(Generic[State, SoftState, Record]):
         """Run a read-only command on the committed state, without waiting for replicas."""
         state, soft = self.committed_states()
         self._last_ticket += 1
+
         decision = self.machine.decide(state, soft, command, Ticket(self._last_ticket), self._clock.now())
-        assert not decision.records, "a command that reads writes no records"
+        assert not decision.records, "a read-only command must not write records"
         ((_, response),) = decision.responses
         return settled(response)
 
     def committed_states(self) -> tuple[State, SoftState]:
-        """Return the durable and the soft state before the first decision that is not committed."""
+        """Return the durable and soft state as they were before the first uncommitted decision."""
         if self._earlier:
             return self._earlier[0][1:]
         if self._batch is not None:
@@ -164,10 +172,11 @@ class MachineRunner(Generic[State, SoftState, Record]):
             batch.events[object()] = event
 
     def committed(self, end: int) -> None:
-        """Send the responses and effects that waited until records below `end` are committed."""
+        """Send the responses and effects that were waiting for the records below `end` to commit."""
         self._committed_end = max(self._committed_end, end)
         while self._earlier and self._earlier[0][0] <= end:
             self._earlier.popleft()
+
         while self._uncommitted and self._uncommitted[0][0] <= end:
             _, responses, effects, timeout = self._uncommitted.popleft()
             if timeout is not None:
@@ -180,6 +189,7 @@ class MachineRunner(Generic[State, SoftState, Record]):
         for _, deadline, _ in self._timers.values():
             deadline.cancel()
         self._timers.clear()
+
         open_requests = [
             request for _, responses, _, _ in self._uncommitted for request, _ in _pop_all(responses)
         ]
@@ -187,16 +197,17 @@ class MachineRunner(Generic[State, SoftState, Record]):
             open_requests += [request for request, _ in self._batch.responses]
             self._batch = None
         self._uncommitted.clear()
+
         pending = self._pending
         self._pending = {}
-        _refuse([*open_requests, *pending.values()], ApiError(error))
+        _reject([*open_requests, *pending.values()], ApiError(error))
 
     # --- deciding and appending -----------------------------------------------------------------
 
     def _decide(
         self, command: Command[Any, Any] | Event[Any], ticket: Ticket
     ) -> "_Batch[State, SoftState, Record] | None":
-        """Run a command. Return the batch of its decision, or None if nothing waits for an append."""
+        """Run a command, and return the pending batch, or None if there is nothing to append."""
         try:
             decision = self.machine.decide(self.state, self.soft, command, ticket, self._clock.now())
             fits = not decision.records or self._fits(decision.records)
@@ -204,20 +215,23 @@ class MachineRunner(Generic[State, SoftState, Record]):
                 self.machine.apply_all(self.state, decision.records) if decision.records and fits else None
             )
         except Exception as fault:
-            # This decision has changed nothing yet. Only a failed assertion means that the state is corrupt.
+            # The decision hasn't changed anything yet. Only a failed assertion suggests corrupt state.
             if self._on_fault is None or not isinstance(fault, AssertionError):
                 self._pending.pop(ticket, None)
                 raise
             self._on_fault(command)
             return self._discard({ticket})
+
         if not fits:
             return self._discard({ticket, *(response.ticket for response in decision.responses)})
+
         responses = [(self._pending.pop(ticket), response) for ticket, response in decision.responses]
         if self._batch is None and not decision.records:
             self.soft = decision.soft
             self._write_lines(decision.log_lines)
             self._complete(self._end, responses, decision.effects, decision.timers)
             return None
+
         batch = self._batch or self._start_batch()
         if state is not None:
             self.state = state
@@ -238,16 +252,16 @@ class MachineRunner(Generic[State, SoftState, Record]):
             return False
 
     def _discard(self, tickets: set[Ticket]) -> "_Batch[State, SoftState, Record] | None":
-        """Refuse the commands of a decision that can't take effect."""
+        """Reject the commands involved in a decision that can't take effect."""
         self.soft = self.machine.forget(self.soft, frozenset(tickets))
         if self._batch is not None:
-            self._batch.tickets += tickets  # the state before the batch may have them, too
+            self._batch.tickets += tickets  # a rollback must forget them as well
         requests = [self._pending.pop(ticket) for ticket in sorted(tickets) if ticket in self._pending]
-        _refuse(requests, ApiError(ErrorCode.UNKNOWN_SERVER_ERROR))
+        _reject(requests, ApiError(ErrorCode.UNKNOWN_SERVER_ERROR))
         return self._batch
 
     def _start_batch(self) -> "_Batch[State, SoftState, Record]":
-        """Remember the current state, to restore it if the append fails."""
+        """Start a batch, saving the current state so that it can be restored if the append fails."""
         self._batch = _Batch(self.state, self.soft)
         asyncio.get_running_loop().call_soon(self._append)
         return self._batch
@@ -257,15 +271,17 @@ class MachineRunner(Generic[State, SoftState, Record]):
         self._batch = None
         if batch is None:
             return
+
         try:
             end = self._log.append(batch.records)
         except ApiError as error:
             self._roll_back(batch, error)
             return
         except Exception:
-            # This is a bug. Restore the state and refuse the commands before the error is reported.
+            # This is a bug, but restore the state and reject the commands before reporting it.
             self._roll_back(batch, ApiError(ErrorCode.UNKNOWN_SERVER_ERROR))
             raise
+
         if end > self._committed_end:
             self._earlier.append((end, batch.state_before, batch.soft_before))
         self._write_lines(batch.log_lines)
@@ -282,11 +298,12 @@ class MachineRunner(Generic[State, SoftState, Record]):
         effects: Sequence[Any],
         timers: Mapping[Hashable, Timer | None],
     ) -> None:
-        """Set the timers, and send responses and effects when all records below `end` are committed."""
+        """Set the timers, and send the responses and effects once the records below `end` commit."""
         self._set_timers(timers)
         self._end = end
         if end > self._committed_end:
             self.committed(self._log.committed_end)
+
         if end <= self._committed_end:
             self._send(responses, effects)
         elif responses or effects:
@@ -302,17 +319,19 @@ class MachineRunner(Generic[State, SoftState, Record]):
             self._carry_out(effect)
 
     def _time_out(self, responses: "list[_Response]") -> None:
-        """Refuse commands whose records are not committed in time. They may still be committed later."""
+        """Fail the commands whose records didn't commit in time. The records may still commit later."""
         late = [request for request, _ in _pop_all(responses)]
-        _refuse(late, ApiError(ErrorCode.COORDINATOR_NOT_AVAILABLE))
+        _reject(late, ApiError(ErrorCode.COORDINATOR_NOT_AVAILABLE))
 
     def _roll_back(self, batch: "_Batch[State, SoftState, Record]", error: ApiError) -> None:
         self.state = batch.state_before
         self.soft = self.machine.forget(batch.soft_before, frozenset(batch.tickets))
+
         retry_ms = self._clock.mono_ms() + _RETRY_MS
         self._set_timers({key: Timer(retry_ms, event) for key, event in batch.events.items()})
+
         waiting = [self._pending.pop(ticket) for ticket in batch.tickets if ticket in self._pending]
-        _refuse([*(request for request, _ in batch.responses), *waiting], error)
+        _reject([*(request for request, _ in batch.responses), *waiting], error)
 
     # --- timers ---------------------------------------------------------------------------------
 
@@ -324,6 +343,7 @@ class MachineRunner(Generic[State, SoftState, Record]):
             elif deadline is not None:
                 deadline.cancel()
                 deadline = None
+
             if timer is not None:
                 deadline = deadline or self._deadlines.at(timer.deadline_ms, partial(self._fire, key))
                 self._timers[key] = (timer, deadline, self._end)
@@ -332,6 +352,7 @@ class MachineRunner(Generic[State, SoftState, Record]):
         timer, _, end = self._timers.pop(key)
         if self._closed:
             return
+
         if timer.awaits_commit and end > self._committed_end:
             self._timers[key] = (
                 timer,
@@ -339,7 +360,8 @@ class MachineRunner(Generic[State, SoftState, Record]):
                 end,
             )
             return
-        # A timer does not fire if a decision that waits to be appended has just reset or cancelled it.
+
+        # Skip the timer if a decision that is waiting to be appended has just reset or cancelled it.
         batch = self._batch
         if batch is None or key not in batch.timers:
             batch = self._decide(timer.event, NO_TICKET)
@@ -352,20 +374,20 @@ _Response = tuple[_Request, Any]
 """A request and its response."""
 
 
-def _refuse(requests: Sequence[_Request], error: ApiError) -> None:
+def _reject(requests: Sequence[_Request], error: ApiError) -> None:
     for deferred, command in requests:
         deferred.settle(command.refused(error))
 
 
 def _pop_all(responses: list[_Response]) -> list[_Response]:
-    """Empty the list and return its content, so that each response is sent once."""
+    """Empty the list and return its contents, so that no response is sent twice."""
     popped = responses[:]
     responses.clear()
     return popped
 
 
 class _Batch(Generic[State, SoftState, Record]):
-    """Decisions of one event-loop iteration that are not appended yet."""
+    """The decisions from one event loop iteration that have yet to be appended."""
 
     __slots__ = (
         "effects",
@@ -383,7 +405,8 @@ class _Batch(Generic[State, SoftState, Record]):
         self.state_before = state
         self.soft_before = soft
         self.events: dict[Hashable, Any] = {}
-        """The events of this iteration by timer key. An event that no timer caused gets a new unique key."""
+        """This iteration's events, by timer key. Events that didn't come from a timer use a unique new
+        key."""
         self.records: list[Record] = []
         self.tickets: list[Ticket] = []
         self.responses: list[_Response] = []

@@ -1,7 +1,7 @@
-"""Divides a node's memory for connections among four pools. Each pool's module explains its limit.
+"""Divides a node's connection memory into four pools. Each pool's module explains its limit.
 
-The limits are soft. A pool may exceed its share so that requests still complete. Every client has its own
-share for requests, so that one client can't make the others wait.
+The limits are soft: a pool may exceed its share so that requests can still complete. Every client has its own
+share of request memory, so that one client can't block the others.
 """
 
 from typing import Final

@@ -1,8 +1,7 @@
-"""Bounds the memory of responses that clients have not read yet.
+"""Limits the memory used by responses that clients haven't read yet.
 
-When memory is short, consumers first get fewer records for each fetch, so that all of them still make
-progress. If the memory grows nevertheless, the clients that have not read their responses for the longest
-time are disconnected.
+When memory runs low, fetches first return fewer records, so that every consumer still makes progress. If
+usage keeps growing, the clients with the oldest unread responses are disconnected.
 """
 
 import asyncio
@@ -16,33 +15,34 @@ from ottla.server.runtime.memory_budget import RESPONSES_BYTES_MAX
 _log = logging.getLogger("ottla.server")
 _FOR_FETCHES_BYTES: Final = RESPONSES_BYTES_MAX * 2 // 3
 _FETCH_BYTES_MIN: Final = 1024 * 1024
-_PATIENCE_MS: Final = 5_000
-"""Time that a client has to read a response, even if memory is short."""
+_READ_GRACE_MS: Final = 5_000
+"""How long a client is given to read a response, even when memory is low."""
 
 
 class ResponseMemory:
-    """The large responses of one node, from their encoding until the operating system has taken them."""
+    """Tracks a node's large responses from when they are encoded until the OS has accepted them."""
 
     def __init__(self, clock: Clock, deadlines: Deadlines) -> None:
         self._clock = clock
         self._deadlines = deadlines
         self._held: dict[asyncio.WriteTransport, tuple[int, int]] = {}
-        """For each transport: the size of its unsent responses, and since when they wait. Oldest first."""
+        """The size of each transport's unsent responses and the time they started waiting, oldest first."""
         self._check: Deadline | None = None
         self.held_bytes = 0
         self.fetch_bytes_max = _FOR_FETCHES_BYTES
-        """Size of the records that a consumer may get now. Followers are not limited."""
+        """The current limit on record bytes in a consumer's fetch. It doesn't apply to followers."""
 
     def hold(self, transport: asyncio.WriteTransport, size: int) -> None:
-        """Count a response that is about to be written to `transport`."""
+        """Account for a response that is about to be written to `transport`."""
         before, since_ms = self._held.get(transport) or (0, self._clock.mono_ms())
         self._held[transport] = before + size, since_ms
         self._add(size)
+
         if self.held_bytes > RESPONSES_BYTES_MAX and self._check is None:
             self._check = self._deadlines.after(0, self._disconnect_oldest)
 
     def release(self, transport: asyncio.WriteTransport) -> None:
-        """Forget the responses of `transport`, because they are sent or it is closed."""
+        """Stop counting the responses for `transport`, because they have been sent or it has closed."""
         size, _ = self._held.pop(transport, (0, 0))
         self._add(-size)
 
@@ -54,9 +54,10 @@ class ResponseMemory:
         self._check = None
         while self.held_bytes > RESPONSES_BYTES_MAX:
             transport, (size, since_ms) = next(iter(self._held.items()))
-            if self._clock.mono_ms() < since_ms + _PATIENCE_MS:
-                self._check = self._deadlines.at(since_ms + _PATIENCE_MS, self._disconnect_oldest)
+            if self._clock.mono_ms() < since_ms + _READ_GRACE_MS:
+                self._check = self._deadlines.at(since_ms + _READ_GRACE_MS, self._disconnect_oldest)
                 return
+
             peer = transport.get_extra_info("peername") or ("a client",)
             _log.info("Closing connection from %s: it does not read its %d bytes of responses", peer[0], size)
             self.release(transport)

@@ -1,4 +1,4 @@
-"""The public keys with which an identity provider signs its access tokens (RFC 7517)."""
+"""Fetches the public keys that verify an identity provider's access tokens (RFC 7517)."""
 
 import asyncio
 import logging
@@ -13,11 +13,11 @@ from ottla.server.runtime.loop.tasks import Tasks
 _log = logging.getLogger("org.apache.kafka.common.security.oauthbearer.internals.secured.RefreshingHttpsJwks")
 _RETRY_S: Final = 10.0
 _MISSING_PAUSE_MS: Final = 60_000
-"""Shortest time between two refreshes caused by unknown key ids, because any client can send such ids."""
+"""Minimum time between refreshes triggered by unknown key ids, since any client can send those."""
 
 
 class SigningKeys:
-    """Signing keys by id. They are refreshed periodically, and when a token has an unknown key id."""
+    """A cache of signing keys, refreshed periodically and whenever a token has an unknown key id."""
 
     def __init__(self, endpoint: ProviderEndpoint, refresh_ms: int, clock: Clock, tasks: Tasks) -> None:
         self._endpoint = endpoint
@@ -34,9 +34,10 @@ class SigningKeys:
         self._tasks.start(self._refresh())
 
     def find(self, key_id: str | None) -> Any:
-        """Return a key, or None. A token without a key id is accepted if the provider has only one key."""
+        """Look up a key, or return None. `key_id` may be None if the provider has only one key."""
         if key_id is None and len(self._keys) == 1:
             return next(iter(self._keys.values()))
+
         key = self._keys.get(key_id)
         if key is None and self._clock.mono_ms() >= self._next_search_ms:
             self._next_search_ms = self._clock.mono_ms() + _MISSING_PAUSE_MS
@@ -50,8 +51,9 @@ class SigningKeys:
                 async with asyncio.timeout(wait_s):
                     await self._is_missing.wait()
             except TimeoutError:
-                pass  # the interval has passed
+                pass  # time for the periodic refresh
             self._is_missing.clear()
+
             try:
                 self._keys = await asyncio.to_thread(_fetch, self._endpoint)
                 wait_s = self._refresh_s
@@ -64,7 +66,7 @@ def _fetch(endpoint: ProviderEndpoint) -> dict[str | None, Any]:
     """Download the signing keys from the URL `endpoint`. Raises OSError, ValueError."""
     content = endpoint.fetch()
     try:
-        found = jwt.PyJWKSet.from_json(content.decode())
-    except Exception as error:  # noqa: BLE001  the library raises all kinds for JSON of another shape
+        key_set = jwt.PyJWKSet.from_json(content.decode())
+    except Exception as error:  # noqa: BLE001  # PyJWT raises assorted errors for unexpected JSON
         raise ValueError(f"{endpoint.url} has no usable keys: {error}") from None
-    return {key.key_id: key.key for key in found.keys if key.public_key_use in (None, "sig")}
+    return {key.key_id: key.key for key in key_set.keys if key.public_key_use in (None, "sig")}

@@ -1,1 +1,1 @@
-"""Reads a node's properties, validates them, and converts them to the settings of its parts."""
+"""Reads and validates a node's properties, and converts them into settings for each component."""

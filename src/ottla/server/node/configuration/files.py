@@ -1,4 +1,4 @@
-"""Reads properties from server.properties and from `KAFKA_*` variables, like Kafka's image."""
+"""Reads properties from server.properties and `KAFKA_*` variables, as Kafka's Docker image does."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -25,7 +25,7 @@ _NOT_PROPERTIES: Final = frozenset(
 
 
 def file_properties(path: str) -> dict[str, str]:
-    """Return the properties in a file. Raises ConfigException."""
+    """Read a properties file. Raises ConfigException."""
     try:
         with open(path, "rb") as file:
             content = file.read()
@@ -38,18 +38,21 @@ def file_properties(path: str) -> dict[str, str]:
 
 
 def environment_properties(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the properties in `KAFKA_*` variables."""
+    """Return the properties that the `KAFKA_*` environment variables define."""
     return parse_properties(environment_lines(environment))
 
 
 def environment_lines(environment: Mapping[str, str]) -> bytes:
-    """Convert `KAFKA_*` variables to a properties file: `_` is a dot, `__` an underscore, `___` a hyphen."""
+    """Convert the `KAFKA_*` variables into the contents of a properties file.
+
+    In a variable's name, `_` stands for a dot, `__` for an underscore and `___` for a hyphen.
+    """
     variables = variable_names(environment)
     return "".join(f"{key}={environment[name]}\n" for key, name in variables.items()).encode()
 
 
 def misspelt_variables(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the misspelt variables, each with the right name."""
+    """Map each misspelt variable to the name that was probably intended."""
     variables = variable_names(environment)
     return {
         variables[key]: variable_name(meant)
@@ -59,19 +62,19 @@ def misspelt_variables(environment: Mapping[str, str]) -> dict[str, str]:
 
 
 def variable_names(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the name of the variable for each property."""
+    """Map each property to the name of the environment variable that sets it."""
     return {
-        _property(name): name
+        _property_name(name): name
         for name in environment
         if name.startswith("KAFKA_") and name not in _NOT_PROPERTIES
     }
 
 
 def variable_name(key: str) -> str:
-    """Return the variable that sets a property."""
+    """Return the name of the environment variable that sets the property `key`."""
     return "KAFKA_" + key.replace("_", "__").replace("-", "___").replace(".", "_").upper()
 
 
-def _property(variable: str) -> str:
+def _property_name(variable: str) -> str:
     name = variable.removeprefix("KAFKA_").lower()
     return name.replace("_", ".").replace("...", "-").replace("..", "_")

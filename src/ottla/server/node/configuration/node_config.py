@@ -1,4 +1,4 @@
-"""The configuration of a node: server.properties after validation."""
+"""A node's validated configuration, as read from server.properties."""
 
 import posixpath  # a simulated node has the paths of Unix, also on Windows
 from collections.abc import Iterable, Mapping
@@ -24,19 +24,19 @@ class NodeConfig(NamedTuple):
     listeners: tuple[Listener, ...]
     """Addresses to listen on. An empty host means all interfaces."""
     advertised: tuple[Listener, ...]
-    """Addresses for clients and other nodes. An empty host means the name of this machine."""
+    """Addresses that clients and other nodes connect to. An empty host means this machine's name."""
     controller_listener_name: str
     log_dirs: tuple[str, ...]
     metadata_log_dir: str
     voters: Mapping[int, HostPort]
-    """The members of a static quorum: `controller.quorum.voters`."""
+    """The members of a static quorum, from `controller.quorum.voters`."""
     bootstrap_servers: tuple[HostPort, ...]
     protocols: Mapping[str, SecurityProtocol]
-    """The security protocol of each listener that this node has or connects to, by name."""
+    """The security protocol of each listener that this node opens or connects to, by listener name."""
     values: BrokerValues
 
     def with_absolute_paths(self) -> "NodeConfig":
-        """Return this configuration with the directories as a running node reports and compares them."""
+        """Return a copy with absolute directory paths, which a running node reports and compares."""
         return self._replace(
             log_dirs=tuple(map(posixpath.abspath, self.log_dirs)),
             metadata_log_dir=posixpath.abspath(self.metadata_log_dir),
@@ -44,7 +44,7 @@ class NodeConfig(NamedTuple):
 
     @property
     def controller_listener(self) -> Listener:
-        """The listener of this node's controller: the first of `controller.listener.names`."""
+        """This node's controller listener, which is the first in `controller.listener.names`."""
         return next(listener for listener in self.advertised if listener.kind == "controller")
 
     def static_voters(self) -> dict[int, Address]:
@@ -52,13 +52,13 @@ class NodeConfig(NamedTuple):
 
 
 def node_config(properties: Mapping[str, str]) -> NodeConfig:
-    """Return the configuration in `properties`. Raises ConfigException."""
+    """Validate `properties` and build a `NodeConfig` from them. Raises ConfigException."""
     try:
         return _node_config(properties)
     except ConfigException as error:
         # A required setting may be missing because it is misspelt.
-        alike = {name: meant for name, meant in unknown_names(properties).items() if meant}
-        error.hint = " ".join(f"Did you mean {meant} by {name}?" for name, meant in alike.items())
+        misspelt = {name: meant for name, meant in unknown_names(properties).items() if meant}
+        error.hint = " ".join(f"Did you mean {meant} by {name}?" for name, meant in misspelt.items())
         raise
 
 
@@ -66,9 +66,11 @@ def _node_config(properties: Mapping[str, str]) -> NodeConfig:
     given = _with_synonyms(with_resolved_variables(properties))
     BROKER.check(given)
     OWN_BROKER.check(given)
+
     values = BrokerValues(given)
     listeners = read_listeners(values)
     check_values(values, listeners)
+
     directories = log_dirs(values)
     used = {*(endpoint.listener for endpoint in listeners.bound), listeners.controller_names[0].upper()}
     return NodeConfig(
@@ -89,21 +91,21 @@ def _node_config(properties: Mapping[str, str]) -> NodeConfig:
 
 
 def with_overrides(properties: Mapping[str, str], overrides: Iterable[str]) -> dict[str, str]:
-    """Return `properties` with the `key=value` of each `--override`. Raises ConfigException."""
-    found = dict(properties)
+    """Return `properties` with each `--override key=value` applied. Raises ConfigException."""
+    merged = dict(properties)
     for override in overrides:
         key, equals, value = override.partition("=")
         if not equals or not key.strip():
             raise ConfigException(f"--override takes key=value, not '{override}'")
-        found[key.strip()] = value
-    return found
+        merged[key.strip()] = value
+    return merged
 
 
 def with_resolved_variables(properties: Mapping[str, str]) -> Mapping[str, str]:
-    """Return `properties` with the values from their config providers. Raises ConfigException."""
+    """Return `properties` with config provider variables resolved. Raises ConfigException."""
     if "config.providers" not in properties:
         return properties
-    from ottla.config.providers import resolve_variables  # most nodes start without its imports
+    from ottla.config.providers import resolve_variables  # lazy, because few nodes use providers
 
     return resolve_variables(properties)
 

@@ -1,4 +1,4 @@
-"""Validation and defaults of configurations, for the controller (`KafkaConfigSchema`)."""
+"""Validates configurations and supplies their defaults for the controller (`KafkaConfigSchema`)."""
 
 from collections.abc import Mapping, Sequence
 from functools import cached_property
@@ -19,18 +19,18 @@ _DEFINITIONS: Mapping[ConfigResourceType, Definitions] = {
 }
 """The setting definitions by resource type (`KafkaRaftServer.configSchema`).
 
-Only the list settings of these resource types support the operations APPEND and SUBTRACT.
+APPEND and SUBTRACT operations are only supported on the list settings of these resource types.
 """
 _DEFAULT = 5
 _STATIC = 4
 _DYNAMIC_DEFAULT = 3
 _DYNAMIC_BROKER = 2
 _TOPIC = 1
-"""The ids of Kafka's `ConfigSource`, which says where a value comes from."""
+"""The ids in Kafka's `ConfigSource` enum, which identifies where a value comes from."""
 
 
 class NodeConfigRules:
-    """The `ConfigRules` port. `values` is the static configuration of this controller."""
+    """Implements the `ConfigRules` port. `values` is this controller's static configuration."""
 
     def __init__(self, values: BrokerValues) -> None:
         self._values = values
@@ -91,13 +91,15 @@ class NodeConfigRules:
 def _effective(
     key: ConfigKey, topic: Mapping[str, str], layers: Sequence[tuple[Mapping[str, str], int]]
 ) -> EffectiveConfig:
-    """Return the topic's own value, or else the first value in `layers`, or else the default."""
+    """Resolve a setting from the topic's override, the first layer that sets it, or its default."""
     if key.name in topic:
         return EffectiveConfig(key.name, topic[key.name], _TOPIC, key.is_sensitive)
+
     for given, source in layers:
-        found = given_synonym(key.name, given)
-        if found is not None:
-            name, factor = found
+        synonym = given_synonym(key.name, given)
+        if synonym is not None:
+            name, factor = synonym
             value = given[name] if factor == 1 else str(int(given[name]) * factor)
             return EffectiveConfig(key.name, value, source, key.is_sensitive)
+
     return EffectiveConfig(key.name, key.default, _DEFAULT, key.is_sensitive)

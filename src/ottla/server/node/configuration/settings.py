@@ -1,4 +1,4 @@
-"""Converts the configuration into the settings of each part of a node."""
+"""Builds the settings for each of a node's components from the node's configuration."""
 
 from collections.abc import Callable
 from dataclasses import fields
@@ -55,7 +55,7 @@ def broker_settings(values: BrokerValues) -> BrokerSettings:
 
 
 def token_secret(values: BrokerValues) -> TokenSecret | None:
-    """Return the secret of delegation tokens, or None if they are disabled."""
+    """Return the secret key for delegation tokens, or None if tokens are disabled."""
     key = values.optional_text("delegation.token.secret.key")
     return TokenSecret(key) if key else None
 
@@ -83,7 +83,7 @@ def groups_config(values: BrokerValues) -> GroupsConfig:
 
 
 def _modern_groups_config(values: BrokerValues, kind: str) -> ModernGroupsConfig:
-    """Return the settings of one kind of groups: `consumer`, `share` or `streams`."""
+    """Return the settings for one group type: `consumer`, `share` or `streams`."""
 
     def setting(name: str) -> GroupSetting:
         lowest, highest = [values.number(f"group.{kind}.{limit}.{name}") for limit in ("min", "max")]
@@ -167,9 +167,9 @@ def shares_config(values: BrokerValues) -> SharesConfig:
 
 
 def quorum_config(values: BrokerValues, *, is_alone: bool) -> QuorumConfig:
-    """Return the settings of the quorum.
+    """Return the quorum settings.
 
-    By default, the only voter of a quorum (`is_alone`) does not linger to batch its appends.
+    If this node is the only voter (`is_alone`), it doesn't linger to batch appends unless configured to.
     """
     linger = "controller.quorum.append.linger.ms"
     return QuorumConfig(
@@ -219,7 +219,7 @@ def quota_windows(values: BrokerValues, prefix: str = "") -> Windows:
 
 
 def throttle_replication(throttles: Throttles, values: BrokerValues) -> None:
-    """Apply the rates of the replication throttles, which are dynamic configurations."""
+    """Apply the replication throttle rates, which can be changed at runtime."""
     throttles.leader.bytes_per_s = values.number("leader.replication.throttled.rate")
     throttles.follower.bytes_per_s = values.number("follower.replication.throttled.rate")
     throttles.directories.bytes_per_s = values.number("replica.alter.log.dirs.io.max.bytes.per.second")
@@ -239,7 +239,7 @@ def upkeep_schedule(values: BrokerValues) -> UpkeepSchedule:
 
 
 def metadata_log_config(values: BrokerValues) -> LogConfig:
-    """Return the configuration of the metadata log. Its retention deletes whole snapshots."""
+    """Return the metadata log's configuration. Retention for this log deletes whole snapshots."""
     internal = values.optional_number("internal.metadata.log.segment.bytes")
     return LogConfig(
         segment_bytes=values.number("metadata.log.segment.bytes") if internal is None else internal,

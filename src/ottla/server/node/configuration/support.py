@@ -1,4 +1,4 @@
-"""Refuse configurations that Ottla does not support yet, and log those that it ignores."""
+"""Rejects settings that Ottla doesn't support yet, and warns about the ones it ignores."""
 
 import logging
 
@@ -15,12 +15,14 @@ _log = logging.getLogger("kafka.server.KafkaConfig")
 def check_node_supported(config: NodeConfig) -> None:
     """Raise ConfigException if Ottla does not support the configuration."""
     check_supported(config.values.given)
+
     selector = config.values.optional_text("replica.selector.class")
     if selector not in (None, RACK_AWARE):
         raise ConfigException(
             f"replica.selector.class can't be {selector}: Java classes can't be loaded. "
             f"{RACK_AWARE} is available."
         )
+
     authorizer = config.values.text("authorizer.class.name")
     if authorizer not in ("", STANDARD_AUTHORIZER):
         raise ConfigException(
@@ -29,6 +31,7 @@ def check_node_supported(config: NodeConfig) -> None:
         )
     if authorizer:
         super_users(config.values.given)
+
     for listener in config.advertised:
         if listener.port == 0:
             raise ConfigException(

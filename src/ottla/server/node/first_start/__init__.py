@@ -1,1 +1,1 @@
-"""Prepares a new node: its default configuration, its directories and its quorum."""
+"""Sets up a new node's default configuration, directories and quorum."""

@@ -1,4 +1,4 @@
-"""Keeps the client file of `ottla start --secure` current, without undoing the user's edits."""
+"""Keeps the client file from `ottla start --secure` up to date, preserving the user's edits."""
 
 import os
 import re
@@ -10,7 +10,7 @@ from ottla.config.properties_file import escape, parse_properties
 from ottla.server.node.security.certificate_files import AUTHORITY, write_private
 
 _NOTE: Final = "# ottla start updates {key} unless you change it from "
-"""The start of the comment that records an address, so that the next startup can recognize an edit."""
+"""Prefix of the comment that records an address, so that the next startup can detect an edit."""
 _TRUST_STORE: Final = "schema.registry.ssl.truststore."
 
 
@@ -27,7 +27,7 @@ def update_client_file(path: str, *, bootstrap: str, registry_url: str) -> None:
     text = _with_address(text, "schema.registry.url", registry_url)
     text = _with_defaults(text, {"connect.url": "http://localhost:8083"})
 
-    # If the user has chosen another registry, it must not get the password or need our authority.
+    # If the user has chosen another registry, don't send it the password or require it to use our CA.
     properties = _parse(text)
     if properties.get("schema.registry.url", "").strip() == registry_url:
         text = _with_defaults(text, {"basic.auth.credentials.source": "SASL_INHERIT"})
@@ -62,7 +62,7 @@ def _with_defaults(text: str, defaults: Mapping[str, str]) -> str:
 
 
 def _append(text: str, lines: str) -> str:
-    """Append lines, even if the last line is unfinished or ends with a continuation."""
+    """Append lines safely, even if the text lacks a final newline or ends with a backslash."""
     text = text if text.endswith("\n") else f"{text}\n"
     separator = "\n" if text.rstrip("\r\n").endswith("\\") else ""
     return f"{text}{separator}{lines}\n"

@@ -1,4 +1,4 @@
-"""Formats the log directories that a configuration names."""
+"""Formats the log directories listed in a node's configuration."""
 
 from ottla.host.ports import Disk, Entropy
 from ottla.server.node.configuration.node_config import NodeConfig
@@ -13,7 +13,7 @@ def format_node(
     wall_ms: int,
     print_line: LinePrinter,
 ) -> None:
-    """Format every directory that is not formatted yet. Raises StorageError, and OSError."""
+    """Format every directory that isn't formatted yet. Raises StorageError, OSError."""
     format_storage(node_to_format(config), options, disk, entropy, wall_ms, print_line)
 
 

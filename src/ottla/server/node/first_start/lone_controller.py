@@ -1,4 +1,4 @@
-"""The controller of a node whose roles Ottla has chosen, beside the user's listeners for clients."""
+"""Fits a controller around the user's client listeners when Ottla has chosen the node's roles."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
@@ -18,7 +18,7 @@ _INTER_BROKER_PROTOCOL: Final = "security.inter.broker.protocol"
 
 
 class MissingControllerListener(ConfigException):
-    """The user must configure the controller's listener. `settings` are those to add."""
+    """The user must configure a controller listener. `settings` lists the properties to add."""
 
     def __init__(self, text: str, settings: Mapping[str, str]) -> None:
         super().__init__(text)
@@ -26,28 +26,30 @@ class MissingControllerListener(ConfigException):
 
 
 def controller_settings(defaults: Mapping[str, str], given: Mapping[str, str]) -> dict[str, str]:
-    """Return the settings that fit the controller of a single node to the user's settings.
+    """Return the controller settings for a single node, adapted to the user's own settings.
 
-    If the user's listeners lack that of the controller, it is added on a free port of loopback. It needs no
-    login, so it is added only if no other listener needs one.
+    If the user hasn't configured a controller listener, one is added on a free loopback port. Because that
+    listener is unauthenticated, it is only added if no other listener requires authentication.
 
     Args:
-        defaults: A complete configuration of a node that is broker and controller.
+        defaults: A complete configuration for a node that is both broker and controller.
         given: The user's settings, which override the defaults. The result overrides both.
 
     Raises:
-        MissingControllerListener: A listener needs a login, or the user has named a quorum.
-        ConfigException: The listeners are invalid.
+        MissingControllerListener: If a listener requires authentication, or the user has configured a quorum.
+        ConfigException: If the listeners are invalid.
     """
-    usual = read_listeners(BrokerValues(defaults))
-    given = {"listeners": _urls(_brokers(usual)), **with_resolved_variables(given)}
+    default_listeners = read_listeners(BrokerValues(defaults))
+    given = {"listeners": _urls(_brokers(default_listeners)), **with_resolved_variables(given)}
     node_id = given.get("node.id") or given.get("broker.id") or defaults["node.id"]
+
     # The default advertised listener may name a listener that the user has replaced.
     kept = {key: value for key, value in defaults.items() if key != "advertised.listeners"}
     values = BrokerValues({**kept, **given, "node.id": node_id})
     listeners = read_listeners(values)
     if not (listeners.bound and listeners.controller_names):
-        return {}  # the checks of the whole configuration name the missing setting
+        return {}  # validating the full configuration will report the missing setting
+
     has_quorum = bool(given.keys() & {_VOTERS, _BOOTSTRAP_SERVERS})
     settings = {"node.id": node_id}
     if listeners.controllers:
@@ -55,28 +57,31 @@ def controller_settings(defaults: Mapping[str, str], given: Mapping[str, str]) -
     elif has_quorum:
         raise _quorum_error(values, listeners)
     else:
-        port = _controller_port(usual.controllers[0].port, listeners)
+        port = _controller_port(default_listeners.controllers[0].port, listeners)
         if any(needs_login(values, listener.listener, listener.protocol) for listener in listeners.bound):
             raise _login_error(values, listeners, port)
         name = listeners.controller_names[0]
         controller = ConfiguredEndpoint(name, SecurityProtocol.PLAINTEXT, "127.0.0.1", port)
         settings |= listener_settings([*listeners.bound, controller])
+
     if not has_quorum:
         address = local_address(controller)
         if _VOTERS in defaults:
             settings[_VOTERS] = f"{node_id}@{address}"
         else:
             settings[_BOOTSTRAP_SERVERS] = address
+
     if brokers := _brokers(listeners):
         if not values.is_given(_INTER_BROKER_PROTOCOL) and _INTER_BROKER not in given:
             settings[_INTER_BROKER] = _inter_broker(values, brokers).listener
         if "advertised.listeners" in defaults and "advertised.listeners" not in given:
             settings["advertised.listeners"] = _urls(map(_reachable, brokers))
+
     return settings
 
 
 def needs_login(values: BrokerValues, name: str, protocol: SecurityProtocol) -> bool:
-    """Return whether a listener asks its clients for a password or a certificate."""
+    """Return whether a listener requires clients to present a password or a certificate."""
     if protocol is SecurityProtocol.SSL:
         own = values.given.get(f"listener.name.{name.lower()}.ssl.client.auth")
         return (own or values.text("ssl.client.auth")).strip().lower() != "none"
@@ -84,13 +89,13 @@ def needs_login(values: BrokerValues, name: str, protocol: SecurityProtocol) -> 
 
 
 def listener_settings(listeners: Sequence[ConfiguredEndpoint]) -> dict[str, str]:
-    """Return `listeners` and their protocol map."""
+    """Return the properties that define `listeners` and their security protocol map."""
     protocols = ",".join(f"{listener.listener}:{listener.protocol.name}" for listener in listeners)
     return {"listeners": _urls(listeners), PROTOCOL_MAP: protocols}
 
 
 def local_address(listener: ConfiguredEndpoint) -> str:
-    """Return the `host:port` at which this machine reaches a listener."""
+    """Return the `host:port` that this machine can use to connect to a listener."""
     return _address(_reachable(listener))
 
 
@@ -106,7 +111,7 @@ def _controller_port(usual: int, listeners: Listeners) -> int:
 
 
 def _inter_broker(values: BrokerValues, brokers: Sequence[ConfiguredEndpoint]) -> ConfiguredEndpoint:
-    """Return the configured listener for connections between brokers if it exists, or else the first one."""
+    """Return the configured inter-broker listener, falling back to the first broker listener."""
     name = values.optional_text(_INTER_BROKER) or values.text(_INTER_BROKER_PROTOCOL)
     return next((listener for listener in brokers if listener.listener == name.upper()), brokers[0])
 
@@ -120,6 +125,7 @@ def _quorum_error(values: BrokerValues, listeners: Listeners) -> MissingControll
     text = "The node is given a quorum, so Ottla does not add the controller's listener."
     if voter := quorum_voters(values.words(_VOTERS)).get(values.number("node.id")):
         return _propose_controller(text, values, listeners, voter)
+
     name = listeners.controller_names[0]
     protocol = listeners.protocols.get(name, _inter_broker(values, listeners.bound).protocol)
     settings = {
@@ -134,18 +140,20 @@ def _quorum_error(values: BrokerValues, listeners: Listeners) -> MissingControll
 def _propose_controller(
     text: str, values: BrokerValues, listeners: Listeners, address: HostPort
 ) -> MissingControllerListener:
-    """Propose a controller that is protected like the listener between brokers, whose credentials exist."""
+    """Suggest a controller listener secured like the inter-broker one, whose credentials exist."""
     name = listeners.controller_names[0]
     model = _inter_broker(values, listeners.bound)
     protocol = model.protocol
-    if protocol is SecurityProtocol.PLAINTEXT:  # the user's protocol map may ask for more
+    if protocol is SecurityProtocol.PLAINTEXT:  # the user's protocol map may be stricter
         protocol = listeners.protocols.get(name, protocol)
     controller = ConfiguredEndpoint(name, protocol, address.host, address.port)
     settings = listener_settings([*listeners.bound, controller])
+
     if model.protocol.name.startswith("SASL"):
         settings["sasl.mechanism.controller.protocol"] = values.text("sasl.mechanism.inter.broker.protocol")
     elif needs_login(values, model.listener, model.protocol):
         settings[f"listener.name.{name.lower()}.ssl.client.auth"] = "required"
+
     prefix = f"listener.name.{model.listener.lower()}."
     if any(key.startswith(prefix) for key in values.given):
         text += f" Copy each setting {prefix}* to listener.name.{name.lower()}.*."
@@ -153,7 +161,7 @@ def _propose_controller(
 
 
 def _reachable(listener: ConfiguredEndpoint) -> ConfiguredEndpoint:
-    """Return a listener with the host at which this machine reaches it."""
+    """Return the listener with a wildcard host replaced by `localhost`."""
     return listener._replace(host="localhost") if listener.host in (None, "0.0.0.0", "::") else listener
 
 

@@ -1,4 +1,4 @@
-"""A single node without configuration, formatted on first use."""
+"""Sets up a single node that needs no configuration and is formatted on first use."""
 
 import logging
 import os
@@ -14,7 +14,7 @@ from ottla.server.node.roles.resources import Platform
 from ottla.server.node.system.ports import free_port, is_free
 
 _log = logging.getLogger("kafka.server.KafkaRaftServer")
-_NEAR: Final = 100
+_PORT_SEARCH_RANGE: Final = 100
 ONE_REPLICA: Final = {
     "offsets.topic.replication.factor": "1",
     "transaction.state.log.replication.factor": "1",
@@ -22,7 +22,7 @@ ONE_REPLICA: Final = {
     "share.coordinator.state.topic.replication.factor": "1",
     "share.coordinator.state.topic.min.isr": "1",
 }
-"""The settings without which a single broker can't create the topics of its coordinators."""
+"""The settings that a single broker needs in order to create its coordinators' internal topics."""
 ALONE: Final = {
     **ONE_REPLICA,
     "group.initial.rebalance.delay.ms": "0",
@@ -31,18 +31,18 @@ ALONE: Final = {
     "group.streams.initial.rebalance.delay.ms": "0",
     "group.streams.topology.description.plugin.class": TOPOLOGY_DESCRIPTIONS,
 }
-"""Configuration of a single node: one replica of the internal topics, and no delay for new groups."""
+"""Defaults for a single node: internal topics have one replica, and new groups start without delay."""
 
 
 class Ports(NamedTuple):
-    """The ports for clients and for the controller."""
+    """A node's client port and controller port."""
 
     broker: int
     controller: int
 
 
 def alone_properties(directory: str, ports: Ports) -> dict[str, str]:
-    """Return the configuration of a single node for this machine's own clients.
+    """Return the configuration for a single node that only serves clients on this machine.
 
     Raises ConfigException if the directory holds a local cluster, because a single node would mistake the
     subdirectory node-1 for a partition.
@@ -66,16 +66,16 @@ def choose_ports(port: int) -> Ports:
     Raises ConfigException.
     """
     port = port or free_port()
-    for controller in range(port + 1, min(port + _NEAR, 65_536)):
+    for controller in range(port + 1, min(port + _PORT_SEARCH_RANGE, 65_536)):
         if is_free(controller):
             return Ports(port, controller)
     raise ConfigException(f"No port near {port} is free for the controller. Choose another with --port.")
 
 
 def metrics_properties(port: int) -> dict[str, str]:
-    """Return the settings for metrics at `port`.
+    """Return the settings that serve metrics on `port`.
 
-    The result is empty if `port` is 0 or in use. A port in use also causes a warning.
+    The result is empty if `port` is 0 or already in use. In the latter case, a warning is logged.
     """
     if not port:
         return {}
@@ -86,7 +86,7 @@ def metrics_properties(port: int) -> dict[str, str]:
 
 
 def metrics_line(configs: Iterable[NodeConfig]) -> str:
-    """Return the addresses of the nodes' metrics as a line for the user, or nothing if there are none."""
+    """Return a line of output that lists the nodes' metrics URLs, or "" if there are none."""
     urls = []
     for host, port in filter(None, (metrics_listener(config.values) for config in configs)):
         urls.append(f"http://{f'[{host}]' if ':' in host else host or 'localhost'}:{port}/metrics")
@@ -98,9 +98,10 @@ def is_formatted(config: NodeConfig, platform: Platform) -> bool:
 
 
 def format_on_first_use(config: NodeConfig, platform: Platform) -> None:
-    """Format the directories if they are not formatted. Raises StorageError, OSError."""
+    """Format the directories unless they are already formatted. Raises StorageError, OSError."""
     if is_formatted(config, platform):
         return
+
     from ottla.server.node.first_start.formatting import format_node
     from ottla.server.node.storage.formatter import FormatOptions
 

@@ -1,7 +1,8 @@
 """Decides whether a controller with an empty disk founds a dynamic quorum (KIP-853), or joins one.
 
-The first of `controller.quorum.bootstrap.servers` founds it, but only after all the others have confirmed
-that they never had a leader. Otherwise that controller would found a second cluster when it loses its disk.
+The first controller in `controller.quorum.bootstrap.servers` founds the quorum, but only after all the others
+have confirmed that they have never had a leader. Without this check, it would found a second cluster after
+losing its disk.
 """
 
 import asyncio
@@ -24,16 +25,21 @@ _RETRY_S: Final = 1
 
 
 async def is_founder(config: NodeConfig, print_line: Callable[[str], None]) -> bool:
-    """Wait until it is certain whether this controller founds the quorum. Raises ConfigException."""
+    """Return whether this controller should found the quorum, waiting until that is certain.
+
+    Raises ConfigException.
+    """
     security = controller_security(config)
     first = config.bootstrap_servers[0]
+
     while True:
         unconfirmed = []
         for server in config.bootstrap_servers:
             if await asyncio.to_thread(is_own_address, server, config):
                 if server != first:
-                    return False  # it starts now, so that the first controller can ask it
+                    return False  # start now, so that the first controller can query this one
                 continue
+
             try:
                 if await leader_epoch(server, security) > 0:
                     return False
@@ -41,6 +47,7 @@ async def is_founder(config: NodeConfig, print_line: Callable[[str], None]) -> b
                     unconfirmed.append(f"{server.host} has not founded it yet.")
             except KafkaError as error:
                 unconfirmed.append(f"{server.host}: {error}")
+
         if not unconfirmed:
             return True
         print_line(f"Waiting for the controllers to say whether a quorum exists. {' '.join(unconfirmed)}")
@@ -48,13 +55,13 @@ async def is_founder(config: NodeConfig, print_line: Callable[[str], None]) -> b
 
 
 def controller_security(config: NodeConfig) -> Security:
-    """Return how this node connects to controllers. Raises ConfigException."""
+    """Return the security settings for connections to controllers. Raises ConfigException."""
     securities = peer_security(config, lambda: config.values, SystemEntropy())
     return securities[config.controller_listener_name.upper()]
 
 
 def is_own_address(server: HostPort, config: NodeConfig) -> bool:
-    """Return whether this controller advertises the address, or its host is a name of this machine."""
+    """Return whether `server` is this controller's advertised address, or a local name for it."""
     own = config.controller_listener
     if server.port != own.port or own.host:
         return server == (own.host, own.port)
@@ -66,7 +73,10 @@ def is_own_address(server: HostPort, config: NodeConfig) -> bool:
 
 
 async def leader_epoch(server: HostPort, security: Security, cluster_id: str | None = None) -> int:
-    """Return the newest epoch that a controller has stored: 0 if it never had a leader. Raises KafkaError."""
+    """Return the latest epoch that a controller has stored, or 0 if it has never had a leader.
+
+    Raises KafkaError.
+    """
     partition = FetchPartition(partition=0, current_leader_epoch=0, last_fetched_epoch=0)
     topic = FetchTopic(topic_id=METADATA_TOPIC_ID, partitions=[partition])
     response = await ask_controller(server, security, FetchRequest(cluster_id=cluster_id, topics=[topic]))
@@ -74,7 +84,7 @@ async def leader_epoch(server: HostPort, security: Security, cluster_id: str | N
 
 
 async def ask_controller(server: HostPort, security: Security, request: Any) -> Any:
-    """Send one request over a new connection. Raises KafkaError, also for an error in the response."""
+    """Send one request over a new connection. Raises KafkaError if it fails or returns an error."""
     channel = Channel(server.host, server.port, "quorum-founder", security=security)
     await channel.open(_TIMEOUT_S)
     try:

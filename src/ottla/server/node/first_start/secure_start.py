@@ -1,4 +1,4 @@
-"""A single node that encrypts all connections, and whose clients need a password."""
+"""Sets up a single node that encrypts all connections and requires clients to use a password."""
 
 import os
 import socket
@@ -13,7 +13,7 @@ from ottla.server.node.first_start.quick_start import Ports
 from ottla.server.node.security.certificate_files import AUTHORITY, create_certificate, write_private
 
 CLIENT_FILE: Final = "client.properties"
-"""The configuration for clients, which contains the password of the user `admin`."""
+"""The client configuration file, which contains the `admin` user's password."""
 _ADMIN = "admin"
 _NODE = "node"
 KEYS_FILE: Final = f"{_NODE}.pem"
@@ -29,11 +29,13 @@ def secure_properties(directory: str, ports: Ports, wall_ms: int) -> dict[str, s
     directory = os.path.abspath(directory)
     client_file = f"{directory}/{CLIENT_FILE}"
     keys = f"{directory}/{KEYS_FILE}"
+
     if not os.path.exists(client_file):
         create_certificate(directory, _NODE, ("localhost", "127.0.0.1", "::1", socket.gethostname()), wall_ms)
         write_private(client_file, _client_configuration(directory, token_urlsafe()).encode())
+
     admin_password = _admin_password(client_file)
-    node_password = token_urlsafe()  # only this node needs it, so each start has a new one
+    node_password = token_urlsafe()  # regenerated at each startup, as only this node needs it
     users = f'user_{_NODE}="{node_password}" user_{_ADMIN}="{admin_password}"'
     return {
         "listeners": f"CLIENTS://localhost:{ports.broker},CONTROLLER://127.0.0.1:{ports.controller}",
@@ -53,7 +55,7 @@ def secure_properties(directory: str, ports: Ports, wall_ms: int) -> dict[str, s
 
 
 def _admin_password(client_file: str) -> str:
-    """Return the password of the user `admin`, which is stored only in the client properties file."""
+    """Return the `admin` user's password, which is only stored in the client properties file."""
     module = file_properties(client_file).get("sasl.jaas.config")
     options = {} if module is None else parse_jaas(module).options
     if options.get("username") != _ADMIN or not options.get("password"):

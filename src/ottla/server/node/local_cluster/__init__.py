@@ -1,1 +1,1 @@
-"""`ottla start --nodes`: a cluster on this machine, for development."""
+"""Runs a development cluster on this machine, for `ottla start --nodes`."""

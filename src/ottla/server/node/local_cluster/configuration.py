@@ -1,4 +1,4 @@
-"""Configures the nodes of a local cluster. Each has a directory with its properties, data and log."""
+"""Configures the nodes of a local cluster, each with its own directory for properties, data and log."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -21,11 +21,11 @@ from ottla.server.runtime.disk.local_disk import LocalDisk
 from ottla.server.runtime.loop.clock import Clock
 
 _REPLICAS_MAX = 3
-"""Maximum replication factor, which is also the usual one in production."""
+"""The highest replication factor to use, which matches the usual choice in production."""
 
 
 class LocalNode(NamedTuple):
-    """A node. Its directory contains server.properties, data/, ottla.log and pid."""
+    """A local cluster node, whose directory contains server.properties, data/, ottla.log and pid."""
 
     node_id: int
     port: int
@@ -50,26 +50,29 @@ def local_nodes(
 ) -> list[LocalNode]:
     """Return nodes 1 to `count`.
 
-    Their client ports count up from `port`, where 0 means any free ports. Their metrics ports count up from
-    `metrics_port`, where 0 means no metrics. Raises ConfigException.
+    Client ports are numbered consecutively from `port`, or chosen freely if it is 0. Metrics ports are
+    numbered from `metrics_port`, and 0 disables metrics. Raises ConfigException.
     """
     if (directory / "meta.properties").exists():
         raise ConfigException(f"{directory} holds the data of a single node. Choose another --dir.")
-    earlier = _earlier_controller_ports(directory)
-    present = len(earlier)
-    if present not in (0, count):
+
+    previous_ports = _earlier_controller_ports(directory)
+    existing = len(previous_ports)
+    if existing not in (0, count):
         raise ConfigException(
-            f"{directory} holds a cluster of {present} nodes. Start it with --nodes {present}, or choose "
+            f"{directory} holds a cluster of {existing} nodes. Start it with --nodes {existing}, or choose "
             "another --dir."
         )
+
     clients = _client_ports(count, port)
-    taken = [old_port for old_port in earlier if old_port in clients or not is_free(old_port)]
+    taken = [old_port for old_port in previous_ports if old_port in clients or not is_free(old_port)]
     if taken and _has_dynamic_quorum(directory):
         raise ConfigException(
             f"Port {taken[0]} is taken, but a controller of {directory} needs it: since the upgrade of "
             "kraft.version the ports of the controllers can't change. Free the port, and start again."
         )
-    controllers = earlier if earlier and not taken else _free_ports(count)
+
+    controllers = previous_ports if previous_ports and not taken else _free_ports(count)
     voters = ",".join(
         f"{node_id}@127.0.0.1:{controller_port}" for node_id, controller_port in enumerate(controllers, 1)
     )
@@ -109,13 +112,15 @@ def prepare(nodes: Sequence[LocalNode]) -> None:
 
     Raises ConfigException, StorageError, OSError.
     """
-    disk = LocalDisk(_not_removed)
+    disk = LocalDisk(_raise_removal_error)
     entropy = SystemEntropy()
-    found = load_log_directories(disk, [node.settings["log.dirs"] for node in nodes])
-    cluster_ids = [meta.cluster_id for meta in found.formatted.values() if meta.cluster_id]
+
+    directories = load_log_directories(disk, [node.settings["log.dirs"] for node in nodes])
+    cluster_ids = [meta.cluster_id for meta in directories.formatted.values() if meta.cluster_id]
     options = FormatOptions(
         cluster_id=cluster_ids[0] if cluster_ids else uuid_text(entropy.uuid()), ignore_formatted=True
     )
+
     for node in nodes:
         now_ms = Clock().now().wall_ms
         node.directory.mkdir(DATA_DIRECTORY_MODE, parents=True, exist_ok=True)
@@ -124,14 +129,14 @@ def prepare(nodes: Sequence[LocalNode]) -> None:
 
 
 def _earlier_controller_ports(directory: Path) -> list[int]:
-    """Return the controller ports of the previous run. Any node's properties file has all of them."""
+    """Return the previous run's controller ports. Every node's properties file lists them all."""
     for path in sorted(directory.glob("node-*/server.properties")):
         return [address.port for address in node_config(file_properties(str(path))).voters.values()]
     return []
 
 
 def _has_dynamic_quorum(directory: Path) -> bool:
-    """Return whether the metadata log names the voters and their ports. Raises ConfigException."""
+    """Return whether the metadata log records the voters and their ports. Raises ConfigException."""
     for path in sorted(directory.glob(f"node-*/data/{METADATA_PARTITION_DIRECTORY}/{QUORUM_STATE_FILE}")):
         try:
             if is_of_dynamic_quorum(path.read_bytes()):
@@ -158,5 +163,5 @@ def _free_ports(count: int) -> list[int]:
     return sorted(ports)
 
 
-def _not_removed(path: str, error: OSError) -> None:
+def _raise_removal_error(path: str, error: OSError) -> None:
     raise error

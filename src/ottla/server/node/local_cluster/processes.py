@@ -1,4 +1,4 @@
-"""Runs the nodes of a local cluster as processes."""
+"""Runs each node of a local cluster in its own process."""
 
 import asyncio
 import signal
@@ -15,11 +15,11 @@ from ottla.server.node.first_start.quick_start import metrics_line
 from ottla.server.node.local_cluster.configuration import LocalNode, local_nodes, prepare
 from ottla.server.node.system.stop_signals import on_stop_signal
 
-_ASK_AGAIN_S = 0.05
+_RETRY_S = 0.05
 _STOP_TIMEOUT_S = 30.0
-"""Time after which a stopping node is killed."""
+"""How long a node has to shut down before it is killed."""
 OnReady = Callable[[list[str]], str]
-"""A callback that gets the brokers' addresses, and returns additional lines to print."""
+"""A callback that receives the brokers' addresses and returns extra lines to print."""
 
 
 def run_cluster(
@@ -46,6 +46,7 @@ async def _run(nodes: Sequence[LocalNode], log_format: str, on_ready: OnReady) -
     stop_requested = asyncio.Event()
     kill_requested = asyncio.Event()
     on_stop_signal(lambda _: (kill_requested if stop_requested.is_set() else stop_requested).set())
+
     processes = [await _start(node, log_format) for node in nodes]
     watching = [
         asyncio.create_task(_watch(node, process, stop_requested))
@@ -56,12 +57,14 @@ async def _run(nodes: Sequence[LocalNode], log_format: str, on_ready: OnReady) -
         (asyncio.create_task(stop_requested.wait()), asyncio.gather(*watching)),
         return_when=asyncio.FIRST_COMPLETED,
     )
+
     stop_requested.set()
     greeting.cancel()
     _print_line("Stopping …")
+
     hurry = asyncio.create_task(kill_requested.wait())
     for node, process, watcher in zip(nodes, processes, watching, strict=True):
-        # Stop them one by one. Otherwise each would wait for another node to take over, until a timeout.
+        # Stop the nodes one at a time, or each would wait until it timed out for another to take over.
         await _stop(node, process, watcher, hurry)
     hurry.cancel()
 
@@ -72,10 +75,11 @@ async def _stop(
     watcher: asyncio.Task[None],
     hurry: asyncio.Task[bool],
 ) -> None:
-    """Stop a node. Kill it if that takes too long, or after a second signal (`hurry`)."""
+    """Stop a node, and kill it if it takes too long or a second signal arrives (`hurry`)."""
     if process.returncode is None:
         process.terminate()
         await asyncio.wait((watcher, hurry), timeout=_STOP_TIMEOUT_S, return_when=asyncio.FIRST_COMPLETED)
+
     if process.returncode is None:
         _print_line(f"Node {node.node_id} is killed; its next start recovers its logs: see {node.log}")
         process.kill()
@@ -99,27 +103,27 @@ async def _watch(node: LocalNode, process: asyncio.subprocess.Process, stop_requ
     node.pid.unlink(missing_ok=True)
     if not stop_requested.is_set():
         how = f"was killed by {signal.Signals(-code).name}" if code < 0 else f"exited with code {code}"
-        again = ottla_command("start", str(node.properties))
-        _print_line(f"Node {node.node_id} {how}: see {node.log}. Start it again: {again}")
+        command = ottla_command("start", str(node.properties))
+        _print_line(f"Node {node.node_id} {how}: see {node.log}. Start it again: {command}")
 
 
 async def _print_address(nodes: Sequence[LocalNode], on_ready: OnReady) -> None:
-    """Wait until all nodes accept clients, and print the address."""
+    """Wait until every node accepts clients, then print their addresses."""
     for node in nodes:
-        await _until_served(node.port)
+        await _wait_until_serving(node.port)
     served = ",".join(f"localhost:{node.port}" for node in nodes)
     services = on_ready(served.split(",")) + metrics_line(node_config(node.settings) for node in nodes)
     _print_line(f"{len(nodes)} nodes are ready: Kafka clients connect to {served}")
     _print_line(f"{services}  data     {nodes[0].directory.parent}\n  stop     Ctrl-C")
 
 
-async def _until_served(port: int) -> None:
+async def _wait_until_serving(port: int) -> None:
     while True:
         channel = Channel("localhost", port, "start")
         try:
             await channel.open()
         except Disconnected:
-            await asyncio.sleep(_ASK_AGAIN_S)
+            await asyncio.sleep(_RETRY_S)
         else:
             channel.close()
             return

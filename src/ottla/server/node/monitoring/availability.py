@@ -1,4 +1,4 @@
-"""Metrics of a broker that protects its cluster from a full or hanging disk, or from stale metadata."""
+"""Metrics on how a broker protects its cluster from a full disk, a hung disk or stale metadata."""
 
 from ottla.metrics.prometheus import Family, gauge
 from ottla.server.network.acceptor import Acceptor

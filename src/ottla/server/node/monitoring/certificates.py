@@ -1,4 +1,4 @@
-"""Metrics of the certificates that a node's listeners use."""
+"""Metrics for the certificates that a node's listeners use."""
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 def families(contexts: Mapping[str, "CurrentContext"]) -> list[Family]:
-    """Return when the certificates expire. `contexts` has the TLS context of each listener, by name."""
+    """Return the certificates' expiry times. `contexts` maps listener names to TLS contexts."""
     expiries = [
         ({"listener": listener, "subject": subject}, expiry_s)
         for listener, context in contexts.items()

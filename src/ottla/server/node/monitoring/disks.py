@@ -1,4 +1,4 @@
-"""Metrics of log directories."""
+"""Metrics for the log directories."""
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
@@ -9,15 +9,16 @@ from ottla.server.runtime.partitions.log_directory import LogDirectory
 
 
 def space(disk: Disk, paths: Iterable[str]) -> list[Family]:
-    """Return the size and the free space of the volume of each directory, if known. It may block."""
+    """Return the total and free space on each directory's volume, where known. This may block."""
     totals = []
     usables = []
     for path in paths:
-        with suppress(OSError):  # `failures` shows a directory that has failed
+        with suppress(OSError):  # a failed directory is reported by `failures`
             total, usable = disk.usage(path)
             if total:
                 totals.append(({"directory": path}, total))
                 usables.append(({"directory": path}, usable))
+
     return [
         gauge("ottla_disk_total_bytes", "Size of the volume of a directory.", totals),
         gauge("ottla_disk_usable_bytes", "Free space on the volume of a directory.", usables),

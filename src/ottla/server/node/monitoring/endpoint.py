@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class MetricsEndpoint:
-    """The pages at `ottla.metrics.listener`."""
+    """Serves the pages at `ottla.metrics.listener`."""
 
     def __init__(
         self,
@@ -23,7 +23,7 @@ class MetricsEndpoint:
         reason_not_ready: Callable[[], str | None],
         new_scrapes: Callable[[], "Scrapes"],
     ) -> None:
-        """`new_scrapes` is called at the first request for metrics."""
+        """`new_scrapes` is called when metrics are first requested."""
         self._reason_not_ready = reason_not_ready
         self._new_scrapes = new_scrapes
         self._scrapes: Scrapes | None = None
@@ -41,6 +41,7 @@ class MetricsEndpoint:
     async def _metrics(self) -> Response:
         if self._scrapes is None:
             self._scrapes = self._new_scrapes()
+
         body = await self._scrapes.next_body()
         if body is None:
             text = "The metrics can't be collected. The log of the node has the reason."

@@ -1,4 +1,4 @@
-"""Measures how busy the event loop is, and how long it makes ready work wait."""
+"""Measures how busy the event loop is, and how late it runs scheduled work."""
 
 import asyncio
 from bisect import bisect_left
@@ -15,7 +15,7 @@ _IDLE_NAMES: Final = (
     "kafka_network_socketserver_networkprocessoravgidle_percent",
     "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
 )
-"""The names of Kafka's idle metrics for its two thread pools. In Ottla, both measure the event loop."""
+"""Kafka's idle metrics for its two thread pools. In Ottla, both measure the event loop."""
 
 
 class EventLoopMeter:
@@ -37,7 +37,7 @@ class EventLoopMeter:
             self._lag_sum_s += lag_s
 
     def families(self) -> list[Family]:
-        """Return the metrics. Must be called in the thread of the event loop."""
+        """Return the metrics. Must be called from the event loop's thread."""
         (busy,) = self._rates.per_second(self._mono_s(), thread_time())
         idle_text = "Share of the last 30 to 60 seconds in which the event loop used no processor, 0 to 1."
         lags = Histogram(_BOUNDS_S, list(self._lags), self._lag_sum_s)

@@ -1,6 +1,6 @@
-"""Metrics of each partition of a broker, and partition counts.
+"""A broker's per-partition metrics and partition counts.
 
-As in Kafka, a follower reports 0 for the ISR.
+As in Kafka, followers report 0 for the ISR metrics.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -18,11 +18,12 @@ async def families(broker: Broker, slices: Slices) -> list[Family]:
     topics = list(broker.partitions.traffic)  # listing all partitions at once would take too long
     held = list[Partition]()
     leaders = under_replicated = under_min_isr = uncleanable = 0
-    async for some in slices.batches(
+
+    async for batch in slices.batches(
         partition for topic in topics for partition in broker.partitions.of_topic(topic)
     ):
-        partitions += some
-        for partition in some:
+        partitions += batch
+        for partition in batch:
             uncleanable += partition.log.is_uncleanable and partition.log.config.compacts
             if partition.leader is not None:
                 leaders += 1
@@ -30,6 +31,7 @@ async def families(broker: Broker, slices: Slices) -> list[Family]:
                 under_min_isr += _is_under_min_isr(partition)
                 if not partition.log.is_deleted and _hidden_records(partition):
                     held.append(partition)
+
     manager = "kafka_server_replicamanager_"
     samples = partial(_samples, partitions)
     return [
@@ -81,7 +83,7 @@ def _samples(
 
 
 def _replication_factor(broker: Broker, partition: Partition) -> int:
-    """Return the number of replicas, without those that a reassignment is adding."""
+    """Return the number of replicas, excluding any that a reassignment is adding."""
     state = None if partition.leader is None else broker.image.topics.partition(*partition.topic_partition)
     return 0 if state is None else len(state.replicas) - len(state.adding_replicas)
 

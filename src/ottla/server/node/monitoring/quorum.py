@@ -1,4 +1,4 @@
-"""Metrics of the metadata quorum, which every node has, and of the controller."""
+"""Metrics for the metadata quorum, which every node reports, and for the controller."""
 
 from math import nan
 
@@ -72,14 +72,15 @@ def _state(replica: Replica) -> list[Family]:
 def _reaches_leader(replica: Replica) -> bool:
     """Return whether the replica is in contact with a leader.
 
-    Knowing a leader is not enough: an isolated voter follows its last leader again after each lost pre-vote.
+    It isn't enough to know who the leader is, because an isolated voter goes back to following its last
+    leader each time it loses a pre-vote.
     """
     state = replica.state
     return isinstance(state, Leader) or (isinstance(state, Follower) and state.has_fetched_from_leader)
 
 
 def _role(replica: Replica) -> str:
-    """Return Kafka's name for the role."""
+    """Return Kafka's name for the replica's current role."""
     state = replica.state
     match state:
         case Leader():
@@ -90,6 +91,7 @@ def _role(replica: Replica) -> str:
             return "follower" if replica.is_voter else "observer"
         case Resigned():
             return "unattached"
+
     name = "prospective" if isinstance(state, Prospective) else "unattached"
     return name if state.voted_key is None else f"{name}-voted"
 
@@ -99,15 +101,17 @@ def _or_unknown(value: int | None) -> int:
 
 
 async def controller_families(controller: Controller, slices: Slices) -> list[Family]:
-    """Return the controller's metrics. As in Kafka, standby controllers report their metadata too."""
+    """Return the controller's metrics. As in Kafka, standbys also report the metadata metrics."""
     image = controller.image
     active = controller.active_controller
     partitions = (
         partition for topic in image.topics.topics.unordered() for partition in topic.partitions.unordered()
     )
+
     offline = 0
-    async for some in slices.batches(partitions):
-        offline += sum(partition.leader == NO_LEADER for partition in some)
+    async for batch in slices.batches(partitions):
+        offline += sum(partition.leader == NO_LEADER for partition in batch)
+
     fenced = [broker.fenced for broker in image.brokers.brokers.unordered()]
     return [
         gauge(f"{_CONTROLLER}activecontrollercount", "1 on the active controller.", active.is_active),

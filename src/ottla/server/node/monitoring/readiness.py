@@ -1,4 +1,4 @@
-"""Decides whether a node has caught up since its start."""
+"""Decides whether a node has caught up since it started."""
 
 from ottla.protocol.ids import TopicPartition
 from ottla.server.core.metadata.image import MetadataImage
@@ -7,21 +7,21 @@ from ottla.server.runtime.quorum.node_metadata import NodeMetadata
 
 
 class Readiness:
-    """The state behind `/ready`. A node that has caught up stays ready until it stops or is fenced.
+    """The state behind `/ready`. Once caught up, a node stays ready until it stops or is fenced.
 
-    Otherwise the failure of one node could make a load balancer remove the healthy nodes too.
+    Otherwise, one node's failure could cause a load balancer to remove the healthy nodes too.
     """
 
     def __init__(self, node_id: int) -> None:
         self._node_id = node_id
         self._has_caught_up = False
         self._behind: set[TopicPartition] = set()
-        """The replicas that were catching up at the last check."""
+        """The replicas that were still catching up at the last check."""
 
     def reason_not_ready(
         self, metadata: NodeMetadata | None, *, is_stopping: bool, is_fenced: bool
     ) -> str | None:
-        """Return why the node is not ready, in one sentence, or None if it is ready.
+        """Return a sentence explaining why the node is not ready, or None if it is ready.
 
         `metadata` is None until the node has started.
         """
@@ -30,6 +30,7 @@ class Readiness:
         if metadata is not None and is_fenced:
             self._has_caught_up = False
             return "The broker is fenced, or no controller confirms its heartbeats."
+
         reason = None if self._has_caught_up else self._reason_behind(metadata)
         self._has_caught_up = reason is None
         return reason
@@ -37,14 +38,15 @@ class Readiness:
     def _reason_behind(self, metadata: NodeMetadata | None) -> str | None:
         if metadata is None or not metadata.caught_up.is_set():
             return "The node is starting: it waits for the controllers, or loads its logs."
+
         self._behind = self._replicas_behind(metadata.image)
         return f"Replicas that are still catching up: {len(self._behind)}." if self._behind else None
 
     def _replicas_behind(self, image: MetadataImage) -> set[TopicPartition]:
-        """Return the replicas of this node that have yet to rejoin their ISR.
+        """Return this node's replicas that have yet to rejoin their ISR.
 
-        Replicas on a failed disk do not count, nor those that a reassignment is adding. A partition without a
-        leader has nothing to copy, so it counts only if the leader has failed while this node was copying.
+        Replicas that are on a failed disk or are being added by a reassignment don't count. A leaderless
+        partition has nothing to copy, so it only counts if its leader failed while this node was catching up.
         """
         node_id = self._node_id
         return {

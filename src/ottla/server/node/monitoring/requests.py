@@ -1,4 +1,4 @@
-"""Metrics of connections, and of requests by API."""
+"""Connection metrics and per-API request metrics."""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
@@ -30,6 +30,7 @@ def families(metrics: RequestMetrics) -> list[Family]:
     for (api, version), counts in sorted(metrics.items()):
         by_api[api].append(counts)
         requests.append(({"request": api, "version": version}, counts.requests))
+
     return [
         counter("kafka_network_requestmetrics_requests_total", "Requests, by API and version.", requests),
         counter(

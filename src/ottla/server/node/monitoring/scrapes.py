@@ -1,6 +1,6 @@
-"""Collects all metrics of a node.
+"""Collects all of a node's metrics.
 
-Concurrent HTTP requests share one scrape, so more requests do not cause more work.
+Concurrent HTTP requests share a single scrape, so extra requests don't cause extra work.
 """
 
 import asyncio
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("ottla.server")
 _REST_PER_WORK: Final = 9
-"""The pause after a scrape, as a multiple of its duration. Scrapes get a tenth of the time at most."""
+"""The pause after a scrape, as a multiple of its duration, which limits scraping to 10% of the time."""
 _REST_S_MIN: Final = 0.05
 _REST_S_MAX: Final = 5.0
 """The longest pause: half of Prometheus' default scrape timeout."""
@@ -55,24 +55,26 @@ class Scrapes:
         services: Callable[[], Services | None],
         reason_not_ready: Callable[[], str | None],
     ) -> None:
-        """`replica` and `services` return None until the starting node has built them."""
+        """`replica` and `services` return None until the node has built them during startup."""
         self._resources = resources
         self._tls_contexts = tls_contexts
         self._replica = replica
         self._services = services
         self._reason_not_ready = reason_not_ready
+
         self._clock = resources.platform.clock
         self._started = started
         self._event_loop = EventLoopMeter(self._clock, started.mono_ms / 1000)
         self._quorum_rates = Rates(started.mono_ms / 1000)
-        self._turn = asyncio.Lock()
+
+        self._lock = asyncio.Lock()
         self._next: asyncio.Task[list[bytes] | None] | None = None
-        """The scrape that has not begun yet."""
+        """The next scrape, which hasn't started yet, so new requests can still share it."""
         self._rests_until_s = 0.0
         resources.tasks.start_for_client(self._event_loop.measure_lag())
 
     async def next_body(self) -> list[bytes] | None:
-        """Return the text of a scrape that begins after this call, in pieces.
+        """Return the body of a scrape that starts after this call, as a list of chunks.
 
         Return None if the scrape fails.
         """
@@ -81,13 +83,14 @@ class Scrapes:
         return await asyncio.shield(self._next)
 
     async def _scrape(self) -> list[bytes] | None:
-        async with self._turn:
+        async with self._lock:
             await asyncio.sleep(max(0.0, self._rests_until_s - self._clock.mono_s()))
             slices = Slices(self._clock)
             self._next = None
+
             try:
-                return await _text(await self._families(slices), slices)
-            except Exception:  # noqa: BLE001  a bug costs this scrape, not the node
+                return await _render(await self._families(slices), slices)
+            except Exception:  # noqa: BLE001  # a bug should only fail this scrape, not the node
                 _log.exception("Unexpected error while collecting metrics")
                 return None
             finally:
@@ -102,13 +105,16 @@ class Scrapes:
             requests.connections(self._resources.acceptor),
         ]
         families += certificates.families(self._tls_contexts)
+
         if (replica := self._replica()) is not None:
             families += quorum.replica_families(replica, self._quorum_rates, self._clock.mono_s())
         if (services := self._services()) is None:
             return families
+
         families += requests.families(services.request_metrics)
         if (controller := services.controller) is not None:
             families += await quorum.controller_families(controller, slices)
+
         if (broker := services.broker) is not None:
             families += await topics.families(broker.partitions, slices)
             families += await partitions.families(broker, slices)
@@ -145,11 +151,11 @@ class Scrapes:
         ]
 
 
-async def _text(families: list[Family], slices: Slices) -> list[bytes]:
+async def _render(families: list[Family], slices: Slices) -> list[bytes]:
     pieces = []
     piece = bytearray()
-    async for some in slices.batches(lines(families)):
-        piece += "".join(some).encode()
+    async for batch in slices.batches(lines(families)):
+        piece += "".join(batch).encode()
         if len(piece) >= _PIECE_BYTES:
             pieces.append(bytes(piece))
             piece.clear()

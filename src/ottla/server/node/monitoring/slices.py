@@ -1,4 +1,4 @@
-"""Divides the work of a scrape, so that clients are served in between."""
+"""Splits a scrape into time slices, so that clients can be served in between."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterable
@@ -9,12 +9,12 @@ from ottla.server.runtime.loop.clock import Clock
 
 Item = TypeVar("Item")
 _SLICE_S: Final = 0.001
-"""Duration of one slice. It is short, because a client's request may have to wait for several slices."""
+"""The length of one slice. It is kept short because a client request may wait for several slices."""
 _ITEMS_PER_CHECK: Final = 64
 
 
 class Slices:
-    """Divides one scrape into time slices."""
+    """Yields to the event loop at regular intervals during one scrape."""
 
     def __init__(self, clock: Clock) -> None:
         self._mono_s = clock.mono_s
@@ -23,7 +23,7 @@ class Slices:
         """Total duration of the slices so far, slightly underestimated."""
 
     async def batches(self, items: Iterable[Item]) -> AsyncIterator[list[Item]]:
-        """Yield a few items at a time, and pause after each slice. `items` must not change meanwhile."""
+        """Yield `items` in batches, pausing after each slice. `items` must not change meanwhile."""
         remaining = iter(items)
         while batch := list(islice(remaining, _ITEMS_PER_CHECK)):
             yield batch

@@ -1,4 +1,4 @@
-"""Metrics of tiered storage for each topic, and their sums without the label `topic`."""
+"""Tiered storage metrics, both per topic and as totals without the `topic` label."""
 
 from collections import Counter, defaultdict
 from collections.abc import Mapping
@@ -40,15 +40,17 @@ _GAUGES: Final = {
 
 
 async def families(manager: "RemoteLogManager", wall_ms: int, slices: Slices) -> list[Family]:
-    """Return the counters of the broker, and the gauges of the partitions that it leads."""
+    """Return the broker's counters, and the gauges for the partitions that it leads."""
     amounts = defaultdict[str, Counter[str]](Counter)
     due_bytes: list[tuple[Labels, float]] = []
     unreadable: list[tuple[Labels, float]] = []
-    async for some in slices.batches(list(manager.partitions.values())):
-        for tiered in some:
+
+    async for batch in slices.batches(list(manager.partitions.values())):
+        for tiered in batch:
             partition = tiered.partition
             if partition.leader is None or not tiered.is_active:
                 continue
+
             log = partition.log
             topic = tiered.id.topic
             # Without remote log metadata, no segment can leave the disk, so all count as waiting.
@@ -60,17 +62,19 @@ async def families(manager: "RemoteLogManager", wall_ms: int, slices: Slices) ->
             amounts["remotedeletelagsegments"][topic] += len(tiered.needless)
             amounts["remotelogsizebytes"][topic] += history.spans.size
             amounts["remotelogmetadatacount"][topic] += len(history.spans.all) - len(history.spans.gaps)
+
             labels: Labels = {"topic": topic, "partition": tiered.id.partition}
             unreadable.append((labels, int(tiered.has_unreadable_history)))
-            with suppress(ColdRead, OSError, *UNREADABLE):  # the partition's task loads or reports it
+            with suppress(ColdRead, OSError, *UNREADABLE):  # the partition's own task handles these
                 due = policy.due_for_copy(log, history, partition.last_stable_offset, wall_ms)
                 due_bytes.append((labels, sum(segment.size for segment, _ in due)))
-    found = [gauge(_PREFIX + name, text, _with_sum(amounts[name])) for name, text in _GAUGES.items()]
+
+    metrics = [gauge(_PREFIX + name, text, _with_sum(amounts[name])) for name, text in _GAUGES.items()]
     for name, field, text in _COUNTERS:
         by_topic = {topic: getattr(counts, field) for topic, counts in manager.tier.objects.counts.items()}
-        found.append(counter(f"{_PREFIX}{name}_total", text, _with_sum(by_topic)))
+        metrics.append(counter(f"{_PREFIX}{name}_total", text, _with_sum(by_topic)))
     return [
-        *found,
+        *metrics,
         gauge("ottla_tiering_due_bytes", "Bytes that should be copied now.", due_bytes),
         gauge("ottla_tiering_unreadable", "1 if history is unreadable or not listed.", unreadable),
     ]

@@ -1,4 +1,4 @@
-"""Metrics of the writes and reads of each topic, and their sums without the label `topic`."""
+"""Read and write metrics, both per topic and as totals without the `topic` label."""
 
 from collections.abc import Iterator, Mapping
 from functools import reduce
@@ -23,8 +23,8 @@ _METRICS: Final = (
 async def families(partitions: Partitions, slices: Slices) -> list[Family]:
     by_topic = partitions.traffic.copy()
     total = partitions.traffic_of_removed
-    async for some in slices.batches(by_topic.values()):
-        total = reduce(TopicTraffic.plus, some, total)
+    async for batch in slices.batches(by_topic.values()):
+        total = reduce(TopicTraffic.plus, batch, total)
     return [
         counter(f"kafka_server_brokertopicmetrics_{name}_total", text, _samples(field, total, by_topic))
         for name, field, text in _METRICS

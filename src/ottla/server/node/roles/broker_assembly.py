@@ -90,15 +90,15 @@ Config = TypeVar("Config")
 def build_broker(
     resources: Resources, services: Services, metadata: NodeMetadata, formatted: Mapping[str, MetaProperties]
 ) -> BrokerServer:
-    """Return the broker that the configuration describes, and add it to `services`."""
+    """Build a broker from the node's configuration, and add it to `services`."""
     return _Assembly(resources, services, metadata, formatted).build()
 
 
 class _Assembly:
-    """Creates each part on first use, so that the order does not matter.
+    """Creates each broker component on first use, so that construction order doesn't matter.
 
-    Callbacks are methods of this class, so a part that a callback needs is looked up only when it is called.
-    Parts that not every broker needs are also imported on first use, which shortens the start.
+    Callbacks are methods of this class, so they only look up the components they need when they are called.
+    Components that not every broker needs are also imported on first use, which speeds up startup.
     """
 
     def __init__(
@@ -108,7 +108,7 @@ class _Assembly:
         metadata: NodeMetadata,
         formatted: Mapping[str, MetaProperties],
     ) -> None:
-        assert services.configs is not None, "read before anything is built"
+        assert services.configs is not None, "loaded before the broker is built"
         self._resources = resources
         self._services = services
         self._metadata = metadata
@@ -124,6 +124,7 @@ class _Assembly:
         self._dynamic.follow(partial(throttle_replication, self._partitions.throttles))
         if self._tiering is not None:
             self._partitions.on_log_changed = self._tiering.update
+
         upkeep = _upkeep(self._resources, self._partitions, self._logs, self._dynamic.follow)
         return BrokerServer(
             self._resources,
@@ -330,7 +331,7 @@ class _Assembly:
     def _tiering(self) -> "RemoteLogManager | None":
         if not has_tiered_storage(self._config.values):
             return None
-        from ottla.server.node.roles.tiering_assembly import build_tiering  # other brokers start sooner
+        from ottla.server.node.roles.tiering_assembly import build_tiering  # lazy, to speed up startup
 
         controller = self._channel("tiering")
 
@@ -347,11 +348,11 @@ class _Assembly:
         )
 
     def _create_topic(self, name: str) -> None:
-        assert self._services.broker is not None, "only called after the start"
+        assert self._services.broker is not None, "only called after startup"
         self._services.broker.auto_creation.create([name])
 
     def _create_topics(self, topics: Iterable[CreatableTopic]) -> None:
-        assert self._services.broker is not None, "only called after the start"
+        assert self._services.broker is not None, "only called after startup"
         self._services.broker.auto_creation.create_topics(topics)
 
     @cached_property
@@ -368,7 +369,7 @@ class _Assembly:
         return coordinators
 
     def _broker_channels(self, purpose: str) -> BrokerChannels:
-        """Return new connections to other brokers.
+        """Return a new set of connections to the other brokers.
 
         Each purpose has its own connections, so that throttling one purpose does not delay the others.
         """
@@ -418,13 +419,14 @@ class _Assembly:
         )
 
     def _broker(self) -> Broker:
-        """Return the services of the broker that request handlers use."""
+        """Build the broker services that request handlers use."""
         values = self._config.values
         settings = broker_settings(self._config.values)
         forwarding = self._channel("forwarding")
         auto_creation = AutoCreation(forwarding, settings, self._platform.clock, self._tasks)
         self._metadata.subscribe(auto_creation.publish)
-        notices_death = values.flag("ottla.dead.process.detection.enable")
+        detects_dead_leaders = values.flag("ottla.dead.process.detection.enable")
+
         return Broker(
             settings=settings,
             metadata=self._metadata,
@@ -444,7 +446,7 @@ class _Assembly:
             transaction_verifier=lambda: self._transaction_verifier,
             directories=self._logs,
             is_disk_hanging=lambda: self._lifecycle.is_disk_hanging,
-            lost_leaders=lambda: self._fetchers.lost_leaders() if notices_death else frozenset(),
+            lost_leaders=lambda: self._fetchers.lost_leaders() if detects_dead_leaders else frozenset(),
             moves=self._moves,
             workers=self._workers,
             tiering=self._tiering,
@@ -505,7 +507,7 @@ class _Assembly:
         )
 
     def _channel(self, purpose: str) -> ControllerChannel:
-        """Return a connection to the controller. As in Kafka, each purpose has its own connection."""
+        """Return a new controller connection. As in Kafka, each purpose has its own."""
         return ControllerChannel(
             f"broker-{self._id}-{purpose}",
             self._config.controller_listener_name,
@@ -517,13 +519,13 @@ class _Assembly:
 
 
 def _directory_id(meta: MetaProperties | None) -> Uuid:
-    """Return the id of a log directory, or ZERO if it can't be read.
+    """Return a log directory's id, or ZERO if it can't be read.
 
-    The broker starts without an unreadable directory.
+    If a directory is unreadable, the broker starts without it.
     """
     if meta is None:
         return ZERO
-    assert meta.directory_id is not None, "given when the directories were prepared"
+    assert meta.directory_id is not None, "assigned when the directories were prepared"
     return meta.directory_id
 
 
@@ -586,7 +588,7 @@ def _upkeep(
     logs: LogDirectories,
     follow: Callable[[Callable[[BrokerValues], None]], None],
 ) -> Upkeep:
-    """Return the periodic work on logs: retention, flushing, checkpoints and compaction."""
+    """Set up periodic log maintenance: retention, flushing, checkpoints and compaction."""
     values = resources.config.values
     platform = resources.platform
     cleaner = Cleaner(
@@ -598,14 +600,14 @@ def _upkeep(
         buffer_bytes=values.number("log.cleaner.dedupe.buffer.size"),
     )
 
-    def changed(values: BrokerValues) -> None:
+    def apply_config(values: BrokerValues) -> None:
         cleaner.backoff_ms = values.number("log.cleaner.backoff.ms")
         cleaner.buffer_bytes = values.number("log.cleaner.dedupe.buffer.size")
-        rate = "log.cleaner.io.max.bytes.per.second"  # parsing its default would slow down each start
+        rate = "log.cleaner.io.max.bytes.per.second"  # parsing the default would slow down startup
         cleaner.bytes_per_s = values.ratio(rate) if values.is_given(rate) else float("inf")
         logs.set_producer_expiration(values.number("producer.id.expiration.ms"))
 
-    follow(changed)
+    follow(apply_config)
     return Upkeep(
         partitions,
         logs,

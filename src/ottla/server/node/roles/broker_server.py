@@ -24,7 +24,7 @@ from ottla.server.runtime.publishers.configs_publisher import ConfigsPublisher
 
 
 class BrokerServer:
-    """Starts and stops a broker in Kafka's order."""
+    """Starts and stops a broker's components in the same order as Kafka."""
 
     def __init__(
         self,
@@ -39,7 +39,7 @@ class BrokerServer:
         moves: DirectoryMoves,
         watches: Sequence[Callable[[], Coroutine[None, None, None]]],
     ) -> None:
-        """`watches` run as tasks while the broker serves clients."""
+        """Each of `watches` runs as a task for as long as the broker is serving clients."""
         self._resources = resources
         self._services = services
         self._logs = logs
@@ -52,31 +52,36 @@ class BrokerServer:
         self._configs = configs
         self._publisher = publisher
         self._loaded = False
-        """Whether all logs were loaded. Only then can they be marked as cleanly closed."""
+        """Whether all logs have been loaded. Until then, they must not be marked as cleanly closed."""
 
     async def start(self, prepare: PrepareListener) -> None:
         lifecycle = self.lifecycle
         broker = self._services.broker
         assert broker is not None, "built before it is started"
+
         self._logs.read_last_shutdown()
         await lifecycle.register()
         broker.metadata.subscribe(self._report_progress)
         self._resources.tasks.start(lifecycle.run())
         await lifecycle.caught_up.wait()
         await broker.metadata.caught_up.wait()  # until then, the image may be from an old snapshot
+
         if broker.tiering is None:
-            _refuse_tiered_topics(broker.image, self._resources.config.node_id)
+            _reject_tiered_topics(broker.image, self._resources.config.node_id)
         else:
-            from ottla.server.node.roles.tiering_assembly import prepare_store  # other brokers start sooner
+            from ottla.server.node.roles.tiering_assembly import prepare_store  # lazy, to speed up startup
 
             prepare_store(self._resources, broker.image)
+
         configured = broker.image
         self._configs.publish(configured, between(EMPTY, configured))
-        # The dynamic configuration comes first, because it may replace a key store. Unfencing comes later,
-        # because a broker that exits after it has joined the ISRs blocks writes until its session expires.
+        # Apply the dynamic configuration first, because it may replace a key store. Prepare the listeners
+        # before unfencing, because a broker that exits after joining the ISRs blocks writes until its session
+        # expires.
         listeners = await self._prepare_listeners(prepare)
-        if broker.image is not configured:  # the metadata changed while an identity provider was responding
+        if broker.image is not configured:  # the metadata changed while waiting for an identity provider
             self._configs.publish(broker.image, between(configured, broker.image))
+
         await self._logs.load(
             lambda partition, topic_id: _is_assigned(
                 broker.image, self._resources.config.node_id, partition, topic_id
@@ -84,15 +89,18 @@ class BrokerServer:
         )
         self._logs.finish_moves(partial(_reported_directory, broker.image, self._resources.config.node_id))
         self._logs.find_incomplete()
+
         self._publisher.publish(broker.image, between(EMPTY, broker.image))
         broker.metadata.subscribe(self._publisher.publish)
         await self._publisher.wait()
         await complete_all([partition.flush_recovered() for partition in broker.partitions])
         self._loaded = True
+
         lifecycle.set_ready()
         await lifecycle.unfenced.wait()
         for open_listener in listeners:
             await open_listener()
+
         self._watching = [self._resources.tasks.start(watch()) for watch in self._watches]
         self._upkeep.start()
         self._moves.resume()
@@ -104,6 +112,7 @@ class BrokerServer:
         is_confirmed = True
         if self.lifecycle.epoch >= 0 and self._resources.config.values.flag("controlled.shutdown.enable"):
             is_confirmed = await self.lifecycle.leave()
+
         broker = self._services.broker
         assert broker is not None, "built before it is stopped"
         await self._resources.acceptor.close_clients()
@@ -114,16 +123,18 @@ class BrokerServer:
         if broker.tiering is not None:
             await broker.tiering.stop()
         await self._moves.close()
+
         broker.groups.close()
         broker.transactions.close()
         broker.shares.close()
         self._fetchers.close()
+
         if self._loaded:
             await self._logs.close(self.lifecycle.epoch, broker.partitions.high_watermarks())
         return is_confirmed
 
     def _report_progress(self, image: MetadataImage, delta: MetadataDelta) -> None:
-        """While the broker is fenced, report its metadata offset to the controller early."""
+        """While the broker is fenced, report its metadata offset without waiting for a heartbeat."""
         if not self.lifecycle.unfenced.is_set():
             self.lifecycle.send_heartbeat_soon()
 
@@ -136,8 +147,8 @@ class BrokerServer:
         ]
 
 
-def _refuse_tiered_topics(image: MetadataImage, broker: int) -> None:
-    """Raise StorageError if this broker has a tiered replica, whose remote records it would give up."""
+def _reject_tiered_topics(image: MetadataImage, broker: int) -> None:
+    """Raise StorageError if this broker has a tiered replica, since it would lose the remote records."""
     for topic in image.topics.sorted_by_name():
         if image.configs.is_tiered(topic.name) and any(
             broker in state.replicas for _, state in topic.sorted_partitions()
@@ -160,7 +171,8 @@ def _is_assigned(
 ) -> bool:
     """Return whether the metadata assigns this log to this broker.
 
-    A log without a topic id may belong to a deleted topic with the same name, so it is not assigned.
+    A log without a topic id counts as unassigned, because it may belong to a deleted topic with the same
+    name.
     """
     topic = image.topics.by_name(topic_partition.topic)
     if topic is None or topic_id != topic.id:

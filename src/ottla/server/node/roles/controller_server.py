@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class ControllerServer:
-    """The controller of a node."""
+    """Opens a node's controller listeners, and registers the controller with the cluster."""
 
     def __init__(self, resources: Resources, services: Services, replica: QuorumReplica) -> None:
         self._resources = resources
@@ -53,7 +53,7 @@ class ControllerServer:
         return not waits or listener.name in values.words(key)
 
     def announce(self) -> None:
-        """Register this controller with the active controller, after the node has started."""
+        """Register this controller with the active controller. Call this once the node has started."""
         from ottla.server.runtime.peers.controller_channel import ControllerChannel
         from ottla.server.runtime.peers.controller_registration_manager import ControllerRegistrationManager
 
@@ -68,11 +68,13 @@ class ControllerServer:
             resources.tasks,
             entropy=resources.platform.entropy,
         )
+
         request = _registration(config, resources.platform.entropy.uuid())
         registration = ControllerRegistrationManager(
             channel, lambda: request, resources.tasks, entropy=resources.platform.entropy
         )
         metadata.subscribe(registration.publish)
+
         if config.values.flag("ottla.dead.process.detection.enable"):
             self._watch_brokers()
 
@@ -85,6 +87,7 @@ class ControllerServer:
         metadata = self._metadata
         assert controller is not None, "set when the controller was built"
         node_id = resources.config.node_id
+
         listeners = ListenerWatch(
             client_id=f"controller-{node_id}-watch",
             dialer=resources.dialer,
@@ -92,13 +95,14 @@ class ControllerServer:
             entropy=resources.platform.entropy,
             idle_max_ms=resources.config.values.number("connections.max.idle.ms"),
         )
+
         watch = BrokerWatch(node_id, controller.active_controller, listeners=listeners, tasks=resources.tasks)
         watch.publish(metadata.image, between(EMPTY, metadata.image))
         metadata.subscribe(watch.publish)
 
 
 def build_controller(resources: Resources, services: Services, replica: QuorumReplica) -> ControllerServer:
-    """Return the controller that the configuration describes."""
+    """Build a controller from the node's configuration."""
     config = resources.config
     platform = resources.platform
     raft = replica.driver.core.replica
@@ -121,6 +125,7 @@ def build_controller(resources: Resources, services: Services, replica: QuorumRe
             for record in read_bootstrap(platform.disk, config.metadata_log_dir).records
         ],
     )
+
     services.controller = Controller(replica.driver, replica.metadata, controller)
     return ControllerServer(resources, services, replica)
 

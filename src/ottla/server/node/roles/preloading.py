@@ -1,8 +1,8 @@
-"""Imports ahead of time what a node of a cluster would otherwise import on first use.
+"""Preloads the modules that a node in a cluster would otherwise import on first use.
 
-A late import fails if the node has no free file descriptor, or if an upgrade has replaced its files. A leader
-that can then no longer change its ISR, or a voter that can't vote, holds up other nodes. A single node holds
-up no other, so it keeps its short start.
+A late import fails if the node has run out of file descriptors, or if an upgrade has replaced its files. A
+leader that can no longer change its ISR, or a voter that can't vote, would then block other nodes. A
+standalone node can't block anyone, so it skips preloading and starts faster.
 """
 
 import logging
@@ -18,7 +18,7 @@ from ottla.server.node.system.garbage_collection import frozen_objects
 from ottla.server.requests.api import served_apis
 
 _log = logging.getLogger("kafka.server.KafkaServer")
-_OF_ALL_NODES = (
+_NODE_MODULES = (
     "concurrent.futures.thread",
     "encodings.idna",
     "encodings.unicode_escape",
@@ -37,7 +37,7 @@ _OF_ALL_NODES = (
     "ottla.server.requests.forwarding",
     "ottla.server.runtime.quorum",
 )
-_OF_BROKERS = (
+_BROKER_MODULES = (
     "cramjam",
     "ottla.server.core.groups",
     "ottla.server.core.shares",
@@ -53,21 +53,21 @@ _OF_BROKERS = (
 
 
 class Preloader:
-    """Imports the modules once, as soon as the configuration or the metadata shows another node."""
+    """Imports the modules once, as soon as the configuration or metadata reveals another node."""
 
     def __init__(self, config: NodeConfig) -> None:
         self._config = config
         self._is_due = True
 
     def before_start(self) -> None:
-        """Import the modules if the configuration needs another node. Raises ImportError, OSError."""
+        """Import the modules if the configuration involves other nodes. Raises ImportError, OSError."""
         config = self._config
         if len(config.roles) == 1 or len(config.voters or config.bootstrap_servers) > 1:
             self._is_due = False
             _import_for(config.roles)
 
     def use_image(self, image: MetadataImage) -> None:
-        """Import the modules if another node has joined this one. A failure does not stop a running node."""
+        """Import the modules if another node has joined. A failure is logged, and isn't fatal."""
         if self._is_due and _has_other_node(image, self._config.node_id):
             self._is_due = False
             try:
@@ -82,12 +82,12 @@ def _has_other_node(image: MetadataImage, node_id: int) -> bool:
 
 def _import_for(roles: Collection[str]) -> None:
     with frozen_objects():
-        for name in _OF_ALL_NODES + (_OF_BROKERS if "broker" in roles else ()):
+        for name in _NODE_MODULES + (_BROKER_MODULES if "broker" in roles else ()):
             _import_with_submodules(name)
         for role in roles:
             for api in served_apis(ottla.server.requests.apis, role).values():
                 import_module(api.module)
-        with suppress(ImportError):  # without ctypes, threads run the fsyncs
+        with suppress(ImportError):  # without ctypes, fsyncs run in threads instead
             import_module("ottla.host.async_fsync")
 
 

@@ -1,4 +1,4 @@
-"""The replica of the metadata log that every node has (Kafka's `SharedServer`).
+"""A node's replica of the metadata log, which both roles share (Kafka's `SharedServer`).
 
 A controller's replica is a voter, and a broker's replica is an observer.
 """
@@ -47,7 +47,7 @@ _log = logging.getLogger("kafka.server.SharedServer")
 
 
 class QuorumReplica:
-    """Starts before the controller and the broker of the node, and stops after them."""
+    """The metadata log replica, which starts before the controller and broker and stops after them."""
 
     def __init__(self, driver: QuorumDriver, metadata: NodeMetadata, peers: QuorumPeers) -> None:
         self.driver = driver
@@ -64,13 +64,14 @@ class QuorumReplica:
         self.driver.when_left().on_result(left.set_result)
         self.driver.step(ShutdownRequested(within_ms))
         await left
+
         self.peers.close()
         self.driver.close()
         await complete(self.driver.log.close())
 
 
 def build_replica(resources: Resources, meta: MetaProperties) -> QuorumReplica:
-    """Return the voter or observer that the configuration describes."""
+    """Build a voter or an observer from the node's configuration."""
     config = resources.config
     platform = resources.platform
     directory = f"{config.metadata_log_dir}/{METADATA_TOPIC}-0"
@@ -111,6 +112,7 @@ def build_replica(resources: Resources, meta: MetaProperties) -> QuorumReplica:
         resources.tasks,
         on_outcome,
     )
+
     driver = QuorumDriver(core, log, peers.send, platform.clock, resources.deadlines, halt)
 
     def on_applied(size: int) -> None:
@@ -152,8 +154,8 @@ def _failure_text(error: Exception) -> str:
 def _open(resources: Resources, directory: str) -> PartitionLog:
     """Open and recover the metadata log. Its checksums are verified even after a clean shutdown.
 
-    Recovery can't start at the latest snapshot, which doesn't prove that the batches before it are intact on
-    this disk. Other replicas may still fetch them.
+    Recovery can't start from the latest snapshot, because a snapshot doesn't prove that the earlier batches
+    on this disk are intact, and other replicas may still fetch them.
     """
     platform = resources.platform
     platform.disk.make_dir(directory)
@@ -172,12 +174,12 @@ def _open(resources: Resources, directory: str) -> PartitionLog:
             next(loading)
         except StopIteration as done:
             log: PartitionLog = done.value
-            log.sync()  # the quorum counts these records as durable, but a kill leaves them in the page cache
+            log.sync()  # the quorum treats these records as durable, but after a kill they may only be cached
             return log
 
 
 def _identity(config: "NodeConfig", meta: MetaProperties) -> Identity:
-    assert meta.directory_id is not None, "given when the directories were prepared"
+    assert meta.directory_id is not None, "assigned when the directories were prepared"
     return Identity(
         key=ReplicaKey(config.node_id, meta.directory_id),
         cluster_id=meta.cluster_id or "",
@@ -199,4 +201,4 @@ def _bootstrap_servers(config: "NodeConfig") -> tuple[Peer, ...]:
     """
     own = {(listener.host, listener.port) for listener in config.advertised if listener.kind == "controller"}
     servers = config.bootstrap_servers or config.voters.values()
-    return tuple(Peer(-2 - at, *server) for at, server in enumerate(servers) if server not in own)
+    return tuple(Peer(-2 - index, *server) for index, server in enumerate(servers) if server not in own)

@@ -1,4 +1,4 @@
-"""What a node gives to its roles: the machine, the configuration, timers, tasks and connections."""
+"""The resources that a node shares with its roles: platform, config, timers, tasks and connections."""
 
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
@@ -24,7 +24,7 @@ PrepareListener = Callable[[Listener, Mapping[int, Api], Services], Awaitable[Op
 
 @dataclass(slots=True)
 class Platform:
-    """The machine as a node sees it: real in a process, simulated in the simulation."""
+    """The machine that a node runs on, which is either real or simulated."""
 
     disk: Disk
     entropy: Entropy
@@ -32,18 +32,18 @@ class Platform:
     halt: Callable[[str], None]
     """Called when the node cannot continue. Must terminate the node immediately."""
     sockets_max: int = 2**31 - 1
-    """How many connections the node can accept, and still open its files."""
+    """How many connections the node can accept while keeping enough descriptors for its files."""
     object_store: ObjectStore | None = None
-    """Replaces the store of tiered storage that the configuration names."""
+    """If set, overrides the object store that is configured for tiered storage."""
 
 
 class Resources(NamedTuple):
-    """What the roles of one node share. It exists before the first role, and refers to none of them."""
+    """The resources that a node's roles share. They are created first, and never refer to a role."""
 
     config: NodeConfig
     platform: Platform
     configs: BrokerConfigs
-    """The settings with their dynamic changes."""
+    """The current settings, including dynamic changes."""
     deadlines: Deadlines
     tasks: Tasks
     dialer: Dialer

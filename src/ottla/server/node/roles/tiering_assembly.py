@@ -1,4 +1,4 @@
-"""Assembles the tiered storage of a broker from its configuration."""
+"""Assembles a broker's tiered storage from its configuration."""
 
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
@@ -33,18 +33,23 @@ def build_tiering(
     create_topics: Callable[[Iterable[CreatableTopic]], None],
     catch_up: Callable[[], Awaitable[bool]],
 ) -> RemoteLogManager:
-    """Raises StorageError if the keys or a package are missing. The store itself may be unavailable."""
+    """Build the broker's remote log manager. The object store doesn't have to be reachable yet.
+
+    Raises StorageError if the keys or a required package are missing.
+    """
     values = resources.config.values
     broker = resources.config.node_id
     clock = resources.platform.clock
     settings = store_settings(values)
     uploads = _throttle(values, "copy")
     downloads = _throttle(values, "fetch")
+
     try:
         store = resources.platform.object_store or store_at(settings.url, settings.s3_options)
         objects = Objects(store, settings, clock, uploads, downloads, cluster_id=cluster_id)
     except (ConfigException, StoreUnavailable) as error:
         raise StorageError(str(error)) from None
+
     problems = Problems(clock)
     tier = Tier(
         objects=objects,
@@ -59,26 +64,27 @@ def build_tiering(
     abandoned = AbandonedCopies(tier, image, catch_up)
     manager = RemoteLogManager(broker, tier, abandoned, channels, resources.platform.entropy, resources.tasks)
 
-    def follow(values: BrokerValues) -> None:
+    def apply_config(values: BrokerValues) -> None:
         uploads.bytes_per_s = values.number("remote.log.manager.copy.max.bytes.per.second")
         downloads.bytes_per_s = values.number("remote.log.manager.fetch.max.bytes.per.second")
         tier.downloads.wait_ms_max = values.number("remote.fetch.max.wait.ms")
         manager.prefers_longest_prefix = values.flag("follower.fetch.last.tiered.offset.enable")
 
-    resources.configs.follow(follow)
+    resources.configs.follow(apply_config)
     return manager
 
 
 def prepare_store(resources: Resources, image: MetadataImage) -> None:
-    """Create the directory of the store, unless a topic is tiered already.
+    """Create the object store's directory, unless a topic is already tiered.
 
-    A missing directory may then be a share that is not mounted. Copies in its place would be lost.
+    In that case, a missing directory may be an unmounted network share, and any segments written to the mount
+    point would be lost.
     """
     url = store_settings(resources.config.values).url
     is_directory = resources.platform.object_store is None and not url.startswith("s3://")
     is_used = any(image.configs.is_tiered(topic.name) for topic in image.topics.sorted_by_name())
     if is_directory and not is_used:
-        with suppress(OSError):  # the first copy reports it, and the other topics work meanwhile
+        with suppress(OSError):  # reported by the first upload; other topics keep working
             make_directory(Path(url).absolute())
 
 

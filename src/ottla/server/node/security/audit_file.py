@@ -1,4 +1,4 @@
-"""The file of the audit log. Full files are rotated to `FILE.1`, `FILE.2`, and so on."""
+"""Writes the audit log file, rotating full files to `FILE.1`, `FILE.2` and so on."""
 
 import logging
 import os
@@ -19,7 +19,7 @@ _STANDARD_STREAMS: Final = {"/dev/stdout": 1, "/dev/stderr": 2}
 
 
 def open_audit_log(values: BrokerValues, clock: Clock) -> AuditLog:
-    """Return the log in `ottla.audit.log.file`. Raises StorageError."""
+    """Open the audit log at `ottla.audit.log.file`. Raises StorageError."""
     path = values.text("ottla.audit.log.file")
     try:
         append_line(path, "")
@@ -38,11 +38,12 @@ def _append_or_report(path: str, line: str) -> None:
 
 
 def append_line(path: str, line: str) -> None:
-    """Append to the file. It is opened for each line, so that other programs can rename it."""
+    """Append a line, reopening the file each time so that other programs can rotate it."""
     with open(path, "a", encoding="utf-8", errors="backslashreplace", opener=_open) as file:
         file.write(line)
         # A pipe has no position, and a link such as /dev/stdout must not be renamed.
         is_full = file.seekable() and file.tell() >= BYTES_MAX and not os.path.islink(path)
+
     if is_full:
         for number in range(_OLDER_FILES_MAX, 0, -1):
             newer = f"{path}.{number - 1}" if number > 1 else path
@@ -51,7 +52,7 @@ def append_line(path: str, line: str) -> None:
 
 
 def _open(path: str, flags: int) -> int:
-    # Linux can't open a standard stream by its name if it is a socket, or a pipe of another user.
+    # Linux can't open a standard stream by name if it is a socket or another user's pipe.
     if path in _STANDARD_STREAMS:
         return os.dup(_STANDARD_STREAMS[path])
     return os.open(path, flags, _MODE)

@@ -1,4 +1,4 @@
-"""Builds the authorizer that the configuration names."""
+"""Builds the configured authorizer."""
 
 import logging
 
@@ -11,16 +11,18 @@ _log = logging.getLogger("org.apache.kafka.metadata.authorizer.StandardAuthorize
 
 
 def build_authorizer(config: NodeConfig, metadata: NodeMetadata) -> StandardAuthorizer | None:
-    """Return the authorizer, which follows the ACLs in `metadata`, or None if clients may do everything.
+    """Return an authorizer that tracks the ACLs in `metadata`, or None if authorization is off.
 
     Raises ConfigException.
     """
     if not config.values.text("authorizer.class.name"):
         return None
+
     if "controller" in config.roles:
         from ottla.server.node.security.lockout import check_controller
 
         check_controller(config)
+
     users = super_users(config.values.given)
     allows = allows_without_acls(config.values.given)
     for user in users:
@@ -32,6 +34,7 @@ def build_authorizer(config: NodeConfig, metadata: NodeMetadata) -> StandardAuth
         ",".join(sorted(users)),
         "ALLOWED" if allows else "DENIED",
     )
+
     authorizer = StandardAuthorizer(users, allows_without_acls=allows, is_loaded=metadata.caught_up.is_set)
     metadata.subscribe(lambda image, delta: authorizer.update(delta.acls()))
     return authorizer

@@ -1,4 +1,4 @@
-"""Checks certificates that are changed by a command, before a running broker uses them."""
+"""Validates dynamic certificate changes before a running broker applies them."""
 
 from ottla.config.config_exception import ConfigException
 from ottla.net.tls.contexts import server_context
@@ -10,10 +10,11 @@ from ottla.server.config.listener_values import listener_values
 
 
 def check_certificates(listener: str, old: BrokerValues, new: BrokerValues) -> None:
-    """Raise ConfigException if the changed certificates of a listener can't be used."""
+    """Raise ConfigException if a listener's new certificates can't be used."""
     before, after = (TlsSettings.read(listener_values(values, listener).value) for values in (old, new))
     if before == after:
         return
+
     try:
         server_context(after)
         check_replacement(read_key_pair(before), read_key_pair(after), after)

@@ -1,4 +1,4 @@
-"""A directory with a certificate authority, and the keys and certificates that it has issued."""
+"""Manages a directory that holds a certificate authority, and the keys and certificates it issues."""
 
 import os
 from collections.abc import Iterable
@@ -12,15 +12,17 @@ _AUTHORITY_KEY = "authority.key"
 def create_certificate(
     directory: str, name: str, hosts: Iterable[str], wall_ms: int, days: int | None = None
 ) -> str:
-    """Create NAME.pem, with a private key and a certificate for it, and return its path.
+    """Create NAME.pem, containing a private key and its certificate, and return the path.
 
-    If the directory has no authority, create one first. Raises OSError, and ValueError for invalid names.
+    If the directory doesn't contain a certificate authority yet, one is created first. Raises OSError, or
+    ValueError if a name is invalid.
     """
     from ottla.net.tls.issuing import Authority  # takes 20 ms to import
 
     os.makedirs(directory, exist_ok=True)
     certificate_path = f"{directory}/{AUTHORITY}"
     key_path = f"{directory}/{_AUTHORITY_KEY}"
+
     if os.path.exists(key_path):
         authority = Authority(_read(key_path), _read(certificate_path))
     else:
@@ -28,13 +30,14 @@ def create_certificate(
         write_private(key_path, authority.key)
         with open(certificate_path, "wb") as file:
             file.write(authority.certificate)
+
     path = f"{directory}/{name}.pem"
     write_private(path, authority.issue(name, hosts, wall_ms, days))
     return path
 
 
 def create_client_properties(directory: str, name: str) -> str:
-    """Create NAME.properties, with which Kafka's tools use the certificate `name`. Raises OSError."""
+    """Create NAME.properties, which sets up Kafka's tools to use that certificate. Raises OSError."""
     path = f"{directory}/{name}.properties"
     absolute = os.path.abspath(directory)
     properties = {
@@ -47,6 +50,7 @@ def create_client_properties(directory: str, name: str) -> str:
     properties |= {
         f"schema.registry.{key}": text for key, text in properties.items() if key.startswith("ssl.")
     }
+
     write_private(path, "".join(f"{key}={escape(value)}\n" for key, value in properties.items()).encode())
     return path
 

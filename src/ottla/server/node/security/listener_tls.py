@@ -1,4 +1,4 @@
-"""TLS contexts of listeners, from the configuration."""
+"""Builds a listener's TLS contexts from the configuration."""
 
 import ssl
 from collections.abc import Callable
@@ -13,7 +13,7 @@ from ottla.server.config.listener_values import listener_values
 def listener_tls(
     create: Callable[[TlsSettings], ssl.SSLContext], listener: str, current: Callable[[], BrokerValues]
 ) -> CurrentContext:
-    """Return the context for one side of the connections to a listener. Raises ConfigException."""
+    """Return the client-side or server-side TLS context for a listener. Raises ConfigException."""
     try:
         return CurrentContext(create, lambda: TlsSettings.read(listener_values(current(), listener).value))
     except TlsError as error:

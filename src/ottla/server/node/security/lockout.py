@@ -1,7 +1,8 @@
-"""Refuses settings with which a node would deny the other nodes of its cluster.
+"""Rejects settings that would make a node deny access to the other nodes in its cluster.
 
-Such a node would start well, because the others still accept it. The harm would show only when it leads, so a
-rolling change would reach all nodes first. A node knows only its own principal, which stands for its peers.
+Such a node would start normally, because the others still accept it. The problem would only appear once it
+became a leader, by which time a rolling change could have reached every node. A node only knows its own
+principal, so the checks assume that its peers use the same one.
 """
 
 import asyncio
@@ -21,7 +22,7 @@ from ottla.server.runtime.quorum.node_metadata import NodeMetadata
 
 
 def check_controller(config: NodeConfig) -> None:
-    """Raise ConfigException unless controllers may elect a leader, which precedes the loading of ACLs."""
+    """Raise ConfigException unless controllers are allowed to elect a leader before ACLs are loaded."""
     if len(config.voters or config.bootstrap_servers) > 1:
         listener = config.controller_listener_name.upper()
         if principal := _ordinary_principal(config, listener, "sasl.mechanism.controller.protocol"):
@@ -29,20 +30,23 @@ def check_controller(config: NodeConfig) -> None:
 
 
 async def check_broker(config: NodeConfig, metadata: NodeMetadata, authorizer: StandardAuthorizer) -> None:
-    """Raise ConfigException if the broker has replicated partitions, and would deny their followers."""
+    """Raise ConfigException if the broker has replicated partitions and would deny their followers."""
     listener = inter_broker_listener(config.values, config.protocols)
     if (principal := _ordinary_principal(config, listener, "sasl.mechanism.inter.broker.protocol")) is None:
         return
-    with suppress(TimeoutError):  # the registration reports that no controller responds
+
+    with suppress(TimeoutError):  # registration will report that no controller is responding
         timeout_s = config.values.number("initial.broker.registration.timeout.ms") / 1000
         async with asyncio.timeout(timeout_s):
             await metadata.caught_up.wait()
+
         image = metadata.image
         has_followers = any(
             config.node_id in partition.replicas and len(partition.replicas) > 1
             for topic in image.topics.sorted_by_name()
             for _, partition in topic.sorted_partitions()
         )
+
         hosts = {"*", *(acl.host for _, acl in image.acls.sorted_items())}
         sessions = (Session(principal, host) for host in hosts)
         if has_followers and not any(
@@ -52,10 +56,11 @@ async def check_broker(config: NodeConfig, metadata: NodeMetadata, authorizer: S
 
 
 def _ordinary_principal(config: NodeConfig, listener: str, mechanism_key: str) -> Principal | None:
-    """Return the node's principal at its own listener, unless that is a super user or is unknown."""
+    """Return the node's principal on its own listener, or None if it is a super user or unknown."""
     values = listener_values(config.values, listener)
     protocol = config.protocols[listener]
     principal = ANONYMOUS
+
     if protocol.has_sasl:
         username = login_module(config.values.text(mechanism_key), listener, values).options.get("username")
         if username is None:  # OAuth or Kerberos
@@ -65,11 +70,12 @@ def _ordinary_principal(config: NodeConfig, listener: str, mechanism_key: str) -
         principal = _principal_of_certificate(
             TlsSettings.read(values.value), values.text("ssl.principal.mapping.rules")
         )
+
     return None if str(principal) in super_users(config.values.given) else principal
 
 
 def _principal_of_certificate(settings: TlsSettings, rules: str) -> Principal:
-    from ottla.net.tls.identity import identity_of  # nodes without TLS start sooner
+    from ottla.net.tls.identity import identity_of  # lazy, to speed up startup without TLS
     from ottla.server.core.security.principal_mapping import PrincipalMapping
 
     if settings.client_auth == "none" or (key_pair := read_key_pair(settings)) is None:

@@ -1,4 +1,4 @@
-"""Creates the SASL mechanisms of a listener from the configuration."""
+"""Creates a listener's SASL mechanisms from the configuration."""
 
 from collections.abc import Callable
 from functools import partial
@@ -21,7 +21,7 @@ _SESSION_MAX: Final = "connections.max.reauth.ms"
 
 
 class MechanismFactory:
-    """Creates the mechanisms of one listener."""
+    """Creates the SASL mechanisms that are enabled on one listener."""
 
     def __init__(self, services: Services, listener: str, values: BrokerValues) -> None:
         self._services = services
@@ -29,12 +29,13 @@ class MechanismFactory:
         self._values = values
 
     async def enabled(self) -> dict[str, EnabledMechanism]:
-        """Return the mechanisms by name. Raises ConfigException."""
+        """Return the enabled mechanisms, keyed by name. Raises ConfigException."""
         names = self._values.words("sasl.enabled.mechanisms")
         if not names:
             raise ConfigException(
                 f"sasl.enabled.mechanisms is empty, so authentication fails on listener {self._listener}."
             )
+
         try:
             return {
                 name: EnabledMechanism(await self._server(name), self._session_max_ms(name)) for name in names
@@ -49,13 +50,13 @@ class MechanismFactory:
             ) from None
 
     def _session_max_ms(self, mechanism: str) -> int:
-        """Return the maximum session lifetime in ms. As in Kafka, 0 and negative numbers mean no limit."""
+        """Return the maximum session lifetime in ms. As in Kafka, 0 or less means no limit."""
         own = mechanism_text(self._values, mechanism, _SESSION_MAX)
         values = self._values if own is None else BrokerValues({_SESSION_MAX: own})
         return max(0, values.number(_SESSION_MAX))
 
     async def _server(self, mechanism: str) -> Callable[[], SaslServer]:
-        """Return the factory of SASL servers for a mechanism."""
+        """Return a factory that creates SASL servers for `mechanism`."""
         match mechanism:
             case "PLAIN":
                 return partial(PlainServer, users_of(login_module(mechanism, self._listener, self._values)))
@@ -80,6 +81,7 @@ class MechanismFactory:
 
         options = login_module("GSSAPI", self._listener, self._values).options
         service = KerberosService(KerberosKeys.read(options))
+
         rules = self._values.words("sasl.kerberos.principal.to.local.rules")
         names = KerberosNames(rules, service.default_realm)
         return lambda: GssapiServer(service.new_check(), names.user)
@@ -95,13 +97,16 @@ class MechanismFactory:
         rules = token_rules(values)
         clock = self._services.clock
         refresh_ms = values.number("sasl.oauthbearer.jwks.endpoint.refresh.ms")
+
         jaas = mechanism_text(values, "OAUTHBEARER", "sasl.jaas.config")
         options = {} if jaas is None else parse_jaas(jaas).options
         endpoint = configured_endpoint("sasl.oauthbearer.jwks.endpoint.url", url, options)
+
         keys = SigningKeys(endpoint, refresh_ms, clock, self._services.tasks)
         try:
             await keys.start()
         except (OSError, ValueError) as error:
             raise ConfigException(f"Can't get the keys of the identity provider at {url}: {error}") from None
+
         tokens = AccessTokens(rules, keys.find, lambda: clock.now().wall_ms)
         return lambda: OauthBearerServer(tokens.validate)

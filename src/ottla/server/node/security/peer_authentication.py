@@ -1,4 +1,4 @@
-"""How a node authenticates to other nodes with SASL, as the user in its configuration."""
+"""Authenticates a node to its peers over SASL, using the credentials in its configuration."""
 
 from collections.abc import Callable
 
@@ -14,18 +14,20 @@ from ottla.server.config.listener_values import login_module
 def sasl_client_factory(
     name: str, listener: str, values: BrokerValues, entropy: Entropy
 ) -> Callable[[str], SaslClient]:
-    """Return the factory of SASL clients for the mechanism `name`. Raises ConfigException."""
+    """Return a factory that creates SASL clients for the mechanism `name`. Raises ConfigException."""
     options = login_module(name, listener, values).options
     if name == "OAUTHBEARER":
         from ottla.net.access_token_source import configured_token_source
 
         source = configured_token_source(values.optional_text, options)
         return lambda host: OauthBearer(source())
+
     if name == "GSSAPI":
         from ottla.net.kerberos import GssapiClient, KerberosKeys, service_name
 
         service = service_name(options, values.optional_text)
         return lambda host: GssapiClient(service, host, KerberosKeys.read(options))
+
     username = options.get("username", "")
     password = options.get("password", "")
 
@@ -35,5 +37,5 @@ def sasl_client_factory(
             raise ConfigException(f"This node can't authenticate to others with {name}.")
         return mechanism
 
-    start("")  # an unsupported mechanism must stop the start of the node, not its first connection
+    start("")  # fail at startup if the mechanism is unsupported, not on the first connection
     return start

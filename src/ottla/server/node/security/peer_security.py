@@ -1,4 +1,4 @@
-"""How a node authenticates at the listeners of other nodes, from the configuration."""
+"""Builds the TLS and SASL settings that a node uses to connect to other nodes."""
 
 import logging
 from collections.abc import Callable, Mapping
@@ -16,15 +16,15 @@ _log = logging.getLogger("kafka.server.KafkaRaftServer")
 def peer_security(
     config: NodeConfig, current: Callable[[], BrokerValues], entropy: Entropy
 ) -> Mapping[str, Security]:
-    """Return the security of each listener that this node connects to. Raises ConfigException.
+    """Return the security settings for each listener this node connects to. Raises ConfigException.
 
-    `current` returns the latest configuration, in which certificates may change.
+    `current` returns the latest configuration, since certificates can change at runtime.
     """
     return {name: _security(name, config, current, entropy) for name in node_listeners(config)}
 
 
 def node_listeners(config: NodeConfig) -> set[str]:
-    """Return the listeners of other nodes that this node connects to."""
+    """Return the names of the listeners that this node connects to on other nodes."""
     names = {config.controller_listener_name.upper()}
     if "broker" in config.roles:
         names.add(inter_broker_listener(config.values, config.protocols))
@@ -37,11 +37,13 @@ def _security(
     values = listener_values(config.values, listener)
     protocol = config.protocols[listener]
     tls = authenticate = None
+
     if protocol.is_encrypted:
         from ottla.net.tls.contexts import client_context
         from ottla.server.node.security.listener_tls import listener_tls
 
         tls = listener_tls(client_context, listener, current)
+
     if protocol.has_sasl:
         from ottla.server.node.security.peer_authentication import sasl_client_factory
 
@@ -56,4 +58,5 @@ def _security(
                 "another mechanism.",
                 name,
             )
+
     return Security(tls, authenticate)

@@ -1,4 +1,4 @@
-"""The security of listeners, from the configuration."""
+"""Builds the TLS and SASL settings for a node's own listeners."""
 
 from collections.abc import Callable
 from functools import partial
@@ -29,9 +29,10 @@ async def server_security(
     services: Services,
     tls_contexts: dict[str, "CurrentContext"],
 ) -> ListenerSecurity:
-    """Return the security of a listener, and add its context to `tls_contexts`. Raises ConfigException."""
+    """Set up a listener's security, adding any TLS context to `tls_contexts`. Raises ConfigException."""
     values = listener_values(configs.values, listener.name)
     protocol = listener.security_protocol
+
     mechanisms = None
     if protocol.has_sasl:
         from ottla.server.node.security.mechanism_factory import MechanismFactory
@@ -39,6 +40,7 @@ async def server_security(
         mechanisms = await MechanismFactory(services, listener.name, values).enabled()
     if protocol.is_encrypted:
         tls_contexts[listener.name] = _tls(listener, config, configs)
+
     return ListenerSecurity(
         mechanisms=mechanisms,
         tls=tls_contexts.get(listener.name),
@@ -56,10 +58,11 @@ def _tls(listener: Listener, config: NodeConfig, configs: BrokerConfigs) -> "Cur
     from ottla.server.node.security.listener_tls import listener_tls
 
     def create(settings: "TlsSettings") -> "ssl.SSLContext":
-        # As in Kafka, the general ssl.client.auth does not apply to SASL listeners.
+        # As in Kafka, the broker-wide ssl.client.auth setting doesn't apply to SASL listeners.
         own = f"listener.name.{listener.name.lower()}.ssl.client.auth"
         if listener.security_protocol.has_sasl and own not in configs.values.given:
             settings = settings._replace(client_auth="none")
+
         context = server_context(settings)
         if listener.name in node_listeners(config):
             check_nodes_can_connect(context, settings)

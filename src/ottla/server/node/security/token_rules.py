@@ -1,4 +1,4 @@
-"""Which access tokens a listener accepts, from the configuration (`BrokerJwtValidator.configure`)."""
+"""Reads the rules for which access tokens a listener accepts (`BrokerJwtValidator.configure`)."""
 
 from ottla.config.config_exception import ConfigException
 from ottla.server.config.broker_values import BrokerValues
@@ -8,9 +8,14 @@ _PREFIX = "sasl.oauthbearer."
 
 
 def token_rules(values: BrokerValues) -> TokenRules:
-    """Return the rules. Raises ConfigException if any issuer or audience would be accepted by mistake."""
+    """Read the token validation rules from a listener's configuration.
+
+    Raises ConfigException if the expected issuer or audience is missing, unless the configuration explicitly
+    allows it to go unverified.
+    """
     issuer = values.optional_text(f"{_PREFIX}expected.issuer")
     audience = values.words(f"{_PREFIX}expected.audience")
+
     if not audience and not values.flag(f"{_PREFIX}allow.unverified.audience"):
         raise _unset(
             "expected.audience",
@@ -25,6 +30,7 @@ def token_rules(values: BrokerValues) -> TokenRules:
             "the issuer URL of the OAuth/OIDC provider that signs the tokens",
             "issuer",
         )
+
     return TokenRules(
         issuer,
         audience,
@@ -34,7 +40,7 @@ def token_rules(values: BrokerValues) -> TokenRules:
 
 
 def required_url(values: BrokerValues) -> str:
-    """Return where the identity provider publishes its keys. Raises ConfigException if it is not set."""
+    """Return the URL of the identity provider's signing keys. Raises ConfigException if it isn't set."""
     key = f"{_PREFIX}jwks.endpoint.url"
     url = values.optional_text(key)
     if url is None:

@@ -1,8 +1,8 @@
-"""The bootstrap records, which the first controller of a new cluster writes to the metadata log (KIP-778).
+"""The bootstrap records that a new cluster's first controller writes to the metadata log (KIP-778).
 
-Up to Kafka 4.3, formatting wrote them to `bootstrap.checkpoint`, which has the form of a snapshot. Kafka 4.4
-writes them to the metadata snapshot at offset 0 and epoch 0 (KIP-1170), and still reads the old file. Ottla
-writes the old file, so that nodes of every 4.x release can start on the directory. Ottla reads both files.
+Up to Kafka 4.3, formatting wrote them to `bootstrap.checkpoint`, which uses the snapshot format. Kafka 4.4
+writes them to the metadata snapshot at offset 0 and epoch 0 (KIP-1170), but still reads the old file. Ottla
+reads both, and writes the old file so that any 4.x release can start from the directory.
 """
 
 from collections.abc import Mapping, Sequence
@@ -29,14 +29,14 @@ BOOTSTRAP_FILE = "bootstrap.checkpoint"
 
 
 class BootstrapMetadata(NamedTuple):
-    """Bootstrap records, and the file that they come from."""
+    """The bootstrap records, along with a description of where they came from."""
 
     records: tuple[Message, ...]
     source: str
 
     @property
     def metadata_version(self) -> int:
-        """The metadata.version in the records."""
+        """The metadata.version level that the records set."""
         return _metadata_version(self.records, self.source)
 
 
@@ -47,14 +47,15 @@ def bootstrap_content(records: Sequence[MetadataRecord], wall_ms: int) -> bytes:
 
 
 def read_bootstrap(disk: Disk, directory: str) -> BootstrapMetadata:
-    """Read the records from the metadata log directory `directory`.
+    """Read the bootstrap records from the metadata log directory `directory`.
 
-    If there are none, return the default: the features of new clusters. Raises `StorageError`.
+    If there are none, return the default features for a new cluster. Raises `StorageError`.
     """
     if not disk.is_dir(directory):
         if disk.exists(directory):
             raise StorageError(f"Path {directory} exists, but is not a directory.")
         raise StorageError(f"No such directory as {directory}")
+
     snapshot = f"{directory}/{METADATA_PARTITION_DIRECTORY}/{snapshot_name(BOOTSTRAP_SNAPSHOT)}"
     path = f"{directory}/{BOOTSTRAP_FILE}"
     if disk.exists(snapshot) and _read_records(snapshot, disk.read_all(snapshot)):
@@ -62,6 +63,7 @@ def read_bootstrap(disk: Disk, directory: str) -> BootstrapMetadata:
     if not disk.exists(path):
         level = metadata_version.LATEST_PRODUCTION
         return BootstrapMetadata(feature_records(level, release_levels(level)), "the default bootstrap")
+
     source = f"the binary bootstrap metadata file: {path}"
     bootstrap = BootstrapMetadata(tuple(_read_records(path, disk.read_all(path))), source)
     _metadata_version(bootstrap.records, source)
@@ -69,13 +71,15 @@ def read_bootstrap(disk: Disk, directory: str) -> BootstrapMetadata:
 
 
 def feature_records(level: int, features: Mapping[str, int]) -> tuple[FeatureLevelRecord, ...]:
-    """Return the records that finalize the metadata.version `level`, and then the enabled features.
+    """Return the records that finalize metadata.version at `level`, followed by the enabled features.
 
-    kraft.version is left out, because it is a control record.
+    kraft.version is skipped, because it is stored in a control record.
     """
-    apart = (metadata_version.FEATURE, KRAFT_VERSION)
+    excluded = (metadata_version.FEATURE, KRAFT_VERSION)
     levels = [(metadata_version.FEATURE, level)]
-    levels += [(name, found) for name, found in sorted(features.items()) if name not in apart and found > 0]
+    levels += [
+        (name, found) for name, found in sorted(features.items()) if name not in excluded and found > 0
+    ]
     return tuple(FeatureLevelRecord(name=name, feature_level=found) for name, found in levels)
 
 
@@ -83,8 +87,8 @@ def _read_records(path: str, content: bytes) -> list[Message]:
     reader = SnapshotReader()
     records = list[Message]()
     try:
-        for at in range(0, len(content), SNAPSHOT_BATCH_BYTES):
-            for batch in reader.feed(content[at : at + SNAPSHOT_BATCH_BYTES]):
+        for start in range(0, len(content), SNAPSHOT_BATCH_BYTES):
+            for batch in reader.feed(content[start : start + SNAPSHOT_BATCH_BYTES]):
                 records += batch
         reader.finish()
     except (InvalidBatch, ProtocolError, UnsupportedVersion) as error:

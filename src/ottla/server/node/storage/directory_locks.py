@@ -1,4 +1,4 @@
-"""Locks log directories against other processes, including Apache Kafka, by the file `.lock`."""
+"""Locks log directories against other processes, including Apache Kafka, with a `.lock` file."""
 
 import os
 from collections.abc import Iterable
@@ -11,7 +11,7 @@ LOCK_FILE = ".lock"
 
 
 class DirectoryLocks:
-    """Locks of a node's log directories. The operating system releases them when the process exits."""
+    """Holds the locks on a node's log directories. The OS releases them if the process exits."""
 
     def __init__(self, directories: Iterable[str]) -> None:
         """Lock each existing directory. Raises StorageError."""
@@ -42,6 +42,7 @@ class DirectoryLocks:
                 f"Can't write to the log directory {directory}: {error.strerror}. "
                 "Make it and all its files writable for the node's user."
             ) from error
+
         self._files.append(file)
         try:
             lock_like_java(file)

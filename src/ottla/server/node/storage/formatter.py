@@ -1,6 +1,6 @@
-"""Formats the log directories of a node, like `kafka-storage format` (`StorageTool`, `Formatter`).
+"""Formats a node's log directories, like `kafka-storage format` (`StorageTool`, `Formatter`).
 
-The messages are Kafka's. `meta.properties` is written last, because it marks a directory as formatted.
+The messages match Kafka's. `meta.properties` is written last, because it marks a directory as formatted.
 """
 
 from collections.abc import Callable, Sequence
@@ -40,10 +40,10 @@ from ottla.server.node.storage.meta_properties import META_PROPERTIES_FILE, Meta
 from ottla.server.node.storage.scram_arguments import scram_record
 
 RESTORING_FILE = "restore-in-progress"
-"""A file that marks a directory while a backup is restored into it."""
+"""A marker file that exists while a backup is being restored into the directory."""
 RESTORED_SNAPSHOT = EpochAndOffset(epoch=1, offset=1)
 LinePrinter = Callable[[str], None]
-"""Prints one line."""
+"""A callback that prints one line of output."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +75,7 @@ class FormatOptions:
     features: Sequence[str] = ()
     add_scram: Sequence[str] = ()
     restored: Sequence[MetadataRecord] = ()
-    """The metadata from a backup. The initial voters get it as their first snapshot."""
+    """Metadata from a backup, which is written to the initial voters' first snapshot."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +86,7 @@ class _Plan:
     level: int
     kraft_version: int
     controllers: dict[int, InitialController]
-    """The initial voters. Empty for a static quorum, and for a node that joins later."""
+    """The initial voters. Empty if the quorum is static, or if this node will join it later."""
     restored: Sequence[MetadataRecord]
 
     @property
@@ -102,32 +102,34 @@ def format_storage(
     wall_ms: int,
     print_line: LinePrinter,
 ) -> None:
-    """Format all directories that are not formatted yet. Reports progress with `print_line`.
+    """Format every directory that isn't formatted yet, reporting progress through `print_line`.
 
-    Raises StorageError, and OSError if a disk fails.
+    Raises StorageError, or OSError if a disk fails.
     """
     plan = _plan(node, options, entropy)
-    found = load_log_directories(disk, [*node.log_dirs, node.metadata_log_dir])
-    verify(found, options.cluster_id, node.node_id)
-    _refuse_formatted(found, options, print_line)
-    for directory in found.empty:
+    directories = load_log_directories(disk, [*node.log_dirs, node.metadata_log_dir])
+    verify(directories, options.cluster_id, node.node_id)
+    _reject_formatted(directories, options, print_line)
+    for directory in directories.empty:
         if not options.restored and disk.exists(f"{directory}/{RESTORING_FILE}"):
             raise StorageError(
                 f"A restore into {directory} is not complete. Repeat it, or promote the standby."
             )
-    if not found.empty:
+
+    if not directories.empty:
         print_line("All of the log directories are already formatted.")
         return
+
     print_line(f"Bootstrap metadata: {_bootstrap_text(plan)}")
-    taken = list(found.formatted.values())
-    for directory in found.empty:
+    taken = list(directories.formatted.values())
+    for directory in directories.empty:
         meta = _meta_properties(plan, directory, entropy, taken)
         taken.append(meta)
         _format_directory(plan, directory, meta, disk, wall_ms, print_line)
 
 
 def check_format_options(node: NodeToFormat, options: FormatOptions, entropy: Entropy) -> None:
-    """Raise the StorageError that `format_storage` would raise for these options, and change nothing."""
+    """Validate the options without changing anything. Raises StorageError as `format_storage` would."""
     _plan(node, options, entropy)
 
 
@@ -137,6 +139,7 @@ def _plan(node: NodeToFormat, options: FormatOptions, entropy: Entropy) -> _Plan
             "The kafka configuration file appears to be for a legacy cluster. Formatting is only supported "
             "for clusters in KRaft mode."
         )
+
     features = parse_features(options.features)
     controllers = _initial_controllers(node, options, entropy)
     level = initial_metadata_version(options.release_version, features)
@@ -156,6 +159,7 @@ def _initial_controllers(
             "--standalone. If you want to use dynamic quorum, please remove controller.quorum.voters and "
             "specify controller.quorum.bootstrap.servers instead."
         )
+
     if options.standalone:
         return _standalone(node, entropy)
     if options.initial_controllers is not None:
@@ -163,6 +167,7 @@ def _initial_controllers(
             return parse_initial_controllers(options.initial_controllers)
         except InvalidController as error:
             raise StorageError(str(error)) from error
+
     is_controller = "controller" in node.process_roles
     if is_controller and not node.has_static_voters and not options.no_initial_controllers:
         raise StorageError(
@@ -184,7 +189,7 @@ def _standalone(node: NodeToFormat, entropy: Entropy) -> dict[int, InitialContro
 def _bootstrap_records(
     levels: dict[str, int], level: int, options: FormatOptions, entropy: Entropy
 ) -> tuple[MetadataRecord, ...]:
-    """Return the feature levels, metadata.version first, and credentials."""
+    """Return the feature level records, with metadata.version first, followed by any credentials."""
     records = [MetadataRecord(record, 0) for record in feature_records(level, levels)]
     if options.add_scram and level < metadata_version.SCRAM:
         needed = metadata_version.NAMES[metadata_version.SCRAM]
@@ -193,13 +198,14 @@ def _bootstrap_records(
     return tuple(records)
 
 
-def _refuse_formatted(found: MetaPropertiesEnsemble, options: FormatOptions, print_line: LinePrinter) -> None:
+def _reject_formatted(found: MetaPropertiesEnsemble, options: FormatOptions, print_line: LinePrinter) -> None:
     if found.formatted and not options.ignore_formatted:
         first = next(iter(found.formatted))
         raise StorageError(
             f"Log directory {first} is already formatted. Use --ignore-formatted to ignore this directory "
             "and format the others."
         )
+
     for directory in found.failed:
         print_line(f"I/O error trying to read log directory {directory}. Ignoring...")
     if found.failed and not found.empty and not found.formatted:
@@ -211,7 +217,7 @@ def _meta_properties(
 ) -> MetaProperties:
     """Return the contents of a new `meta.properties`.
 
-    A voter's metadata directory gets the directory id that the initial voter set lists for that voter.
+    A voter's metadata directory reuses the directory id that is listed for it in the initial voter set.
     """
     own = plan.controllers.get(plan.node.node_id)
     if own is not None and directory == plan.node.metadata_log_dir:
@@ -228,11 +234,13 @@ def _format_directory(
     print_line(
         f"Formatting {_kind(plan, directory)} {directory} with {metadata_version.FEATURE} {version_name}."
     )
+
     disk.make_dir(directory)
     disk.replace(f"{directory}/{BOOTSTRAP_FILE}", bootstrap_content(plan.records, wall_ms))
     is_static_voter = plan.node.has_static_voters and "controller" in plan.node.process_roles
     if directory == plan.node.metadata_log_dir and (plan.controllers or (plan.restored and is_static_voter)):
         _write_snapshot(plan, f"{directory}/{METADATA_PARTITION_DIRECTORY}", disk, wall_ms)
+
     try:
         write_meta_properties(disk, directory, meta, wall_ms)
     except OSError as error:
@@ -250,7 +258,7 @@ def _kind(plan: _Plan, directory: str) -> str:
 
 
 def _write_snapshot(plan: _Plan, directory: str, disk: Disk, wall_ms: int) -> None:
-    """Write the first snapshot, with the voters of a dynamic quorum and the restored metadata."""
+    """Write the first snapshot, which holds a dynamic quorum's voters and any restored metadata."""
     snapshot = RESTORED_SNAPSHOT if plan.restored else BOOTSTRAP_SNAPSHOT
     content = snapshot_content(
         snapshot,
@@ -265,12 +273,14 @@ def _write_snapshot(plan: _Plan, directory: str, disk: Disk, wall_ms: int) -> No
 
 
 def _bootstrap_text(plan: _Plan) -> str:
-    """Return the text that Kafka prints, but without the secrets of credentials."""
-    records = ", ".join(f"ApiMessageAndVersion({_text(record)} at version 0)" for record in plan.records)
+    """Describe the bootstrap metadata as Kafka does, but with the credentials' secrets hidden."""
+    records = ", ".join(
+        f"ApiMessageAndVersion({_record_text(record)} at version 0)" for record in plan.records
+    )
     return f"BootstrapMetadata(records=[{records}], metadataVersionLevel={plan.level}, source=format command)"
 
 
-def _text(record: MetadataRecord) -> str:
+def _record_text(record: MetadataRecord) -> str:
     message = record.message
     if isinstance(message, UserScramCredentialRecord):
         return f"UserScramCredentialRecord(name='{message.name}', mechanism={message.mechanism}, [hidden])"

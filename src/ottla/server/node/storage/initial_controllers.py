@@ -1,4 +1,4 @@
-"""The initial voters of a dynamic quorum, from the option `--initial-controllers` (KIP-853)."""
+"""Parses a dynamic quorum's initial voters from the `--initial-controllers` option (KIP-853)."""
 
 from typing import NamedTuple
 
@@ -9,7 +9,7 @@ _PORT_MAX = 65_535
 
 
 class InvalidController(ValueError):
-    """The string is not a valid controller. Messages are Kafka's (`DynamicVoter`)."""
+    """The string doesn't describe a valid controller. The messages match Kafka's `DynamicVoter`."""
 
 
 class InitialController(NamedTuple):
@@ -26,17 +26,18 @@ class InitialController(NamedTuple):
 
 
 def parse_initial_controllers(text: str) -> dict[int, InitialController]:
-    """Return the controllers by node id, in order. Raises InvalidController."""
-    found: dict[int, InitialController] = {}
+    """Return the controllers, keyed and sorted by node id. Raises InvalidController."""
+    controllers: dict[int, InitialController] = {}
     for part in text.strip().split(","):
         if part:
             controller = _parse(part.strip())
-            if controller.node_id in found:
+            if controller.node_id in controllers:
                 raise InvalidController(f"Node id {controller.node_id} was specified more than once.")
-            found[controller.node_id] = controller
-    if not found:
+            controllers[controller.node_id] = controller
+
+    if not controllers:
         raise InvalidController("No voters given.")
-    return dict(sorted(found.items()))
+    return dict(sorted(controllers.items()))
 
 
 def initial_voters(controllers: dict[int, InitialController], listener: str) -> VoterSet:
@@ -59,12 +60,15 @@ def _parse(text: str) -> InitialController:
         raise InvalidController("No @ found in dynamic voter string.")
     if not id_text:
         raise InvalidController("Invalid @ at beginning of dynamic voter string.")
+
     node_id = _number(id_text, "node id")
     if node_id < 0:
         raise InvalidController(f"Invalid negative node id {node_id} in dynamic voter string.")
+
     if not rest:
         raise InvalidController("No hostname found after node id.")
     host, rest = _split_host(rest)
+
     if not rest.startswith(":"):
         raise InvalidController("Port section must start with a colon.")
     port_text, colon, directory_text = rest[1:].partition(":")
@@ -73,6 +77,7 @@ def _parse(text: str) -> InitialController:
     port = _number(port_text, "port")
     if not 0 <= port <= _PORT_MAX:
         raise InvalidController(f"Invalid port {port} in dynamic voter string.")
+
     return InitialController(node_id, host, port, _directory_id(directory_text))
 
 

@@ -1,4 +1,4 @@
-"""The initial feature levels of a new cluster, from the options of `kafka-storage format` (KIP-1022)."""
+"""Chooses a new cluster's feature levels from the `kafka-storage format` options (KIP-1022)."""
 
 from collections.abc import Mapping, Sequence
 
@@ -27,7 +27,7 @@ def parse_feature(text: str) -> tuple[str, int]:
 
 
 def initial_metadata_version(release_version: str | None, features: Mapping[str, int]) -> int:
-    """Return the level of metadata.version. Raises StorageError if Ottla does not support it."""
+    """Return the initial metadata.version level. Raises StorageError if Ottla doesn't support it."""
     supported = SUPPORTED[metadata_version.FEATURE]
     if metadata_version.FEATURE in features:
         if release_version is not None:
@@ -41,8 +41,10 @@ def initial_metadata_version(release_version: str | None, features: Mapping[str,
                 f"Valid feature levels are from {supported.low} to {supported.high}."
             )
         return level
+
     if release_version is None:
         return metadata_version.LATEST_PRODUCTION
+
     try:
         level = metadata_version.level_of(release_version)
     except ValueError:
@@ -64,6 +66,7 @@ def initial_features(level: int, features: Mapping[str, int], *, has_dynamic_quo
     for name in features:
         if name not in known and name != metadata_version.FEATURE:
             raise StorageError(f"Unsupported feature: {name}. Supported features are: {', '.join(known)}")
+
     levels = release_levels(level) | dict(features) | {metadata_version.FEATURE: level}
     levels[KRAFT_VERSION] = _kraft_version(features.get(KRAFT_VERSION), has_dynamic_quorum)
     for name in known:

@@ -1,6 +1,6 @@
-"""Loads and checks the `meta.properties` of all log directories of a node.
+"""Loads and checks the `meta.properties` file in each of a node's log directories.
 
-Same checks and messages as Kafka's `MetaPropertiesEnsemble` and `KafkaRaftServer.initializeLogDirs`.
+The checks and messages match Kafka's `MetaPropertiesEnsemble` and `KafkaRaftServer.initializeLogDirs`.
 """
 
 from collections.abc import Iterable
@@ -19,7 +19,7 @@ METADATA_PARTITION_DIRECTORY = "__cluster_metadata-0"
 
 
 class StorageError(Exception):
-    """The log directories are not formatted, damaged, or do not match the configuration."""
+    """The log directories are unformatted or corrupt, or don't match the configuration."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,14 +30,15 @@ class MetaPropertiesEnsemble:
     empty: tuple[str, ...]
     """Directories that are not formatted or do not exist."""
     failed: dict[str, str]
-    """Directories whose `meta.properties` cannot be read, with the errors."""
+    """The error for each directory whose `meta.properties` can't be read."""
 
 
 def load_log_directories(disk: Disk, directories: Iterable[str]) -> MetaPropertiesEnsemble:
-    """Read `meta.properties` in all directories. Errors are returned in `failed`."""
+    """Read `meta.properties` from each directory. Errors are collected in `failed`, not raised."""
     formatted: dict[str, MetaProperties] = {}
     empty: list[str] = []
     failed: dict[str, str] = {}
+
     for directory in sorted(set(directories)):
         try:
             content = disk.read_all(f"{directory}/{META_PROPERTIES_FILE}")
@@ -46,13 +47,14 @@ def load_log_directories(disk: Disk, directories: Iterable[str]) -> MetaProperti
             empty.append(directory)
         except (OSError, InvalidMetaProperties) as error:
             failed[directory] = str(error)
+
     return MetaPropertiesEnsemble(formatted, tuple(empty), failed)
 
 
 def verify(found: MetaPropertiesEnsemble, cluster_id: str | None, node_id: int | None) -> None:
-    """Check that all formatted directories have the same cluster and node id.
+    """Check that all formatted directories have the same cluster id and node id.
 
-    If `cluster_id` or `node_id` is None, any value of that id is accepted.
+    If `cluster_id` or `node_id` is None, any value is accepted as long as the directories agree on it.
 
     Raises StorageError.
     """
@@ -65,6 +67,7 @@ def verify(found: MetaPropertiesEnsemble, cluster_id: str | None, node_id: int |
                 raise StorageError(
                     f"Invalid cluster.id in: {path}. Expected {cluster_id}, but read {meta.cluster_id}"
                 )
+
         if meta.node_id is not None:
             node_id = meta.node_id if node_id is None else node_id
             if meta.node_id != node_id:
@@ -73,6 +76,7 @@ def verify(found: MetaPropertiesEnsemble, cluster_id: str | None, node_id: int |
                     "you moved your data, make sure your configured node id matches. If you intend to "
                     "create a new node, you should remove all data in your data directories."
                 )
+
         _verify_directory_id(directory, meta, seen)
 
 
@@ -81,17 +85,19 @@ def prepare_log_directories(
 ) -> MetaPropertiesEnsemble:
     """Load and check the log directories before startup, and add missing directory ids.
 
-    Directories in `failed` are offline. The broker starts without them, like Kafka's, but needs the directory
-    of the metadata log. Raises StorageError.
+    The directories in `failed` are offline. As in Kafka, the broker starts without them, unless the metadata
+    log is in one of them. Raises StorageError.
     """
     found = load_log_directories(disk, [*log_dirs, metadata_log_dir])
     if not found.formatted:
         raise StorageError("No readable meta.properties files found.")
     verify(found, None, node_id)
+
     if metadata_log_dir in found.failed:
         raise StorageError(
             f"Encountered I/O error in metadata log directory {metadata_log_dir}. Cannot continue."
         )
+
     for directory in found.formatted:
         stray = f"{directory}/{METADATA_PARTITION_DIRECTORY}"
         if directory != metadata_log_dir and disk.exists(stray):
@@ -99,11 +105,13 @@ def prepare_log_directories(
                 f"Found unexpected metadata location in data directory `{stray}` "
                 f"(the configured metadata directory is {metadata_log_dir})."
             )
+
     for directory in found.empty:
         raise StorageError(
             f"No `meta.properties` found in {directory} (have you run `kafka-storage.sh` to format the "
             "directory?)"
         )
+
     return replace(found, formatted=_with_directory_ids(disk, entropy, wall_ms, found))
 
 
@@ -122,6 +130,7 @@ def write_meta_properties(disk: Disk, directory: str, meta: MetaProperties, wall
 def _verify_directory_id(directory: str, meta: MetaProperties, seen: dict[Uuid, str]) -> None:
     if meta.directory_id is None:
         return
+
     text = uuid_text(meta.directory_id)
     if is_reserved(meta.directory_id):
         raise StorageError(f"Invalid reserved directory ID {text} found in {directory}")
@@ -130,6 +139,7 @@ def _verify_directory_id(directory: str, meta: MetaProperties, seen: dict[Uuid, 
             f"Duplicate directory ID Optional[{text}] found. It was the ID of {seen[meta.directory_id]}, but "
             f"also of {directory}"
         )
+
     seen[meta.directory_id] = directory
 
 

@@ -1,4 +1,7 @@
-"""The file `meta.properties`: cluster id, node id and directory id of a log directory (KIP-631, KIP-858)."""
+"""Reads and writes a log directory's `meta.properties` file (KIP-631, KIP-858).
+
+The file stores the cluster id, the node id and the directory id.
+"""
 
 from dataclasses import dataclass
 
@@ -8,11 +11,11 @@ from ottla.protocol.uuid import Uuid, parse_uuid, uuid_text
 META_PROPERTIES_FILE = "meta.properties"
 VERSION_0 = 0
 VERSION_1 = 1
-"""Version 0 is from ZooKeeper clusters. It has `broker.id` instead of `node.id`, and ids may be missing."""
+"""Version 0 comes from ZooKeeper clusters. It uses `broker.id` instead of `node.id`, and may omit ids."""
 
 
 class InvalidMetaProperties(Exception):
-    """The file is invalid or incomplete. Messages are Kafka's."""
+    """The file is invalid or incomplete. The messages match Kafka's."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,15 +38,15 @@ class MetaProperties:
         return f"MetaProperties({', '.join(fields)})"
 
     def properties(self) -> dict[str, str]:
-        """Return the values by their keys in the file."""
-        found = {"version": str(self.version)}
+        """Return the key-value pairs to store in the file."""
+        properties = {"version": str(self.version)}
         if self.cluster_id is not None:
-            found["cluster.id"] = self.cluster_id
+            properties["cluster.id"] = self.cluster_id
         if self.node_id is not None:
-            found[_node_id_key(self.version)] = str(self.node_id)
+            properties[_node_id_key(self.version)] = str(self.node_id)
         if self.directory_id is not None:
-            found["directory.id"] = uuid_text(self.directory_id)
-        return found
+            properties["directory.id"] = uuid_text(self.directory_id)
+        return properties
 
     def file_content(self, wall_ms: int) -> bytes:
         return properties_text(self.properties(), wall_ms)
@@ -52,15 +55,16 @@ class MetaProperties:
 def parse_meta_properties(content: bytes) -> MetaProperties:
     """Parse the file. Raises InvalidMetaProperties."""
     try:
-        found = parse_properties(content)
+        properties = parse_properties(content)
     except ValueError as error:
         raise InvalidMetaProperties(str(error)) from error
-    version = _version(found.get("version", "0"))
+
+    version = _version(properties.get("version", "0"))
     key = _node_id_key(version)
-    node_id = _number(found, key) if version == VERSION_1 or key in found else None
-    if version == VERSION_1 and "cluster.id" not in found:
+    node_id = _number(properties, key) if version == VERSION_1 or key in properties else None
+    if version == VERSION_1 and "cluster.id" not in properties:
         raise InvalidMetaProperties("cluster.id was not found.")
-    return MetaProperties(version, found.get("cluster.id"), node_id, _directory_id(found))
+    return MetaProperties(version, properties.get("cluster.id"), node_id, _directory_id(properties))
 
 
 def _node_id_key(version: int) -> str:

@@ -1,4 +1,4 @@
-"""Parses the option `--add-scram` of `kafka-storage format` (KIP-900, `ScramParser`).
+"""Parses the `--add-scram` option of `kafka-storage format` (KIP-900, `ScramParser`).
 
 Example: `SCRAM-SHA-256=[name=alice,password=secret]`. `salt` and `iterations` are optional, and
 `saltedpassword` can replace the password. RFC 5802 §3 defines the keys.
@@ -22,10 +22,12 @@ def scram_record(argument: str, entropy: Entropy) -> UserScramCredentialRecord:
     user = components.pop("name", None)
     if user is None:
         raise StorageError("You must supply 'name' to add-scram")
+
     salt = _decoded(components.pop("salt", None), "salt")
     iterations = _iterations(components.pop("iterations", None), mechanism)
     password = components.pop("password", None)
     salted_text = components.pop("saltedpassword", None)
+
     if components:
         raise StorageError(f"Unknown SCRAM configurations: {', '.join(sorted(components))}")
     if password is None and salted_text is None:
@@ -34,6 +36,7 @@ def scram_record(argument: str, entropy: Entropy) -> UserScramCredentialRecord:
         raise StorageError("The 'password' for add-scram must not be empty")
     if password is None and salt is None:
         raise StorageError("You must supply 'salt' with 'saltedpassword' to add-scram")
+
     salt = salt if salt is not None else scram_salt(entropy.uuid() + entropy.uuid())
     if password is not None:
         salted_password = SCRAM_HASHES[mechanism.title].salted_password(password, salt, iterations)
@@ -49,6 +52,7 @@ def _parse(argument: str) -> tuple[ScramMechanism, dict[str, str]]:
     mechanism = _MECHANISMS.get(name)
     if mechanism is None:
         raise StorageError(f"The add-scram mechanism {name} is not supported.")
+
     if not config.startswith("["):
         raise StorageError("Expected configuration string to start with [")
     if not config.endswith("]"):
@@ -59,7 +63,7 @@ def _parse(argument: str) -> tuple[ScramMechanism, dict[str, str]]:
 def _component(text: str) -> tuple[str, str]:
     key, equals, value = text.partition("=")
     if not equals:
-        # The text may be a part of a password that contains a comma.
+        # Hide the text, because it may be part of a password that contains a comma.
         raise StorageError("No equals sign found in SCRAM component: [hidden]")
     if len(value) >= 2 and value[0] == value[-1] == '"':
         value = value[1:-1]
@@ -78,6 +82,7 @@ def _iterations(text: str | None, mechanism: ScramMechanism) -> int:
         iterations = int(text) if text is not None else ITERATIONS_MIN
     except ValueError as error:
         raise StorageError(f"Failed to parse iterations count: {text}") from error
+
     for is_allowed, limit in (
         (iterations >= ITERATIONS_MIN, f">= {ITERATIONS_MIN}"),
         (iterations <= ITERATIONS_MAX, f"<= {ITERATIONS_MAX}"),

@@ -1,4 +1,4 @@
-"""Describes the log directories of a node, like `kafka-storage info`."""
+"""Describes a node's log directories, like `kafka-storage info`."""
 
 from collections.abc import Iterable
 
@@ -17,12 +17,13 @@ from ottla.server.node.storage.meta_properties import (
 def storage_info(
     directories: Iterable[str], disk: Disk, print_line: LinePrinter, *, has_process_roles: bool
 ) -> int:
-    """Print the directories and their problems. Return the exit code: 1 if there is any problem."""
+    """Print the directories and any problems. Return the exit code, which is 1 if there are problems."""
     names = sorted(set(directories))
     if not names:
         print_line("No directories specified.")
         return 0
-    found = [name for name in names if disk.is_dir(name)]
+
+    existing = [name for name in names if disk.is_dir(name)]
     problems = list[str]()
     first: MetaProperties | None = None
     for name in names:
@@ -32,7 +33,8 @@ def storage_info(
         first = first or meta
     if first is not None:
         problems += _wrong_mode(first, has_process_roles)
-    _print_items("Found log directory:", "Found log directories:", found, print_line)
+
+    _print_items("Found log directory:", "Found log directories:", existing, print_line)
     if first is not None:
         pairs = ", ".join(f"{key}={value}" for key, value in sorted(first.properties().items()))
         print_line(f"Found metadata: {{{pairs}}}")
@@ -47,10 +49,12 @@ def _read(disk: Disk, directory: str, problems: list[str]) -> MetaProperties | N
             f"{directory} is not a directory" if disk.exists(directory) else f"{directory} does not exist"
         )
         return None
+
     path = f"{directory}/{META_PROPERTIES_FILE}"
     if not disk.exists(path):
         problems.append(f"{directory} is not formatted.")
         return None
+
     try:
         return parse_meta_properties(disk.read_all(path))
     except InvalidMetaProperties as error:

@@ -1,1 +1,1 @@
-"""A node's use of Python and the operating system: logging, garbage collection, signals and addresses."""
+"""Sets up the process that a node runs in: logging, garbage collection, signals and addresses."""

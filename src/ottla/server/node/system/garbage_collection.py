@@ -1,7 +1,7 @@
 """Keeps imported modules and partitions out of Python's garbage collection.
 
-Otherwise the collector would scan their objects again and again. This takes a twentieth of the start time,
-and later blocks the event loop: for most of a second of CPU time with 15,000 partitions.
+Otherwise, the collector would scan the same objects over and over. That accounts for 5% of the startup time,
+and later blocks the event loop, for almost a second of CPU time with 15,000 partitions.
 """
 
 import gc
@@ -12,18 +12,18 @@ from typing import Final
 
 _GROWTH_MIN: Final = 1_000
 _SURVIVORS_MAX: Final = 20_000
-"""Number of surviving objects above which a collection takes tens of milliseconds."""
+"""With more surviving objects than this, a collection takes tens of milliseconds."""
 _FULL_COLLECTION_THRESHOLD: Final = 1
 """The garbage collector's threshold for the oldest generation.
 
-With Python's default of 10, a change of leaders leaves far more than `_SURVIVORS_MAX` objects to one
-collection.
+With Python's default of 10, a leadership change would leave far more than `_SURVIVORS_MAX` objects for a
+single collection to scan.
 """
 
 
 @contextmanager
 def frozen_objects() -> Iterator[None]:
-    """Exclude objects that are created in the `with` block from garbage collection."""
+    """Exclude the objects created inside the `with` block from garbage collection."""
     gc.disable()
     try:
         yield
@@ -36,12 +36,12 @@ def frozen_objects() -> Iterator[None]:
 def freezing_on_growth(size: Callable[[], int]) -> Iterator[None]:
     """Freeze the survivors of a full collection whenever `size` has grown by a thousand.
 
-    A change of leaders replaces most objects of the partitions. So after the first growth, full collections
-    are more frequent, and many survivors are frozen too. This stops when the node has twice the memory that
-    it had at the last growth.
+    A leadership change replaces most of a partition's objects. After the first such growth, full collections
+    therefore run more often, and any large set of survivors is frozen too. This stops once the node uses
+    twice as much memory as it did when it last grew.
 
-    Frozen objects are still freed, unless they are in a cycle. Because freezing is limited in this way, a
-    node that keeps creating and deleting topics does not leak more and more.
+    Frozen objects are still freed unless they are part of a reference cycle. Limiting freezing in this way
+    bounds the leak on a node that keeps creating and deleting topics.
     """
     frozen_size = 0
     blocks_max = 0
@@ -51,6 +51,7 @@ def freezing_on_growth(size: Callable[[], int]) -> Iterator[None]:
         nonlocal frozen_size, blocks_max
         if phase != "stop" or details["generation"] != 2:
             return
+
         if size() >= frozen_size + _GROWTH_MIN:
             frozen_size = size()
             blocks_max = 2 * sys.getallocatedblocks()
@@ -60,7 +61,7 @@ def freezing_on_growth(size: Callable[[], int]) -> Iterator[None]:
             if sys.getallocatedblocks() < blocks_max:
                 gc.freeze()
             else:
-                gc.set_threshold(*thresholds)  # full collections become long, so they must be rare
+                gc.set_threshold(*thresholds)  # full collections will get slow, so make them rare again
 
     gc.callbacks.append(on_collection)
     try:

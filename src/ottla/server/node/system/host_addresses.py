@@ -1,4 +1,4 @@
-"""Finds the IP addresses of the hosts that connection limits and quotas name."""
+"""Resolves the host names that are used in connection limits and quotas."""
 
 import logging
 from collections.abc import Callable, Iterable, Mapping
@@ -14,16 +14,17 @@ class HostAddresses:
     """Resolves each host once, in the background, because a name server may be slow."""
 
     def __init__(self, tasks: Tasks, use: Callable[[Mapping[str, str]], None]) -> None:
-        """`use` is called with the host name of each IP address, whenever that mapping changes."""
+        """`use` is called with a mapping from IP address to host name whenever it changes."""
         self._tasks = tasks
         self._use = use
         self._by_host: dict[str, list[str]] = {}
 
     def follow(self, hosts: Iterable[str]) -> None:
-        """Resolve those of `hosts` that are new, and forget all other hosts."""
+        """Resolve any new names in `hosts`, and forget the ones that are no longer listed."""
         before = self._by_host
         self._by_host = {host: before.get(host, []) for host in sorted(hosts)}
         self._publish()
+
         for host in self._by_host:
             if host not in before:
                 self._tasks.start(self._resolve(host))
@@ -33,14 +34,15 @@ class HostAddresses:
             addresses = [java_text(address) for address in await resolve(host)]
         except (OSError, ValueError) as error:
             _log.warning("The limit for %s has no effect: its address was not found. %s", host, error)
-            self._by_host.pop(host, None)  # the next change tries again
+            self._by_host.pop(host, None)  # retry on the next change
             return
+
         if host in self._by_host:
             self._by_host[host] = addresses
             self._publish()
 
     def _publish(self) -> None:
-        """Report the host of each resolved address, except for addresses that have a limit of their own."""
+        """Report each resolved address with its host, unless the address has its own limit."""
         known = self._by_host
         self._use(
             {

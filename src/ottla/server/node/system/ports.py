@@ -1,4 +1,4 @@
-"""Checks before startup that the ports of the listeners are free."""
+"""Checks that the listeners' ports are free before the node starts."""
 
 import errno
 import os
@@ -9,11 +9,11 @@ from ottla.net.listening import bind_hosts
 from ottla.server.network.listener import Listener
 
 _NEVER_OUTGOING: Final = range(16_384, 32_768)
-"""Ports below the ephemeral range, which operating systems use for outgoing connections."""
+"""Ports below the ephemeral range, so the operating system won't use them for outgoing connections."""
 
 
 class PortTaken(Exception):
-    """A port is in use, or this process may not use it."""
+    """A port is already in use, or this process isn't allowed to bind it."""
 
 
 def check_ports(listeners: tuple[Listener, ...]) -> None:
@@ -24,7 +24,7 @@ def check_ports(listeners: tuple[Listener, ...]) -> None:
 
 
 def check_metrics_port(port: int, listeners: tuple[Listener, ...]) -> None:
-    """Raise PortTaken if the metrics listener, which must already be open, has taken a listener's address."""
+    """Raise PortTaken if the already open metrics listener occupies another listener's address."""
     for listener in listeners:
         if listener.port == port and _listener_error(listener) is not None:
             raise PortTaken(
@@ -42,12 +42,12 @@ def bind_failure(listener: Listener, error: OSError) -> PortTaken:
 
 
 def is_free(port: int) -> bool:
-    """Return whether clients on this machine can use `port`, over IPv4 and IPv6."""
+    """Return whether `port` is free on localhost, for both IPv4 and IPv6."""
     return not any(_bind_error(host, port) for host in bind_hosts("localhost") or ())
 
 
 def free_port() -> int:
-    """Return a port that is free now."""
+    """Return a random port that is currently free."""
     while True:
         port = _NEVER_OUTGOING[int.from_bytes(os.urandom(2), "big") % len(_NEVER_OUTGOING)]
         if is_free(port):

@@ -1,4 +1,4 @@
-"""The signals that stop a node."""
+"""Handles the signals that stop a node."""
 
 import signal
 from collections.abc import Callable
@@ -8,9 +8,9 @@ from ottla.host.signals import add_signal_handler, stop_signals
 
 
 def on_stop_signal(stop: Callable[[signal.Signals], object]) -> None:
-    """Call `stop` on the running loop at each SIGTERM, SIGINT and SIGHUP, which also stop Kafka.
+    """Call `stop` on the running loop for every SIGTERM, SIGINT or SIGHUP, which also stop Kafka.
 
-    SIGHUP is sent when the terminal is closed. It stays ignored if `nohup` started the node.
+    SIGHUP is sent when the terminal closes. It remains ignored if the node was started with `nohup`.
     """
     for stop_signal in stop_signals():
         add_signal_handler(stop_signal, partial(stop, stop_signal))

@@ -1,4 +1,4 @@
-"""The coordinator on one partition of an internal topic, from election to resignation."""
+"""Runs the coordinator for one partition of an internal topic, from election to resignation."""
 
 import asyncio
 import logging
@@ -29,9 +29,9 @@ _log = logging.getLogger("ottla.coordinators")
 
 
 class _Leadership:
-    """One term of a coordinator, from loading its partition until unloading it.
+    """A coordinator's term, which lasts from loading its partition until unloading it.
 
-    After each loading, the effects of all open decisions are carried out again.
+    Each time the partition is loaded, the effects of all unfinished decisions are carried out again.
     """
 
     def __init__(
@@ -50,7 +50,7 @@ class _Leadership:
 
 
 class Coordinator(Generic[State, SoftState, Record]):
-    """One coordinator. It loads its partition, and then passes commands to a `MachineRunner`."""
+    """Loads one partition of an internal topic, then passes commands to a `MachineRunner`."""
 
     def __init__(
         self,
@@ -62,7 +62,7 @@ class Coordinator(Generic[State, SoftState, Record]):
         deadlines: Deadlines,
         load_steps: StepQueue,
     ) -> None:
-        """Create a coordinator. They all share `load_steps`, because a failover loads many at once."""
+        """Start loading. Coordinators share `load_steps`, because a failover loads many at once."""
         self._load_steps = load_steps
         self._type = type_
         self._machine = machine
@@ -70,55 +70,58 @@ class Coordinator(Generic[State, SoftState, Record]):
         self.leader_epoch = leader_epoch
         self._clock = clock
         self._deadlines = deadlines
+
         self.runner: MachineRunner[State, SoftState, Record] | None = None
-        """Decides on commands. None until the partition is loaded."""
+        """Runs the commands. None until the partition has been loaded."""
         self.error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-        """The error for requests while there is no runner."""
+        """The error that requests fail with while there is no runner."""
         self._loader: CoordinatorLoader[State] | None = None
         self._committed: tuple[State, SoftState] | None = None
-        """The state that `read` uses while the log is replayed but not completely committed."""
+        """The state for `read` to use when the log has been replayed but isn't fully committed yet."""
         self._is_closed = False
         self._load()
 
     def read(self, command: Command[Any, Response]) -> Deferred[Response]:
         """Run a read-only command on the committed state.
 
-        A new leader first waits until its log is committed, because its high watermark may be old. With too
-        few in-sync replicas that can take hours, so some commands read the state at the old high watermark
-        instead.
+        A new leader normally waits until its whole log is committed, because its high watermark may be stale.
+        With too few in-sync replicas that could take hours, so some commands read the state as of the old
+        high watermark instead.
         """
         if self.runner is not None:
             return self.runner.read(command)
+
         leader = self.partition.leader
         accepts = self._type.accepts_old_state
         is_stuck = leader is not None and not leader.has_enough_in_sync_replicas
         if self._committed is None or not (is_stuck and accepts is not None and accepts(command)):
             return settled(command.refused(ApiError(self.error)))
+
         ((_, response),) = self._machine.decide(
             *self._committed, command, Ticket(1), self._clock.now()
         ).responses
         return settled(response)
 
     def post(self, event: Event[Any]) -> None:
-        """Process an event. Does nothing while the partition is not loaded."""
+        """Process an event, or ignore it if the partition isn't loaded."""
         if self.runner is not None:
             self.runner.post(event)
 
     def use(self, machine: CoordinatorMachine[State, SoftState, Record]) -> None:
-        """Replace the machine by one that has the new cluster metadata."""
+        """Switch to a machine that was built from newer cluster metadata."""
         self._machine = machine
         if self.runner is not None:
             self.runner.machine = machine
 
     def close(self) -> None:
-        """Unload the partition, and refuse all commands that are still pending."""
+        """Unload the partition, and reject any commands that are still pending."""
         self._is_closed = True
         self._unload()
 
     # --- loading --------------------------------------------------------------------------------
 
     def _load(self) -> None:
-        """Start to replay the partition in a later event-loop iteration."""
+        """Start replaying the partition in a later event loop iteration."""
         _log.info(
             "Loading of metadata from %s with epoch %d.", self.partition.topic_partition, self.leader_epoch
         )
@@ -128,10 +131,11 @@ class Coordinator(Generic[State, SoftState, Record]):
 
     def _load_step(self, loader: CoordinatorLoader[State], steps: Iterator[DiskWait | None]) -> None:
         if loader is not self._loader:
-            return  # the partition was unloaded meanwhile
+            return  # the partition has since been unloaded
         if self.partition.leader is None:
             self.error = ErrorCode.NOT_COORDINATOR
             return
+
         try:
             wait = next(steps)
         except StopIteration:
@@ -142,7 +146,8 @@ class Coordinator(Generic[State, SoftState, Record]):
                 state = loader.committed_state
                 self._committed = state, self._machine.start(state, self._clock.now()).soft
         except OffsetOutOfRange:
-            # Unread records were deleted. Start over, because they may have superseded those that were read.
+            # Records were deleted before we read them. Start over, since they may have superseded records
+            # that were already replayed.
             self._load()
         except OSError as error:
             self.error = ErrorCode.NOT_COORDINATOR
@@ -174,12 +179,15 @@ class Coordinator(Generic[State, SoftState, Record]):
                 loaded.unknown_count,
                 self.partition.topic_partition,
             )
+
         started = self._machine.start(loaded.state, self._clock.now())
         if epoch_of_restore(loaded.last_write_epoch) < epoch_of_restore(self.leader_epoch):
-            # The members belong to the lost cluster. Their successors should not wait for their timeouts.
+            # These members belonged to the cluster from before the restore. Expire their sessions now, so
+            # that new members don't have to wait for them to time out.
             for key, timer in started.timers.items():
                 if timer is not None and self._type.ends_session(timer.event):
                     started.set_timer(key, 0, timer.event)
+
         runner = self.runner = MachineRunner(
             self._machine,
             CoordinatorLog(
@@ -195,6 +203,7 @@ class Coordinator(Generic[State, SoftState, Record]):
             on_fault=self._on_fault,
             carry_out=lambda effect: self._carry_out(effect, runner),
         )
+
         for effect in started.effects:
             self._carry_out(effect, runner)
         _log.info(
@@ -205,7 +214,7 @@ class Coordinator(Generic[State, SoftState, Record]):
         )
 
     def _carry_out(self, effect: Any, runner: MachineRunner[State, SoftState, Record]) -> None:
-        assert self._type.carry_out is not None, "a machine with effects has a way to carry them out"
+        assert self._type.carry_out is not None, "a machine that produces effects must define carry_out"
         self._type.carry_out(effect, _Leadership(self.partition, self.leader_epoch, runner))
 
     def _unload(self) -> None:
@@ -217,7 +226,7 @@ class Coordinator(Generic[State, SoftState, Record]):
             runner.close(ErrorCode.NOT_COORDINATOR)
 
     def _reload_soon(self) -> None:
-        """Load the partition again in the next event-loop iteration, after current decisions are appended."""
+        """Schedule a reload of the partition for after the current decisions have been appended."""
         loop = asyncio.get_running_loop()
         loop.call_soon(loop.call_soon, self._reload)
 
@@ -227,6 +236,6 @@ class Coordinator(Generic[State, SoftState, Record]):
             self._load()
 
     def _on_fault(self, command: object) -> None:
-        """Load the partition again after a bug, because its state may be wrong."""
+        """Reload the partition after a bug, because the in-memory state may be wrong."""
         _log.exception("A rule of the coordinator was broken by %r", command)
         self._reload_soon()

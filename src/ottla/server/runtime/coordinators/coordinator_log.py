@@ -1,4 +1,4 @@
-"""A partition of an internal topic as the log of one coordinator."""
+"""Adapts a partition of an internal topic to serve as a coordinator's log."""
 
 import logging
 from collections.abc import Callable, Iterator, Sequence
@@ -23,14 +23,14 @@ from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
 
 Record = TypeVar("Record")
 _Encoded = tuple[bytes, bytes | None]
-"""Key and value of a record."""
+"""A record's encoded key and value."""
 _log = logging.getLogger("ottla.coordinators")
 _RECORD_OVERHEAD_MAX = 32
-"""Largest size of a record without its key and value: seven varints."""
+"""The maximum size of a record excluding its key and value, which is seven varints."""
 
 
 class CoordinatorLog(Generic[Record]):
-    """Appends the records of one event-loop iteration in as few batches as their size allows."""
+    """Appends the records from one event loop iteration in as few batches as possible."""
 
     def __init__(
         self,
@@ -42,7 +42,7 @@ class CoordinatorLog(Generic[Record]):
     ) -> None:
         """Create the log.
 
-        `on_partial_append` is called if only some records of an append were written. It must reload the
+        `on_partial_append` is called if an append fails after writing some of its records. It must reload the
         coordinator's state from the log.
         """
         self._machine = machine
@@ -62,10 +62,11 @@ class CoordinatorLog(Generic[Record]):
     def append(self, records: Sequence[Record]) -> int:
         if self._partition.leader is None:
             raise ApiError(ErrorCode.NOT_COORDINATOR)
+
         first = self._partition.log.log_end_offset
         now = self._clock.now()
         try:
-            # All records are encoded before the first one is appended, because encoding can fail.
+            # Encoding can fail, so encode every record before appending any of them.
             for batch, transaction_version in list(self._batches(records, now.wall_ms)):
                 self._append(batch, transaction_version, now)
         except ApiError:
@@ -87,13 +88,13 @@ class CoordinatorLog(Generic[Record]):
             raise ApiError(ErrorCode.NOT_COORDINATOR) from failure
 
     def _batches(self, records: Sequence[Record], wall_ms: int) -> Iterator[tuple[bytearray, int]]:
-        """Encode records as batches. A marker batch is returned with its `transaction.version`.
+        """Encode the records as batches, yielding each marker batch with its `transaction.version`.
 
-        Records that belong to a producer's transaction are not mixed with other records in a batch.
+        Records that belong to a producer's transaction never share a batch with other records.
         """
-        for producer, of_producer in groupby(records, self._machine.producer_of):
+        for producer, producer_records in groupby(records, self._machine.producer_of):
             content: list[_Encoded] = []
-            for record in of_producer:
+            for record in producer_records:
                 if isinstance(record, TransactionMarker):
                     yield _marker_batch(record, wall_ms), record.transaction_version
                 else:
@@ -126,19 +127,20 @@ def _split(content: Sequence[_Encoded], size_max: int) -> Iterator[Sequence[_Enc
     """Divide records into as few batches as their size allows."""
     start = 0
     size = HEADER_SIZE
-    for at, (key, value) in enumerate(content):
+    for index, (key, value) in enumerate(content):
         record_size = len(key) + len(value or b"") + _RECORD_OVERHEAD_MAX
-        if at > start and size + record_size > size_max:
-            yield content[start:at]
-            start = at
+        if index > start and size + record_size > size_max:
+            yield content[start:index]
+            start = index
             size = HEADER_SIZE
         size += record_size
+
     if content:
         yield content[start:]
 
 
 def _to_coordinator_error(error: ErrorCode) -> ErrorCode:
-    """Return the error for clients of the coordinator after a failed append."""
+    """Map an append error to the error that the coordinator's clients see."""
     match error:
         case (
             ErrorCode.UNKNOWN_TOPIC_OR_PARTITION | ErrorCode.NOT_ENOUGH_REPLICAS | ErrorCode.REQUEST_TIMED_OUT

@@ -1,4 +1,4 @@
-"""All coordinators of one type on this broker: one for each partition of the internal topic that it leads."""
+"""Manages this broker's coordinators of one type, one per internal topic partition that it leads."""
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
@@ -25,7 +25,7 @@ Response = TypeVar("Response")
 
 
 class Coordinators(Generic[Config]):
-    """Passes commands to the coordinator that is responsible for their key, such as a group id."""
+    """Routes each command to the coordinator that is responsible for its key, such as a group id."""
 
     def __init__(
         self,
@@ -45,22 +45,25 @@ class Coordinators(Generic[Config]):
         self._is_closed = False
 
     def use_image(self, image: MetadataImage) -> None:
-        """Use new cluster metadata for all further decisions."""
+        """Use the new cluster metadata for all future decisions."""
         topic = image.topics.by_name(self.topic)
         self._image = image
         self._partition_count = 0 if topic is None else len(topic.partitions)
+
         if self._coordinators:
             machine = self._type.create_machine(image)
             for coordinator in self._coordinators.values():
                 coordinator.use(machine)
 
     def elect(self, partition: Partition, leader_epoch: LeaderEpoch) -> None:
-        """Load `partition` after this broker has become its leader. Does nothing if it was leader before."""
+        """Load `partition` now that this broker leads it. Does nothing if it was already the leader."""
         index = partition.topic_partition.partition
-        present = self._coordinators.get(index)
-        if self._is_closed or (present is not None and present.partition is partition):
+        current = self._coordinators.get(index)
+        if self._is_closed or (current is not None and current.partition is partition):
             return
-        from ottla.server.runtime.coordinators.coordinator import Coordinator  # not every broker has one
+
+        # Lazy, as it may never be needed.
+        from ottla.server.runtime.coordinators.coordinator import Coordinator
 
         self.resign(index)
         self._coordinators[index] = Coordinator(
@@ -74,7 +77,7 @@ class Coordinators(Generic[Config]):
         )
 
     def resign(self, partition_index: int) -> None:
-        """Unload the partition: another broker leads it, or it is deleted."""
+        """Unload a partition that has been deleted or is now led by another broker."""
         coordinator = self._coordinators.pop(partition_index, None)
         if coordinator is not None:
             coordinator.close()
@@ -84,31 +87,30 @@ class Coordinators(Generic[Config]):
         return partition_for_key(key, self._partition_count) if self._partition_count else None
 
     def submit(self, key: str, command: Command[Any, Response]) -> Deferred[Response]:
-        """Run `command` on the coordinator for `key`. Refuse it if another broker has that coordinator."""
+        """Run `command` on the coordinator for `key`, or reject it if that is on another broker."""
         runner = self._find(self.partition_for(key))
         return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit(command)
 
     def submit_alone(self, partition: int, command: Command[Any, Response]) -> Deferred[Response]:
-        """Run `command` on `partition` with a separate append.
+        """Run `command` on `partition`, appending its records separately.
 
-        If the log refuses the records, no other command is affected.
-
-        Records of transactional producers need this, because the log checks their epochs.
+        If the log rejects the records, no other command is affected. Transactional producers need this,
+        because the log checks their epochs.
         """
         runner = self._find(partition)
         return _refused(command, runner) if isinstance(runner, ErrorCode) else runner.submit_alone(command)
 
     def read(self, key: str, command: Command[Any, Response]) -> Deferred[Response]:
-        """Like `submit`, for a read-only command. The command sees only committed changes."""
+        """Like `submit`, but for a read-only command, which only sees committed changes."""
         return self._read(self.partition_for(key), command)
 
     def committed_state(self, key: str) -> Any:
-        """Return the committed state of the responsible coordinator, or None if it is not loaded here."""
+        """Return the committed state of the coordinator for `key`, or None if it isn't loaded here."""
         runner = self._find(self.partition_for(key))
         return None if isinstance(runner, ErrorCode) else runner.committed_states()[0]
 
     def read_all(self, command: Command[Any, Response]) -> Deferred[list[Response]]:
-        """Like `read`, on all coordinators of this broker. Responses are ordered by partition."""
+        """Like `read`, but on all of this broker's coordinators. Responses are in partition order."""
         if self._is_closed:
             return all_of([_refused(command, ErrorCode.COORDINATOR_NOT_AVAILABLE)])
         return all_of([self._read(partition, command) for partition in sorted(self._coordinators)])
@@ -122,13 +124,13 @@ class Coordinators(Generic[Config]):
                     runner.post(event)
 
     def runners(self) -> Iterator[MachineRunner[Any, Any, Any]]:
-        """Return the runners of all loaded partitions."""
+        """Yield the runner for each loaded partition."""
         for _, coordinator in sorted(self._coordinators.items()):
             if coordinator.runner is not None:
                 yield coordinator.runner
 
     def close(self) -> None:
-        """Unload all partitions, because the broker stops."""
+        """Unload all partitions, because the broker is shutting down."""
         self._is_closed = True
         for index in list(self._coordinators):
             self.resign(index)
@@ -148,7 +150,7 @@ class Coordinators(Generic[Config]):
         return ErrorCode.NOT_COORDINATOR if coordinator is None else coordinator
 
     def _find(self, partition: int | None) -> MachineRunner[Any, Any, Any] | ErrorCode:
-        """Return the runner of the partition, or the error if this broker has none."""
+        """Return the partition's runner, or an error code if it isn't running on this broker."""
         coordinator = self._coordinator(partition)
         if isinstance(coordinator, ErrorCode):
             return coordinator

@@ -1,4 +1,4 @@
-"""Describes the group coordinator to the coordinator runtime."""
+"""Plugs the group coordinator into the coordinator runtime."""
 
 from typing import TYPE_CHECKING
 
@@ -45,8 +45,8 @@ def group_coordinator(
 def _accepts_old_state(command: object) -> bool:
     """Return whether `command` may read stale state.
 
-    Offsets must be current: a consumer would repeat records after a stale offset, and could skip records
-    after a missing offset.
+    Offset fetches may not, because a stale offset would make a consumer reprocess records, and a missing one
+    could make it skip records.
     """
     from ottla.server.core.groups.offsets.fetch import FetchOffsets
 

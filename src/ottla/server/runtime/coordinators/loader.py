@@ -29,17 +29,18 @@ BAD_LOG = (
     CorruptBatch,
     UnsupportedCompression,
 )
-"""Errors of a log that can't be replayed. Loading it again would fail, too."""
+"""Errors that mean the log can't be replayed, so there is no point in retrying."""
 RECORDS_PER_STEP = 250
-"""Records to replay in one step: about five milliseconds of work."""
+"""How many records to replay per step, which takes about five milliseconds."""
 _READ_BYTES_MAX = 24 * 1024
-"""Bytes to read in one step: at most 400 batches, which take a few milliseconds."""
+"""How many bytes to read per step. That is at most 400 batches, which take a few milliseconds."""
 
 
 class CoordinatorLoader(Generic[State]):
     """Rebuilds a coordinator's state from its whole log.
 
-    Uncommitted records are replayed too: a leader never truncates its log, so it will commit them.
+    Uncommitted records are replayed too, because a leader never truncates its log and will eventually commit
+    them.
     """
 
     def __init__(
@@ -52,20 +53,23 @@ class CoordinatorLoader(Generic[State]):
         """Everything before this offset has been read."""
         self.state = machine.initial_state(self.end_offset)
         self.committed_state = self.state
-        """The state at the high watermark that the partition had when loading began."""
+        """The state as of the partition's high watermark when loading started."""
         self.last_write_epoch = 0
-        """The leader epoch of the last record, apart from transaction markers, which a restore writes too."""
+        """The leader epoch of the last record, ignoring transaction markers because a restore also writes
+        those."""
         self.record_count = 0
         self.unknown_count = 0
-        """Number of records that were skipped, because this version does not know their type."""
+        """The number of records that were skipped because this version doesn't recognize their type."""
 
     def steps(self) -> Iterator[DiskWait | None]:
-        """Yield after each step. `state` is complete at the end.
+        """Replay the log, yielding after each step. `state` is complete once the iterator finishes.
 
-        Raises OSError, the errors in `BAD_LOG`, and OffsetOutOfRange if unread records are deleted meanwhile.
+        Raises OSError, any error in `BAD_LOG`, or OffsetOutOfRange if records are deleted before they are
+        read.
         """
         committed_end = self._partition.high_watermark
         queue = LogReplayQueue(self._machine.overwriting_types, committed_end)
+
         while self.end_offset < self._partition.log.log_end_offset:
             yield from self._read(queue)
             yield None
@@ -77,13 +81,14 @@ class CoordinatorLoader(Generic[State]):
         """Return the next batches, and the offset after them."""
         log = self._partition.log  # a move to another directory replaces the log
         end = log.log_end_offset
-        found = log.read(self.end_offset, self._read_bytes, end_offset=end, min_one_message=True)
+        result = log.read(self.end_offset, self._read_bytes, end_offset=end, min_one_message=True)
         # Compaction may have removed everything up to the end.
-        return found.read(), found.next_offset if found.length else end
+        return result.read(), result.next_offset if result.length else end
 
     def _read(self, queue: LogReplayQueue) -> DiskSteps[None]:
         start = self.end_offset
         data, end = yield from when_cached(self._partition.log.cache_only, self._next_batches)
+
         for position, header in batches(data):
             if header.record_count:
                 content = record_bytes(data, position, header)
@@ -92,6 +97,7 @@ class CoordinatorLoader(Generic[State]):
                 self.record_count += header.record_count
             if not header.is_control:
                 self.last_write_epoch = header.leader_epoch
+
         self.end_offset = end
 
     def _replay_all(self, records: list[Queued], committed_end: int) -> Iterator[None]:
@@ -104,6 +110,7 @@ class CoordinatorLoader(Generic[State]):
                 self.committed_state = self.state
             if count % RECORDS_PER_STEP == 0:
                 yield
+
         self.state = self._machine.skip_to(self.state, self.end_offset)
 
     def _replay(self, header: BatchHeader, record: Record) -> State:
@@ -111,6 +118,7 @@ class CoordinatorLoader(Generic[State]):
             return self._machine.replay(
                 self.state, record.key or b"", record.value, record.offset, header.producer_id
             )
+
         kind = control_type(record)
         if kind not in (ControlType.COMMIT, ControlType.ABORT):
             return self.state

@@ -31,22 +31,24 @@ class MarkerWriter:
     def __init__(
         self, partitions: Partitions, groups: Coordinators[GroupsConfig], clock: Clock, timeout_ms: int
     ) -> None:
-        """`timeout_ms` limits the time until all in-sync replicas have a marker."""
+        """`timeout_ms` is how long to wait for a marker to reach all in-sync replicas."""
         self._partitions = partitions
         self._groups = groups
         self._clock = clock
         self._timeout_ms = timeout_ms
 
     def write(self, marker: TransactionMarker, to: TopicPartition) -> Deferred[ErrorCode]:
-        """Write one marker. The result is available when all in-sync replicas have it."""
+        """Write one marker. The result is available once all in-sync replicas have it."""
         if to.topic == GROUP_METADATA_TOPIC:
             completed = self._groups.submit_alone(to.partition, CompleteTransaction(marker))
             return completed.then(
                 lambda error: ErrorCode.NOT_LEADER_OR_FOLLOWER if error in _NOT_READY else error
             )
+
         partition, error = self._partitions.find_leader(to.topic, ZERO, to.partition)
         if partition is None:
             return settled(error)
+
         now = self._clock.now()
         batch = build_end_transaction(
             marker.is_commit,
@@ -55,6 +57,7 @@ class MarkerWriter:
             coordinator_epoch=marker.coordinator_epoch,
             timestamp=now.wall_ms,
         )
+
         try:
             appended = partition.append(
                 batch, now, Origin.COORDINATOR, ALL_IN_SYNC, transaction_version=marker.transaction_version
@@ -63,6 +66,7 @@ class MarkerWriter:
             return settled(refused.error)
         except OSError:
             return settled(ErrorCode.KAFKA_STORAGE_ERROR)
+
         end = Offset(appended.last_offset + 1)
         deadline_ms = now.mono_ms + self._timeout_ms
         return wait_until_committed(partition, end, deadline_ms, now) or settled(ErrorCode.NONE)

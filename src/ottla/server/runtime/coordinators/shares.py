@@ -1,4 +1,4 @@
-"""Describes the share coordinator to the coordinator runtime."""
+"""Plugs the share coordinator into the coordinator runtime."""
 
 from typing import TYPE_CHECKING
 

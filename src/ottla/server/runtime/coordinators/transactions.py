@@ -1,4 +1,4 @@
-"""Describes the transaction coordinator to the coordinator runtime."""
+"""Plugs the transaction coordinator into the coordinator runtime."""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
@@ -16,13 +16,13 @@ if TYPE_CHECKING:
 
 
 class ProducerIds(Protocol):
-    """Producer ids for new transactional ids."""
+    """Supplies producer ids for new transactional ids."""
 
     def generate_now(self) -> int:
         """Return a new id. Raises ApiError if none is available yet."""
 
     def prefetch(self) -> None:
-        """Request the next block of producer ids if few ids are left."""
+        """Request the next block of producer ids if the current block is running low."""
 
 
 def transaction_coordinator(
@@ -30,7 +30,7 @@ def transaction_coordinator(
     producer_ids: ProducerIds,
     write_markers: Callable[[Any, Leadership], None],
 ) -> "CoordinatorType[TransactionsConfig, TransactionsState, SoftState, TransactionRecord]":
-    """Describe the transaction coordinator. `write_markers` ends transactions in their partitions."""
+    """Describe the transaction coordinator, which uses `write_markers` to end transactions."""
 
     def create_machine(image: MetadataImage) -> "TransactionMachine":
         from ottla.server.core.transactions.machine import TransactionMachine

@@ -1,1 +1,1 @@
-"""Implements the `Disk` and `File` ports with the operating system."""
+"""Implements the `Disk` and `File` ports on top of the operating system's file system."""

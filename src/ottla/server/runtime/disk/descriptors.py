@@ -1,4 +1,4 @@
-"""A bounded cache of file descriptors, because many partitions have more files than a process can open."""
+"""A bounded file descriptor cache, since a broker may have more files than it can keep open."""
 
 import os
 from collections import OrderedDict
@@ -8,13 +8,13 @@ from ottla.server.core.raft import snapshots
 
 
 def _open(path: str) -> int:
-    is_snapshot = path.endswith(snapshots.SUFFIX)  # immutable, and Apache Kafka removes its write permission
+    is_snapshot = path.endswith(snapshots.SUFFIX)  # immutable; Apache Kafka makes it read-only
     access = os.O_RDONLY if is_snapshot else os.O_RDWR
     return os.open(path, access | os.O_CREAT | os.O_CLOEXEC, 0o644)
 
 
 class Descriptors:
-    """Opens files on demand. With more than `limit` open files, it closes the least recently used."""
+    """Opens files on demand, closing the least recently used once more than `limit` are open."""
 
     def __init__(
         self,
@@ -22,18 +22,19 @@ class Descriptors:
         open_file: Callable[[str], int] = _open,
         close_file: Callable[[int], None] = os.close,
     ) -> None:
-        """Simulations and tests replace `open_file` and `close_file`."""
+        """Simulations and tests can substitute their own `open_file` and `close_file`."""
         self._limit = limit
         self._open_file = open_file
         self._close_file = close_file
         self._open: OrderedDict[str, int] = OrderedDict()
 
     def get(self, path: str) -> int:
-        """Return a descriptor for `path`, valid until the next `get`. Create the file if necessary."""
+        """Return a descriptor for `path`, creating the file if needed. Valid until the next `get`."""
         fd = self._open.get(path)
         if fd is not None:
             self._open.move_to_end(path)
             return fd
+
         fd = self._open_file(path)
         self._open[path] = fd
         if len(self._open) > self._limit:
@@ -50,7 +51,7 @@ class Descriptors:
             self._close_file(fd)
 
     def close_below(self, directory: str) -> None:
-        """Close all files of a directory that is about to be renamed or removed."""
+        """Close all files in a directory that is about to be renamed or removed."""
         prefix = directory.rstrip("/") + "/"
         for path in [path for path in self._open if path.startswith(prefix)]:
             self.close(path)
@@ -61,7 +62,7 @@ class Descriptors:
 
 
 class WorkerDescriptors(Descriptors):
-    """The descriptors of one piece of work in a worker thread, which can't use those of the event loop."""
+    """Descriptors for a single job in a worker thread, which can't share the event loop's cache."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -78,7 +79,7 @@ class WorkerDescriptors(Descriptors):
             self._stale_directories.append(directory)
 
     def close_stale(self, of_event_loop: Descriptors) -> None:
-        """Close the event loop's descriptors for the paths that the worker has renamed or removed."""
+        """Close the event loop's descriptors for any paths that the worker renamed or removed."""
         for path in self._stale_files:
             of_event_loop.close(path)
         for directory in self._stale_directories:

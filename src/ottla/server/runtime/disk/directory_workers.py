@@ -1,4 +1,4 @@
-"""The worker threads of one log directory. A slow disk therefore delays only its own partitions."""
+"""Gives each log directory its own worker threads, so a slow disk only delays its own partitions."""
 
 import os
 from concurrent.futures import ThreadPoolExecutor
@@ -8,14 +8,14 @@ from ottla.server.runtime.disk.open_files import OpenFiles
 from ottla.server.runtime.disk.replacements import Replacements
 
 _SYNC_THREADS = 32
-"""A disk completes many fsyncs at a time almost as fast as one."""
+"""Many threads help, because a disk completes concurrent fsyncs almost as quickly as a single one."""
 _THREADS = 8
 
 
 class DirectoryWorkers:
-    """Separate threads for each kind of work, so that a producer's fsync never waits behind a long removal.
+    """Separate thread pools for each kind of work, so that an fsync never waits behind a removal.
 
-    A thread starts when it is first needed. Work that waits for a thread holds no file descriptor.
+    Threads are started when they are first needed. Queued work doesn't hold a file descriptor.
     """
 
     def __init__(self, open_files: OpenFiles, kernel: KernelSyncs) -> None:
@@ -27,11 +27,11 @@ class DirectoryWorkers:
         self._replacing = [Replacements(max(1, open_files.checkpoints // _THREADS)) for _ in range(_THREADS)]
 
     def replacing(self, path: str) -> Replacements:
-        """Return the worker that replaces a file. The files of one directory are replaced in order."""
+        """Return the worker that replaces `path`. Files in the same directory are replaced in order."""
         return self._replacing[hash(os.path.dirname(path)) % _THREADS]
 
     def close(self) -> None:
-        """Wait for all work."""
+        """Wait for all outstanding work to finish."""
         self.kernel.close()
         for replacements in self._replacing:
             replacements.close()

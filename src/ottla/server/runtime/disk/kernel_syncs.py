@@ -1,4 +1,4 @@
-"""Hands the fsyncs of one event-loop iteration to the kernel, which costs less than a thread for each."""
+"""Submits each event loop iteration's fsyncs to the kernel, which is cheaper than using threads."""
 
 import asyncio
 import logging
@@ -16,11 +16,11 @@ if TYPE_CHECKING:
 
 _log = logging.getLogger("ottla.server")
 _RUNNING_MAX: Final = 64
-"""Limit for one log directory, so that a hanging disk leaves kernel workers for the others."""
+"""The limit per log directory, so that a hung disk can't use up all of the kernel's workers."""
 
 
 class KernelSyncs:
-    """The fsyncs of one log directory. Those that the kernel can't take go to `sync_in_thread`."""
+    """Runs one log directory's fsyncs, falling back to `sync_in_thread` if the kernel can't."""
 
     def __init__(self, descriptors: Descriptors, sync_in_thread: Callable[[str, Done], None]) -> None:
         self._descriptors = descriptors
@@ -32,14 +32,16 @@ class KernelSyncs:
         self._running: dict[int, Done] = {}
 
     def add(self, path: str, done: Done) -> None:
-        """Fsync the data and the size of a file, and then call `done` on the event loop."""
+        """Fsync a file's data and size, then call `done` on the event loop."""
         loop = asyncio.get_running_loop()
         if self._loop is None:
             self._open(loop)
+
         is_full = len(self._queued) + len(self._running) >= _RUNNING_MAX
         if self._kernel is None or loop is not self._loop or is_full:
             self._sync_in_thread(path, done)
             return
+
         if not self._queued:
             loop.call_soon(self._submit, self._kernel)
         self._queued[next(self._tokens)] = path, done
@@ -49,11 +51,13 @@ class KernelSyncs:
         kernel = self._kernel
         if kernel is None or self._loop is None:
             return
+
         self._kernel = None
         if self._loop.is_running():
             self._submit(kernel)
             while self._running:
                 self._collect(kernel, self._loop, at_least=1)
+
         self._queued.clear()
         self._loop.remove_reader(kernel.eventfd)
         kernel.close()
@@ -61,7 +65,7 @@ class KernelSyncs:
     def _open(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         try:
-            from ottla.host.async_fsync import AsyncFsync  # a Python may be built without ctypes
+            from ottla.host.async_fsync import AsyncFsync  # Python may be built without ctypes
 
             self._kernel = AsyncFsync(_RUNNING_MAX)
         except (ImportError, OSError) as error:
@@ -70,21 +74,24 @@ class KernelSyncs:
             loop.add_reader(self._kernel.eventfd, self._collect, self._kernel, loop)
 
     def _submit(self, kernel: "AsyncFsync") -> None:
-        """Start the queued fsyncs. Their descriptors are looked up now, because the cache may close them."""
+        """Start the queued fsyncs. Descriptors are only looked up now, as the cache may close them."""
         queued = self._queued
         self._queued = {}
+
         syncs = [(token, fd) for token, (path, _) in queued.items() if (fd := self._find(path)) is not None]
         if syncs:
-            with suppress(OSError):  # a thread repeats a refused sync, and reports any error of the disk
+            with suppress(OSError):  # a thread retries any rejected sync, and reports disk errors
                 for token, _ in syncs[: kernel.submit(syncs)]:
                     _, self._running[token] = queued.pop(token)
+
         for path, done in queued.values():
             self._sync_in_thread(path, done)
 
     def _find(self, path: str) -> int | None:
-        """Return the descriptor of a file that is open and still has this path.
+        """Return the descriptor for `path`, provided that the file is open and still exists there.
 
-        The kernel would also sync a file whose directory was removed, although its records are lost.
+        The kernel would happily sync a file whose directory has been removed, even though its records are
+        lost.
         """
         descriptor = self._descriptors.find(path)
         return descriptor if descriptor is not None and os.access(path, os.F_OK) else None

@@ -1,4 +1,4 @@
-"""The `Disk` port on a POSIX file system."""
+"""Implements the `Disk` port on a POSIX file system."""
 
 import asyncio
 import os
@@ -21,7 +21,7 @@ from ottla.server.runtime.disk.replacements import Replacement, replace_all, syn
 
 
 class LocalDisk:
-    """The disk of this machine. Worker threads do the slow work, and call back on the event loop."""
+    """This machine's disk. Slow operations run in worker threads and call back on the event loop."""
 
     def __init__(
         self,
@@ -34,14 +34,15 @@ class LocalDisk:
         self._descriptors = Descriptors(open_files.logs)
         self._on_failed_removal = on_failed_removal
         self.cache_only = Reads(self._read_later)
+
         prefixes = {"", *(os.path.join(directory, "") for directory in directories)}
         self._workers = {
             prefix: DirectoryWorkers(open_files, KernelSyncs(self._descriptors, self._sync_in_thread))
             for prefix in sorted(prefixes, reverse=True)
         }
-        """The workers by the beginning of their paths. A subdirectory comes before its parent."""
+        """The workers by path prefix, ordered so that a subdirectory comes before its parent."""
         self._replaced: dict[str, object] = {}
-        """A unique token for the latest unfinished replacement of each file, by path."""
+        """A unique token for each path's most recent replacement, kept until that replacement finishes."""
 
     def file(self, path: str) -> LocalFile:
         return LocalFile(path, self._descriptors, self.cache_only)
@@ -76,6 +77,7 @@ class LocalDisk:
     def replace(self, path: str, data: bytes) -> None:
         if path in self._replaced:
             self._workers_of(path).replacing(path).finish()
+
         self._descriptors.close(path)
         failure = replace_all({path: data}).get(path)
         if failure is not None:
@@ -126,7 +128,7 @@ class LocalDisk:
 
         def change() -> None:
             disk = copy(self)
-            disk._descriptors = descriptors  # noqa: SLF001  the same class
+            disk._descriptors = descriptors  # noqa: SLF001  # a copy of this same class
             disk.cache_only = Reads(self._read_later)
             try:
                 work(disk)
@@ -198,18 +200,19 @@ def _sync_all(paths: Sequence[str], directories: Sequence[str]) -> None:
             fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
         except FileNotFoundError:
             if os.path.isdir(os.path.dirname(path)):
-                continue  # its segment was deleted meanwhile
+                continue  # the segment has since been deleted
             raise
         try:
             full_sync(fd)
         finally:
             os.close(fd)
+
     for directory in directories:
         sync_dir(directory)
 
 
 def _submit(threads: Executor, work: Callable[[], None], done: Done) -> None:
-    """Run `work` in one of the threads, and then `done` on the event loop."""
+    """Run `work` in a worker thread, then call `done` on the event loop."""
     loop = asyncio.get_running_loop()
     threads.submit(work).add_done_callback(lambda ended: _call_on_loop(loop, done, _error_of(ended)))
 

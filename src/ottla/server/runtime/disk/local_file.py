@@ -1,7 +1,8 @@
-"""The `File` port on a POSIX file system.
+"""Implements the `File` port on a POSIX file system.
 
-To learn whether a range is in the page cache, a file reads a few bytes of it with `RWF_NOWAIT`. Where the
-file system lacks that flag, only the recent end of a file and the blocks just loaded count as cached.
+To find out whether a range is in the page cache, a file probes it by reading a few bytes with `RWF_NOWAIT`.
+On file systems that don't support this flag, only the recently written end of a file and the blocks that were
+just loaded are assumed to be cached.
 """
 
 import errno
@@ -20,29 +21,29 @@ from ottla.server.runtime.loop.clock import Clock
 _UNSUPPORTED: Final = (errno.EOPNOTSUPP, errno.ENOSYS, errno.EINVAL)
 _PAGE_BYTES: Final = 4096
 _BLOCK_BYTES: Final = 512 * 1024
-"""Workers load whole blocks, so one byte tells whether its block is cached."""
+"""Workers load whole blocks, so probing one byte shows whether its block is cached."""
 _READ_AHEAD_BLOCKS: Final = 2
 _BUFFER_BYTES: Final = 64 * 1024
 _RECENT_BYTES: Final = 64 * 1024 * 1024
 _RECENT_S: Final = 60
 _PARTS_MAX: Final = 1024
-"""The number of buffers that `pwritev` accepts (IOV_MAX)."""
+"""The maximum number of buffers that `pwritev` accepts (IOV_MAX)."""
 _CLOCK: Final = Clock()
 _ONE_BYTE: Final = memoryview(bytearray(1))
 
 
 class Reads(CacheOnly):
-    """What the files of one disk share for reading."""
+    """The read buffer and workers that all files on a disk share."""
 
     def __init__(self, run_later: Callable[[str, Callable[[], None], Done], None]) -> None:
         super().__init__()
         self.run_later = run_later
-        """Runs a function in a worker of the log directory that contains a path."""
+        """Runs a function in a worker thread of the log directory that contains the given path."""
         self.buffer = memoryview(bytearray(_BUFFER_BYTES))
 
 
 class LocalFile:
-    """One file. Each operation asks the cache for the descriptor, because the cache may have closed it."""
+    """A file that looks up its descriptor for every operation, since the cache may have closed it."""
 
     __slots__ = ("_can_probe", "_descriptors", "_loaded", "_reads", "path")
 
@@ -52,7 +53,7 @@ class LocalFile:
         self._reads = reads
         self._can_probe = True
         self._loaded: tuple[tuple[range, float], ...] = ()
-        """Positions that count as cached although no probe confirms it, each until a monotonic time."""
+        """Ranges that are assumed to be cached without a probe, each with a monotonic expiry time."""
 
     def size(self) -> int:
         return os.fstat(self._descriptors.get(self.path)).st_size
@@ -70,13 +71,13 @@ class LocalFile:
     def read(self, position: int, size: int) -> bytes:
         fd = self._descriptors.get(self.path)
         if self._reads.is_active:
-            if self._can_probe and size <= _BUFFER_BYTES:  # the hot path: the read is its own probe
+            if self._can_probe and size <= _BUFFER_BYTES:  # hot path: the read doubles as a probe
                 target = self._reads.buffer[:size]
                 try:
                     if read_nowait(fd, target, position) == size:
                         return target.tobytes()
                 except OSError:
-                    pass  # the probes below find the reason
+                    pass  # the probes below will find the cause
             self.require_cached(position, size)
         return os.pread(fd, size, position)
 
@@ -111,7 +112,7 @@ class LocalFile:
     # The page cache
 
     def require_cached(self, position: int, size: int) -> None:
-        """Probe the first page of the range, and its last page in each block."""
+        """Raise ColdRead unless the range's first page, and its last page in each block, are cached."""
         fd = self._descriptors.get(self.path)
         last = position + size - 1
         while position <= last:
@@ -123,7 +124,7 @@ class LocalFile:
             position = min(last, (position + 1) | (_BLOCK_BYTES - 1))
 
     def _probe(self, fd: int, position: int) -> bool:
-        """Return whether the system confirms that the byte at `position` is cached."""
+        """Return whether the operating system confirms that the byte at `position` is cached."""
         try:
             if self._can_probe:
                 read_nowait(fd, _ONE_BYTE, position)
@@ -144,15 +145,17 @@ class LocalFile:
         return any(position in loaded and _CLOCK.mono_s() < until_s for loaded, until_s in self._loaded)
 
     def _load(self, first: int, last: int) -> None:
-        """Read the blocks with the positions from `first` to `last` into the page cache. Runs in a worker."""
+        """Load the blocks that span `first` to `last` into the page cache. Runs in a worker thread."""
         end_block = last // _BLOCK_BYTES + 1 + _READ_AHEAD_BLOCKS
         positions = range(first - first % _BLOCK_BYTES, end_block * _BLOCK_BYTES)
-        # If the file was renamed or removed meanwhile, the next attempt of the reader finds out.
+
+        # If the file has since been renamed or removed, the reader will notice on its next attempt.
         with suppress(FileNotFoundError), open(self.path, "rb", buffering=0) as file:
             for position in positions[::_BLOCK_BYTES]:
                 if len(os.pread(file.fileno(), _BLOCK_BYTES, position)) < _BLOCK_BYTES:
                     break
             if self._probe(file.fileno(), first):
                 return
+
         now_s = _CLOCK.mono_s()
         self._loaded = (positions, now_s + _RECENT_S), *(entry for entry in self._loaded if entry[1] > now_s)

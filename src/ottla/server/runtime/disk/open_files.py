@@ -8,10 +8,10 @@ _UNLIMITED: Final = 1_048_576
 
 
 class OpenFiles(NamedTuple):
-    """How many file descriptors each use may have.
+    """How many file descriptors may be used for each purpose.
 
-    The remaining descriptors are for Python imports, connections to other nodes, and sockets that are being
-    refused.
+    The remaining descriptors are reserved for Python imports, connections to other nodes, and sockets that
+    are being rejected.
     """
 
     logs: int

@@ -1,8 +1,8 @@
 """Replaces whole files atomically, in batches.
 
-A new file is written and synced under a temporary name, renamed, and then its directory is synced. All
-waiting replacements take each step together, so that one commit of the file system's journal is enough for
-many of them. Creating a thousand partitions would otherwise need two thousand commits.
+Each new file is written and synced under a temporary name and then renamed, after which its directory is
+synced. All pending replacements go through each step together, so that a single file system journal commit
+covers many of them. Otherwise, creating a thousand partitions would take two thousand commits.
 """
 
 import os
@@ -17,7 +17,7 @@ _NEW = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
 
 
 class Replacement(NamedTuple):
-    """The new content of the file at `path`. The worker thread calls `done` with the outcome."""
+    """New contents for the file at `path`. The worker thread calls `done` with the outcome."""
 
     path: str
     data: bytes
@@ -25,7 +25,7 @@ class Replacement(NamedTuple):
 
 
 class Replacements:
-    """A worker thread and the replacements that wait for it."""
+    """A worker thread and its queue of pending file replacements."""
 
     def __init__(self, open_files_max: int) -> None:
         self._batch_size_max = min(64, open_files_max)
@@ -35,7 +35,7 @@ class Replacements:
 
     def add(self, replacement: Replacement) -> None:
         self._waiting.append(replacement)
-        if len(self._waiting) == 1:  # otherwise a submitted job will include this one
+        if len(self._waiting) == 1:  # otherwise, an earlier job will pick this one up
             self._last_job = self._worker.submit(self._run)
 
     def finish(self) -> None:
@@ -57,15 +57,15 @@ class Replacements:
 
 
 def replace_all(contents: Mapping[str, bytes]) -> dict[str, OSError]:
-    """Replace files by their new `contents` and fsync them. Return the errors by path."""
+    """Replace each file with its new contents, and fsync it. Return any errors, keyed by path."""
     failures: dict[str, OSError] = {}
     descriptors: dict[str, int] = {}
 
     def write(path: str) -> None:
         descriptors[path] = fd = os.open(_temporary(path), _NEW, 0o644)
-        left = memoryview(contents[path])
-        while left:
-            left = left[os.write(fd, left) :]
+        remaining = memoryview(contents[path])
+        while remaining:
+            remaining = remaining[os.write(fd, remaining) :]
 
     def sync(path: str) -> None:
         full_sync(descriptors[path])
@@ -82,6 +82,7 @@ def replace_all(contents: Mapping[str, bytes]) -> dict[str, OSError]:
     for_all(sync)
     for fd in descriptors.values():
         os.close(fd)
+
     for_all(_rename)
     for_all(_sync_parent)
     return failures

@@ -1,15 +1,15 @@
-"""Reads the wall clock and the monotonic clock. No other code does."""
+"""The only place that reads the wall clock and the monotonic clock."""
 
 import time
 from collections.abc import Callable
 
 from ottla.server.core.state_machine.now import Now
 
-_new = tuple.__new__  # half the time of `Now(…)`, which every request reads
+_new = tuple.__new__  # twice as fast as calling `Now(…)`, which every request needs
 
 
 class Clock:
-    """Reads both clocks. A simulation passes its own functions."""
+    """Reads the wall clock and the monotonic clock. Simulations pass in their own time functions."""
 
     __slots__ = ("_wall_s", "mono_s")
 
@@ -17,7 +17,7 @@ class Clock:
         self, mono_s: Callable[[], float] = time.monotonic, wall_s: Callable[[], float] = time.time
     ) -> None:
         self.mono_s = mono_s
-        """Returns the monotonic time. An attribute instead of a method, because each request calls it."""
+        """Returns the monotonic time. This is an attribute, not a method, because every request calls it."""
         self._wall_s = wall_s
 
     def now(self) -> Now:

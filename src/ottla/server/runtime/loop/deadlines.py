@@ -1,10 +1,10 @@
-"""The timers of a node: one heap of deadlines with one timer of the event loop.
+"""A node's timers, kept in one heap of deadlines that is driven by one event loop timer.
 
-Most deadlines are timeouts that are cancelled. Cancelling therefore only marks the entry, which is removed
-later. One `call_later` for each deadline would cost more than a small produce request.
+Most deadlines are timeouts that end up being cancelled, so cancelling only marks the entry, and it is removed
+later. Using `call_later` for each deadline would cost more than handling a small produce request.
 
-If the event loop was blocked, requests and responses that arrived meanwhile still wait in the sockets.
-Deadlines are then postponed, so that the waiting messages are read before anything times out.
+After the event loop has been blocked, requests and responses may be waiting unread in the sockets. Deadlines
+are postponed in that case, so that those messages are read before anything times out.
 """
 
 import asyncio
@@ -14,15 +14,15 @@ from heapq import heapify, heappop, heappush
 from ottla.server.runtime.loop.clock import Clock
 
 _LATE_MS = 200
-"""If the timer fires later than this, the event loop was blocked. Deadlines are postponed by this time."""
+"""A timer that is later than this means the loop was blocked, and deadlines are postponed by this much."""
 _POSTPONEMENTS_MAX = 5
-"""Maximum number of consecutive postponements, so that deadlines still fire under permanent overload."""
+"""The maximum number of consecutive postponements, so that deadlines still fire under sustained overload."""
 DEADLINES_PER_ITERATION_MAX = 250
-"""Limit per event-loop iteration, because the deadlines of thousands of partitions can be due at once."""
+"""The limit per event loop iteration, since thousands of partitions can have deadlines due at once."""
 
 
 class Deadline:
-    """An action that runs at a time, unless it is cancelled."""
+    """An action that is scheduled to run at a given time, unless it is cancelled."""
 
     __slots__ = ("_heap", "action", "at_ms")
 
@@ -32,7 +32,7 @@ class Deadline:
         self.action: Callable[[], None] | None = action
 
     def postpone(self, at_ms: int) -> None:
-        """Run the action later. The heap entry is rescheduled only when its original time arrives."""
+        """Delay the action. Its heap entry isn't rescheduled until the original time arrives."""
         assert at_ms >= self.at_ms, "a deadline can only be postponed"
         self.at_ms = at_ms
 
@@ -42,7 +42,7 @@ class Deadline:
             self._heap.on_cancelled()
 
     def run_if_due(self, now_ms: int) -> None:
-        """Run the action now if its time has come, instead of waiting for a timer that may be late."""
+        """Run the action now if it is due, instead of waiting for a timer that may be late."""
         action = self.action
         if action is not None and now_ms >= self.at_ms:
             self.cancel()
@@ -53,7 +53,7 @@ class Deadline:
 
 
 class Deadlines:
-    """Runs actions on the event loop in order of their times."""
+    """Runs scheduled actions on the event loop, earliest first."""
 
     _PRUNE_ABOVE = 1_024
 
@@ -90,7 +90,7 @@ class Deadlines:
             self._timer.cancel()
 
     def on_cancelled(self) -> None:
-        """Count a cancelled deadline. Remove all cancelled entries when they are most of the heap."""
+        """Count a cancelled deadline, and prune the heap once most of its entries are cancelled."""
         self._cancelled += 1
         if self._cancelled > self._PRUNE_ABOVE and self._cancelled * 2 > len(self._heap):
             self._heap = [entry for entry in self._heap if entry[2].action is not None]
@@ -101,9 +101,11 @@ class Deadlines:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
-        while self._heap and self._heap[0][2].action is None:  # each would wake an idle node for nothing
+
+        while self._heap and self._heap[0][2].action is None:  # don't wake an idle node for these
             heappop(self._heap)
             self._cancelled = max(0, self._cancelled - 1)
+
         if not self._heap or self._closed:
             return
         self._timer_ms = self._heap[0][0]
@@ -121,12 +123,13 @@ class Deadlines:
             self._postponements += 1
             self._start_timer(_LATE_MS)
             return
+
         self._timer = None
         try:
             self._run_due(now_ms)
-        finally:  # if an action raises, the other deadlines stay valid
+        finally:  # keep the other deadlines running even if an action raises
             if not self._has_due(now_ms):
-                self._postponements = 0  # an earlier reset would postpone the remaining deadlines again
+                self._postponements = 0  # resetting sooner would postpone the remaining deadlines again
             if self._timer is None:
                 self._reset_timer()
 
@@ -137,10 +140,12 @@ class Deadlines:
         for _ in range(DEADLINES_PER_ITERATION_MAX):
             if not self._has_due(now_ms):
                 return
+
             scheduled_ms, _, deadline = heappop(self._heap)
             if deadline.action is not None and deadline.at_ms > scheduled_ms:
                 self._push(deadline)
                 continue
+
             action = deadline.action
             deadline.action = None
             if action is None:

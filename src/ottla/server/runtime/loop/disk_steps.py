@@ -1,4 +1,4 @@
-"""Runs computations that wait for the disk (`core/log/disk_waits.py`) in tasks."""
+"""Runs computations that wait for the disk (see `core/log/disk_waits.py`) inside asyncio tasks."""
 
 import asyncio
 from collections.abc import Iterable
@@ -21,7 +21,7 @@ async def end_of(wait: DiskWait, share: FairShare | None = None) -> None:
 
 
 async def complete(steps: DiskSteps[T]) -> T:
-    """Return the result of a computation. No other task runs unless the computation must wait."""
+    """Run a computation and return its result. Other tasks only run if it has to wait."""
     while True:
         try:
             wait = next(steps)
@@ -32,11 +32,11 @@ async def complete(steps: DiskSteps[T]) -> T:
 
 
 async def complete_all(computations: Iterable[DiskSteps[None]], share: FairShare | None = None) -> None:
-    """Complete computations side by side, without the cost of a task for each.
+    """Run several computations concurrently, without the overhead of one task each.
 
-    Other work runs both after the step before a `PAUSE` and before the step after it. Otherwise, the first or
-    the last steps of all computations would add up to one long step. With a `share`, that happens only
-    when its time slice has ended.
+    Other work gets to run both right after a computation yields `PAUSE` and right before it resumes.
+    Otherwise, the first or last steps of all the computations would add up to one long step. If `share` is
+    given, other work only runs once its time slice has ended.
     """
     waits: dict[DiskSteps[None], DiskWait | None] = dict.fromkeys(computations)
     while waits:

@@ -1,8 +1,8 @@
-"""Gives a computation that clients wait for about half of a busy event loop.
+"""Gives about half of a busy event loop's time to a computation that clients are waiting for.
 
-With one short step per iteration, a follower on a busy broker would append more slowly than its leader does.
-Long steps would delay requests even on a quiet broker. So after each pause, the computation may run for as
-long as the other work has just taken.
+With one short step per iteration, a follower on a busy broker would append more slowly than its leader, while
+long steps would delay requests even on a quiet broker. Instead, after each pause, the computation may run for
+as long as the other work just took.
 """
 
 import asyncio
@@ -13,14 +13,14 @@ _SLICE_MAX_S = 0.01
 
 
 class FairShare:
-    """Decides which of a computation's pauses really yield the event loop."""
+    """Decides which of a computation's pauses actually yield to the event loop."""
 
     def __init__(self, clock: Clock) -> None:
         self._mono_s = clock.mono_s
         self._slice_end_s = clock.mono_s()
 
     async def pause(self) -> None:
-        """Let other work run for one iteration, unless time is left in the current slice."""
+        """Let other work run for one iteration, unless the current slice still has time left."""
         paused_s = self._mono_s()
         if paused_s < self._slice_end_s:
             return

@@ -24,7 +24,7 @@ class StepQueue:
         self._steps.append(step)
 
     def pause(self) -> DiskWait:
-        """Return a wait that ends when the caller may run its next step."""
+        """Return a wait that finishes when it is the caller's turn to run a step."""
         wait = DiskWait()
         self.submit(lambda: wait.finish(None))
         return wait

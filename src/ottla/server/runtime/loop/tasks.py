@@ -1,4 +1,4 @@
-"""Background tasks of a node. A failed task stops the node, unless it only served one client."""
+"""Runs a node's background tasks. A failure stops the node, unless the task only served one client."""
 
 import asyncio
 import logging
@@ -9,12 +9,12 @@ _log = logging.getLogger("ottla.server")
 
 
 class Tasks:
-    """The long-running coroutines of a node."""
+    """Supervises a node's long-running coroutines."""
 
     def __init__(self, on_failure: Callable[[BaseException], None]) -> None:
         self._on_failure = on_failure
         self._running: dict[asyncio.Task[Any], Callable[[BaseException], None]] = {}
-        """The failure callback of each task. Tasks are cancelled in the order of their start."""
+        """Each task's failure callback. Tasks are cancelled in the order in which they were started."""
 
     def start(self, work: Coroutine[Any, Any, Any]) -> "asyncio.Task[Any]":
         """Run `work` as a task. Call `on_failure` if it raises an exception, which is always a bug."""
@@ -23,7 +23,7 @@ class Tasks:
     def start_for_client(
         self, work: Coroutine[Any, Any, Any], on_fault: Callable[[Exception], None] | None = None
     ) -> "asyncio.Task[Any]":
-        """Run `work` for one client. If it raises an exception, pass that to `on_fault` or log it."""
+        """Run `work` on behalf of one client, passing any exception to `on_fault` or logging it."""
 
         def contain(error: BaseException) -> None:
             if not isinstance(error, Exception):
@@ -36,20 +36,20 @@ class Tasks:
         return self._start(work, contain)
 
     async def cancel(self) -> None:
-        """Cancel all tasks and wait until they have ended."""
+        """Cancel all tasks, and wait for them to finish."""
         await self.end(self._running)
 
     async def end(self, tasks: "Iterable[asyncio.Task[Any]]") -> None:
-        """Cancel `tasks` and wait until they have ended."""
+        """Cancel `tasks`, and wait for them to finish."""
         ending = list(tasks)
         for task in ending:
             task.cancel()
         await asyncio.gather(*ending, return_exceptions=True)
 
     def drop(self) -> None:
-        """Cancel all tasks without waiting, to simulate the end of the process."""
+        """Cancel all tasks without waiting, to simulate the process being killed."""
         for task in self._running:
-            task.remove_done_callback(self._ended)
+            task.remove_done_callback(self._on_task_done)
             task.cancel()
 
     def _start(
@@ -57,10 +57,10 @@ class Tasks:
     ) -> "asyncio.Task[Any]":
         task = asyncio.get_running_loop().create_task(work)
         self._running[task] = on_failure
-        task.add_done_callback(self._ended)
+        task.add_done_callback(self._on_task_done)
         return task
 
-    def _ended(self, task: "asyncio.Task[Any]") -> None:
+    def _on_task_done(self, task: "asyncio.Task[Any]") -> None:
         on_failure = self._running.pop(task)
         if not task.cancelled() and (error := task.exception()) is not None:
             on_failure(error)

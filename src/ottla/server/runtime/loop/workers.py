@@ -1,4 +1,4 @@
-"""Worker threads for requests that need long computations. The simulator runs these inline."""
+"""Worker threads for requests that need long computations. The simulator runs the work inline."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -14,11 +14,11 @@ from ottla.server.runtime.loop.tasks import Tasks
 
 T = TypeVar("T")
 _THREADS_MAX = 3
-"""Limit for threads, which bounds the memory of decompressed records. The GIL limits their speed anyway."""
+"""The thread limit, which bounds the memory used by decompressed records. The GIL caps throughput anyway."""
 
 
 class Workers:
-    """Runs functions in a few threads, in FIFO order."""
+    """Runs functions on a small pool of threads, in FIFO order."""
 
     def __init__(self, tasks: Tasks) -> None:
         self._tasks = tasks
@@ -28,23 +28,24 @@ class Workers:
         self._is_stopped = False
 
     def run(self, work: Callable[[], None], is_abandoned: Callable[[], bool]) -> Deferred[None]:
-        """Run `work`, and then settle the result. Drop work that was abandoned while it had to wait."""
+        """Run `work`, then settle the result. Work that is abandoned while queued is dropped."""
         return self._start(partial(self._run, work, is_abandoned))
 
     def _start(self, run: Callable[[Deferred[None]], Coroutine[None, None, None]]) -> Deferred[None]:
         done: Deferred[None] = Deferred()
         if self._is_stopped:
             return done
+
         task = self._tasks.start_for_client(run(done), done.fail)
         self._running[task] = None
         task.add_done_callback(self._running.pop)
         return done
 
     def run_jobs(self, computation: WithJobs[T], is_abandoned: Callable[[], bool]) -> Deferred[T]:
-        """Return the result of `computation`, whose jobs run in threads.
+        """Run `computation`, executing its jobs in threads, and return its deferred result.
 
-        If there are no jobs, the result is available immediately. A computation that was abandoned is
-        dropped at its next `PAUSE`.
+        If there are no jobs, the result is available immediately. An abandoned computation is dropped at its
+        next `PAUSE`.
         """
         result: Deferred[T] = Deferred()
 
@@ -68,7 +69,7 @@ class Workers:
         return result
 
     async def stop(self) -> None:
-        """Stop delivering the results of jobs. Called before the logs are closed."""
+        """Stop delivering job results. Called before the logs are closed."""
         self._is_stopped = True
         await self._tasks.end(self._running)
 

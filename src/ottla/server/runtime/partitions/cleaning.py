@@ -1,4 +1,4 @@
-"""The log cleaner of a broker: compacts the log with the largest share of dirty records (`LogCleaner`)."""
+"""The log cleaner, which compacts the log with the highest dirty ratio first (`LogCleaner`)."""
 
 import asyncio
 import logging
@@ -49,25 +49,26 @@ class Cleaner:
         self.backoff_ms = backoff_ms
         self.buffer_bytes = buffer_bytes
         self.bytes_per_s: float = UNLIMITED
-        """The limit for reads and writes together. Zero or less means no limit."""
+        """The combined limit for reads and writes. Zero or less means no limit."""
         self._unthrottled_bytes = 0.0
-        """Bytes that were read or written, and for which the cleaner has not paused yet."""
+        """Bytes read or written that the cleaner hasn't yet paused for."""
         self._skipped_until_ms: dict[str, int] = {}
-        """By its directory, when to try a log again whose copy did not fit."""
+        """When to retry each log that was skipped for lack of disk space, keyed by the log's directory."""
         self._room_bytes = 0
-        """How large the cleaned segment may become that is being written."""
+        """The maximum size of the cleaned segment that is currently being written."""
 
     async def run(self) -> None:
-        """Compact logs until no log needs it, then wait `log.cleaner.backoff.ms` and repeat."""
+        """Compact logs until none need it, then wait for `log.cleaner.backoff.ms` and repeat."""
         next_roll_ms = 0
         while True:
             if self._clock.mono_ms() >= next_roll_ms:
                 next_roll_ms = self._clock.mono_ms() + self.backoff_ms // 2
                 await self._roll_overdue_segments()
+
             compacted = [partition for partition in self._partitions if partition.log.config.compacts]
             await complete_all(map(_load_timestamps, compacted))
-            found = filthiest(self._candidates())
-            if found is None or not await self._clean(found):
+            dirtiest = filthiest(self._candidates())
+            if dirtiest is None or not await self._clean(dirtiest):
                 await asyncio.sleep(self.backoff_ms / 1000)
 
     async def _roll_overdue_segments(self) -> None:
@@ -85,6 +86,7 @@ class Cleaner:
                     await asyncio.sleep(0)
             except OSError as error:
                 partition.disk_failed("rolling a segment for", error)
+
         for flushed in flushes:
             await flushed.wait()
 
@@ -93,6 +95,7 @@ class Cleaner:
         self._skipped_until_ms = {
             path: end for path, end in self._skipped_until_ms.items() if end > now.mono_ms
         }
+
         for partition in self._partitions:
             log = partition.log
             if not log.config.compacts or partition.is_offline:
@@ -101,8 +104,8 @@ class Cleaner:
                 continue
             if len(log.segments) > 1 and not self._directories.is_moving(log.partition):
                 checkpoint = self._directories.cleaned_offset(partition.topic_partition)
-                # Compaction may remove an old record only if the newer record with its key is on disk.
-                # Otherwise a power cut could lose both.
+                # Compaction may only remove an old record once the newer record with the same key is on disk.
+                # Otherwise, a power failure could lose both.
                 durable = min(partition.high_watermark, log.recovery_point)
                 is_fully_replicated = self._partitions.is_fully_replicated(partition)
                 yield cleanable(log, checkpoint, durable, now, is_fully_replicated=is_fully_replicated)
@@ -127,6 +130,7 @@ class Cleaner:
             await self._measure_room(log)
             if log.truncations != truncations:
                 return False
+
             steps = clean(
                 found, offsets, self._clock.now(), on_io=self._count_io, room_bytes=lambda: self._room_bytes
             )
@@ -155,6 +159,7 @@ class Cleaner:
             )
             log.is_uncleanable = True
             return False
+
         self._directories.set_cleaned_offset(log.partition, cleaned.end_offset)
         _log.info(
             "Log cleaner cleaned log %s (dirty section = [%d, %d]): %d bytes became %d, %d records %d",
@@ -169,7 +174,7 @@ class Cleaner:
         return True
 
     async def _measure_room(self, log: PartitionLog) -> None:
-        """Let the next segment use half of the free space. A full disk would fail the whole directory."""
+        """Limit the next segment to half the free space, as a full disk would fail the directory."""
         directory = self._directories.directory_of(log.partition)
         usage = None if directory is None else await directory.measure()
         if usage is None:
@@ -181,7 +186,7 @@ class Cleaner:
             self._unthrottled_bytes += size
 
     async def _throttle(self) -> None:
-        """Pause for as long as the counted bytes take at the limit, which may change meanwhile."""
+        """Pause long enough to keep the I/O within the rate limit, which may change meanwhile."""
         while 0 < (allowed := self.bytes_per_s * _THROTTLE_PAUSE_S) <= self._unthrottled_bytes:
             self._unthrottled_bytes -= allowed
             await asyncio.sleep(_THROTTLE_PAUSE_S)
@@ -191,11 +196,13 @@ class Cleaner:
             await self._throttle()
             if self._is_moving(found.log):
                 raise CleaningAborted(f"{found.log.partition} is moving to another directory")
+
             try:
                 pause = next(steps)
             except StopIteration as done:
                 result: Cleaned = done.value
                 return result
+
             if isinstance(pause, DiskWait):
                 await end_of(pause)
             elif isinstance(pause, Job):
@@ -208,7 +215,7 @@ class Cleaner:
                 await asyncio.sleep(0)
 
     def _is_moving(self, log: PartitionLog) -> bool:
-        """Return whether the log is being copied to another directory, or was replaced by its copy."""
+        """Return whether the log is being copied to another directory or has been replaced by a copy."""
         partition = self._partitions.find(*log.partition)
         return partition is None or partition.log is not log or self._directories.is_moving(log.partition)
 
@@ -219,8 +226,8 @@ def _load_timestamps(partition: Partition) -> DiskSteps[None]:
 
 
 def _roll_and_flush(log: PartitionLog, now: Now) -> asyncio.Event:
-    """Roll the active segment. Return an event that is set when its flush has ended."""
+    """Roll the active segment, and return an event that is set once its flush finishes."""
     flushed = asyncio.Event()
     log.roll(now)
-    log.sync_later(lambda _: flushed.set())  # the log itself reports a failure
+    log.sync_later(lambda _: flushed.set())  # the log reports any failure itself
     return flushed

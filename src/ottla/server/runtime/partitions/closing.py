@@ -1,7 +1,8 @@
-"""Closes the logs of a broker that stops.
+"""Closes a broker's logs concurrently during shutdown.
 
-A log that has changed needs nine syncs. Closing a few thousand logs one by one takes minutes on a busy disk.
-A disk completes many syncs at a time almost as fast as one.
+Closing a modified log takes nine fsyncs, so closing a few thousand logs one by one would take minutes on a
+busy disk. Overlapping them helps, because a disk completes concurrent fsyncs almost as quickly as a single
+one.
 """
 
 import asyncio
@@ -12,11 +13,11 @@ from ottla.server.core.log.partition_log import PartitionLog
 from ottla.server.runtime.loop.disk_steps import complete
 
 CLOSING_LOGS_MAX: Final = 32
-"""Maximum number of logs that are flushed at a time, because metadata log fsyncs queue behind them."""
+"""The maximum number of logs to flush at once, since the metadata log's fsyncs queue behind them."""
 
 
 async def close_logs(logs: Iterable[PartitionLog]) -> None:
-    """Close the logs, and return when all are on disk. Raises the first OSError."""
+    """Close the logs, and wait until they are all on disk. Raises the first OSError."""
     results = asyncio.Queue[OSError | None]()
 
     async def wait_for_one() -> None:
@@ -32,6 +33,7 @@ async def close_logs(logs: Iterable[PartitionLog]) -> None:
             await wait_for_one()
             closing -= 1
         if count % CLOSING_LOGS_MAX == 0:
-            await asyncio.sleep(0)  # unchanged logs wait for nothing
+            await asyncio.sleep(0)  # unchanged logs never wait, so yield explicitly
+
     for _ in range(closing):
         await wait_for_one()

@@ -1,6 +1,6 @@
-"""Waits until all live replicas have deleted records, and the leader's checkpoint has its new start offset.
+"""Waits until every live replica has deleted records and the leader has checkpointed the deletion.
 
-Without the wait, the records could come back with the next leader, or after a crash.
+Without this wait, the records could reappear after a leader change or a crash.
 """
 
 from typing import NamedTuple
@@ -16,21 +16,22 @@ UNKNOWN = -1
 
 
 class Deleted(NamedTuple):
-    """The result of a deletion. No live replica has records before `low_watermark`."""
+    """The result of a deletion: no live replica holds any records before `low_watermark`."""
 
     low_watermark: int
     error: ErrorCode = ErrorCode.NONE
 
 
 class DelayedDeleteRecords:
-    """Deletes the records of one partition before the committed `offset`, and waits for the followers."""
+    """Deletes a partition's records before the committed `offset`, and waits for the followers."""
 
     def __init__(self, partition: Partition, offset: Offset, deadline_ms: int, deadlines: Deadlines) -> None:
         self.done: Deferred[Deleted] = Deferred()
         self._partition = partition
         self._offset = offset
         self._deadline: Deadline | None = None
-        """Set when the checkpoint is written. The timeout limits only the wait for the followers."""
+        """Set once the checkpoint is written, because the timeout only applies to waiting for the
+        followers."""
 
         def on_durable() -> None:
             if not self._is_settled:
@@ -51,10 +52,10 @@ class DelayedDeleteRecords:
     def _time_out(self) -> None:
         """Check once more before timing out.
 
-        A fenced replica no longer delays the deletion, but fencing does not notify this object.
+        A fenced replica no longer blocks the deletion, but this object isn't notified of fencing.
         """
         leader = self._partition.leader
-        assert leader is not None, "a deletion ends when the leader resigns"
+        assert leader is not None, "a deletion is settled when the leader resigns"
         low_watermark = self._low_watermark(leader)
         is_done = low_watermark >= self._offset
         self._settle(Deleted(low_watermark, ErrorCode.NONE if is_done else ErrorCode.REQUEST_TIMED_OUT))

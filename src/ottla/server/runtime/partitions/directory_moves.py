@@ -1,15 +1,15 @@
-"""Moves replicas between the log directories of a broker while they are in use (KIP-113).
+"""Moves replicas between a broker's log directories while they are in use (KIP-113).
 
-The batches are copied in parts into a directory with a `-future` name (`ReplicaAlterLogDirsThread`). The log
-is not compacted during the move, because otherwise the copy could get an old value, and miss the tombstone
-that deletes it. When the copy has caught up, the *switch* follows, during which appends continue:
+Batches are copied in chunks to a directory with a `-future` suffix (`ReplicaAlterLogDirsThread`). The log
+isn't compacted during the move, because the copy could otherwise receive an old value but miss the tombstone
+that deletes it. Once the copy has caught up, the *switch* starts. Appends continue throughout:
 
-1. The copy gets the name of the partition.
-2. The copy catches up again. It gets the last batches and replaces the log within one event-loop iteration.
+1. The copy is renamed to the partition's name.
+2. The copy catches up again, appending the last batches and replacing the log in one event loop iteration.
 3. The copy is flushed, and then the old log is deleted.
 
-Truncations and changes of the partition's role wait for the end of a switch. So a crash leaves two logs of
-which one is a prefix of the other, and startup keeps the longer one.
+Truncations and role changes wait until the switch has finished. As a result, a crash leaves two logs where
+one is a prefix of the other, and startup keeps the longer one.
 """
 
 import asyncio
@@ -41,7 +41,7 @@ _SLICE_BYTES = 1 << 20
 _SLICE_BATCHES = 100
 _THROTTLED_S = 0.1
 _NO_SPACE = (errno.ENOSPC, errno.EDQUOT)
-"""Errors that removing the copy cures, so that its directory can stay online."""
+"""Errors that are fixed by removing the copy, so the target directory can stay online."""
 
 
 class _Move(NamedTuple):
@@ -51,7 +51,7 @@ class _Move(NamedTuple):
 
 
 class DirectoryMoves:
-    """The moves in progress, at most one for each partition. A new target replaces the old one."""
+    """Tracks the moves in progress, at most one per partition. A new target replaces the old one."""
 
     def __init__(
         self,
@@ -62,7 +62,7 @@ class DirectoryMoves:
         tasks: Tasks,
         on_moved: Callable[[Partition], None],
     ) -> None:
-        """`on_moved` is called when a partition uses its log in the new directory."""
+        """`on_moved` is called once a partition has switched to its log in the new directory."""
         self._partitions = partitions
         self._directories = directories
         self._throttle = throttle
@@ -75,16 +75,18 @@ class DirectoryMoves:
         """Switches don't queue behind the other moves, because role changes wait for them."""
 
     def start(self, partition: Partition, target: LogDirectory) -> None:
-        """Move the partition to `target`. If it is there already, only cancel the move in progress."""
+        """Move the partition to `target`. If it is already there, just cancel any move in progress."""
         if partition.switch is not None:
             partition.switch.then(lambda: self.start(partition, target))
             return
+
         running = self._running.get(partition.topic_partition)
         if running is not None and (running.partition, running.target) == (partition, target):
             return
+
         self.cancel(partition.topic_partition)
         if self._directories.directory_of(partition.topic_partition) is not target:
-            try:  # before the response, because a restart resumes only the moves that have a copy
+            try:  # do this before responding, because a restart only resumes moves that have a copy
                 future = target.create_future(
                     partition.topic_partition, partition.topic_id, self._clock.now()
                 )
@@ -93,7 +95,7 @@ class DirectoryMoves:
                 return
             task = self._tasks.start(self._move(partition, target, future))
             self._running[partition.topic_partition] = _Move(partition, target, task)
-            task.add_done_callback(lambda done: self._ended(partition.topic_partition, done))
+            task.add_done_callback(lambda done: self._on_move_done(partition.topic_partition, done))
 
     def resume(self) -> None:
         """Restart the moves that the last shutdown interrupted."""
@@ -104,7 +106,7 @@ class DirectoryMoves:
                     self.start(partition, directory)
 
     async def close(self) -> None:
-        """Complete all switches and cancel the other moves. The next start of the broker restarts them."""
+        """Finish any switches, and cancel the other moves, which will restart at the next startup."""
         while switch := next((partition.switch for partition in self._partitions if partition.switch), None):
             await end_of(switch)
         for running in self._running.values():
@@ -116,7 +118,7 @@ class DirectoryMoves:
             running.task.cancel()
             self._directories.drop_future(topic_partition)
 
-    def _ended(self, topic_partition: TopicPartition, task: "asyncio.Task[None]") -> None:
+    def _on_move_done(self, topic_partition: TopicPartition, task: "asyncio.Task[None]") -> None:
         running = self._running.get(topic_partition)
         if running is not None and running.task is task:
             del self._running[topic_partition]
@@ -126,12 +128,13 @@ class DirectoryMoves:
         switch = DiskWait()
         try:
             copy = _Copy(partition, future, self._clock)
-            while not copy.is_prefix and not self._is_moot(partition, target):
+            while not copy.is_prefix and not self._is_obsolete(partition, target):
                 await self._catch_up(partition, target, copy)
                 await complete(copy.flush())
                 await complete(target.prepare_for(topic_partition))
                 await complete(partition.settled())
-            if not self._is_moot(partition, target):
+
+            if not self._is_obsolete(partition, target):
                 target.check_name(topic_partition)
                 del self._running[topic_partition]  # a switch is never cancelled
                 partition.switch = switch
@@ -140,6 +143,7 @@ class DirectoryMoves:
             self._fail(topic_partition, target, error)
         except (CaseClash, *UNSOUND) as error:
             _log.error("Partition %s can't be moved to %s: %s", topic_partition, target.path, error)
+
         self._directories.drop_future(topic_partition)
         partition.switch = None
         switch.finish(None)
@@ -148,11 +152,13 @@ class DirectoryMoves:
         topic_partition = partition.topic_partition
         source = self._directories.directory_of(topic_partition)
         assert source is not None, "only an existing log is replaced by a copy"
+
         log = target.futures[topic_partition]
         yield from log.rename(f"{target.path}/{topic_partition}")
         yield from self._copy_backlog(copy)
-        if self._is_moot(partition, target):
+        if self._is_obsolete(partition, target):
             return
+
         log.update_config(partition.log.config)
         log.advance_log_start(partition.log.log_start_offset)
         target.promote_future(topic_partition, partition.topic_id)
@@ -160,24 +166,27 @@ class DirectoryMoves:
             target.set_cleaned_offset(topic_partition, cleaned)
         old = source.forget(topic_partition)
         self._partitions.replace_log(partition, log)
+
         try:
             yield from wait_for(target.checkpoint_log_starts)
             yield from copy.flush()
         except OSError:
-            self._on_moved(partition)  # so that the controller knows that the replica fails with the target
+            self._on_moved(partition)  # tell the controller that the replica fails with the target
             raise
+
         source.delete_files(old, self._clock.now())
-        with suppress(OSError):  # the source itself reports a failure
+        with suppress(OSError):  # the source reports any failure itself
             yield from old.changes.finished()
-        # Tell the controller last: if startup finds two equal logs, it deletes the one the controller knows.
+        # Tell the controller last, because if startup finds two identical logs, it deletes the one that the
+        # controller knows about.
         self._on_moved(partition)
         _log.info("Partition %s has moved to %s", topic_partition, target.path)
 
     def _copy_backlog(self, copy: "_Copy") -> DiskSteps[None]:
-        """Copy what was appended during the flush and the rename. Doesn't pause after the last batch."""
+        """Copy what was appended during the flush and rename, without pausing after the last batch."""
         lag_at_pause = copy.lag
         while (yield from copy.extend()):
-            # Pause only after gaining on the producers, or they could keep the switch from ever ending.
+            # Only pause after gaining on the producers, or they could keep the switch from ever finishing.
             if 0 < copy.lag < lag_at_pause:
                 lag_at_pause = copy.lag
                 yield self._switch_steps.pause()
@@ -189,29 +198,31 @@ class DirectoryMoves:
             target.fail(f"Error while moving {topic_partition}", error)
         self._directories.drop_future(topic_partition)
 
-    def _is_moot(self, partition: Partition, target: LogDirectory) -> bool:
-        """Return whether the partition was deleted or one of the two directories has failed."""
+    def _is_obsolete(self, partition: Partition, target: LogDirectory) -> bool:
+        """Return whether the partition has been deleted, or either directory has failed."""
         is_deleted = self._partitions.find(*partition.topic_partition) is not partition
         return is_deleted or partition.is_offline or target.offline
 
     async def _catch_up(self, partition: Partition, target: LogDirectory, copy: "_Copy") -> None:
         while True:
             await end_of(self._copy_steps.pause())
-            if self._is_moot(partition, target):
+            if self._is_obsolete(partition, target):
                 return
+
             if self._throttle.is_exceeded(self._clock.mono_ms()):
                 await asyncio.sleep(_THROTTLED_S)
                 continue
+
             _check_space(target, copy.remaining_bytes)
             size = await complete(copy.extend())
             self._throttle.record(size, self._clock.mono_ms())
-            # A busy log grows during every pause, so don't wait for a step that finds nothing.
+            # A busy log grows during every pause, so don't wait for a step that has nothing to copy.
             if not size or not (copy.lag or self._throttle.is_exceeded(self._clock.mono_ms())):
                 return
 
 
 def _check_space(target: LogDirectory, remaining_bytes: int) -> None:
-    """Raise OSError before the copy fills the volume, which would fail the appends to its other logs."""
+    """Raise OSError if the copy would fill the volume, which would make its other logs fail."""
     usable = writable_bytes(*target.usage())
     needed = remaining_bytes + _SLICE_BYTES
     if usable < needed:
@@ -219,14 +230,14 @@ def _check_space(target: LogDirectory, remaining_bytes: int) -> None:
 
 
 class _Copy:
-    """Copies a log in parts. `future` stays a prefix of the log, which may change between the parts."""
+    """Copies a log in chunks, keeping `future` a prefix of the log even if it changes in between."""
 
     def __init__(self, partition: Partition, future: PartitionLog, clock: Clock) -> None:
         self._partition = partition
         self._future = future
         self._clock = clock
         self._truncations = -1
-        """The log's truncation count at the time when the copy started."""
+        """The log's truncation count when the copy started."""
 
     @property
     def remaining_bytes(self) -> int:
@@ -234,23 +245,23 @@ class _Copy:
 
     @property
     def lag(self) -> int:
-        """The number of offsets that the copy is behind the log."""
+        """How many offsets the copy is behind the log."""
         return self._partition.log.log_end_offset - self._future.log_end_offset
 
     @property
     def is_prefix(self) -> bool:
-        """Whether the copy has started, and the log was not truncated since then."""
+        """Whether the copy has started and the log hasn't been truncated since."""
         return self._truncations == self._partition.log.truncations
 
     def flush(self) -> DiskSteps[None]:
-        """Pause until the copy is on disk. Raises OSError."""
+        """Wait until the copy is on disk. Raises OSError."""
         yield from self._future.changes.finished()
         yield from wait_for(self._future.sync_later)
 
     def extend(self) -> DiskSteps[int]:
-        """Copy the next part, and return its size. Raises OSError and the errors in `UNSOUND`.
+        """Copy the next chunk, and return its size. Raises OSError or any error in `UNSOUND`.
 
-        The copy starts again if the log was truncated, or if the records that come next were deleted.
+        The copy starts over if the log has been truncated, or if the next records have been deleted.
         """
         partition = self._partition
         log = partition.log
@@ -265,13 +276,14 @@ class _Copy:
                 break
             self._truncations = log.truncations
             yield from self._restart(log)
+
         epoch = partition.replica.epoch
         yield from append_copied(self._future, records, epoch, self._clock.now(), restart_at=self._restart_at)
         self._future.replicated_to(partition.high_watermark)
         return len(records)
 
     def _read_next(self) -> bytes | None:
-        """Return the next batches, or None if the copy must start again."""
+        """Return the next batches, or None if the copy has to start over."""
         log = self._partition.log
         start = self._future.log_end_offset
         if log.is_deleted or self._partition.is_offline:
@@ -287,7 +299,7 @@ class _Copy:
         return found.file.read(found.position, first_omitted.position - found.position)
 
     def _restart(self, log: PartitionLog) -> DiskSteps[None]:
-        """Empty the copy, and let it continue at the first local record of `log`."""
+        """Empty the copy, and restart it at the first local record in `log`."""
 
         def remote_prefix() -> RemotePrefix | None:
             has_prefix = log.log_start_offset < log.local_start_offset and not log.is_deleted
@@ -295,9 +307,10 @@ class _Copy:
                 return None
             return log.prefix_before(log.local_start_offset, self._clock.now())
 
-        if log.changes.is_truncating:  # the producer snapshot may not be written yet
-            with suppress(OSError):  # the log itself reports a failure
+        if log.changes.is_truncating:  # the producer snapshot may not have been written yet
+            with suppress(OSError):  # the log reports any failure itself
                 yield from log.changes.finished()
+
         if (prefix := (yield from when_cached(log.cache_only, remote_prefix))) is None:
             yield from self._restart_at(log.log_start_offset)
         else:

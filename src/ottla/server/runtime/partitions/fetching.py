@@ -1,11 +1,11 @@
-"""Serves fetch requests as `replication/fetch_plan.py` decides, and waits until there are enough bytes.
+"""Serves fetch requests according to `replication/fetch_plan.py`, waiting for enough bytes.
 
-A read only finds the slices of segment files. Their bytes are read once, when the response is written. In a
-fetch session only partitions that may have changed are read, so idle partitions cost nothing.
+A read only locates slices of segment files. The bytes themselves are read once, when the response is written.
+A fetch session only reads the partitions that may have changed, so idle partitions cost nothing.
 
-Records that are not in the page cache are left out until a worker has loaded them. A consumer that has found
-no other records waits for that worker, even beyond its `max_wait_ms`. For an object store, it waits only for
-the longer of that time and `remote.fetch.max.wait.ms`.
+Records that aren't in the page cache are skipped until a worker has loaded them. If a consumer's fetch finds
+no other records, it waits for that worker even beyond its `max_wait_ms`. When the records come from an object
+store, it waits no longer than `max_wait_ms` or `remote.fetch.max.wait.ms`, whichever is greater.
 """
 
 import asyncio
@@ -40,7 +40,7 @@ _log = logging.getLogger("kafka.server.ReplicaManager")
 
 
 class PendingFetch:
-    """One fetch request, from its arrival until its results are complete."""
+    """Tracks a fetch request from its arrival until its results are ready."""
 
     def __init__(
         self,
@@ -56,13 +56,13 @@ class PendingFetch:
         """Prepare to serve a request.
 
         Args:
-            partitions: the partitions of this broker.
-            deadlines: the timers of this node.
-            requested: the partitions that the request names.
-            params: the parameters that apply to all partitions.
-            session: the session that the request continues. Its partitions are read instead of `requested`.
-            may_read: returns whether the client may read a partition. None if it may read all of them.
-            memory: limits the records for consumers while other responses are unread.
+            partitions: This broker's partitions.
+            deadlines: This node's timers.
+            requested: The partitions listed in the request.
+            params: The parameters that apply to all partitions.
+            session: The request's fetch session, whose partitions are read instead of `requested`.
+            may_read: Returns whether the client may read a partition. None means that it may read them all.
+            memory: Limits how much a consumer may fetch while other responses are still unread.
         """
         self._partitions = partitions
         self._deadlines = deadlines
@@ -71,21 +71,24 @@ class PendingFetch:
         self._session = session
         self._may_read = may_read
         self._memory = memory
+
         self._find = partitions.find_leader if params.rack is None else partitions.find_replica
-        """Finds a partition. A consumer that sends its rack may also read from a follower."""
+        """Looks up a partition. A consumer that specifies its rack may also read from a follower."""
         self._awaits_commits = (
             params.follower is not None
             and session is not None
             and partitions.config.replica_selector_class is not None
         )
-        """Whether a follower gets a new high watermark at once, because its own consumers wait for it."""
+        """Whether to send a follower each new high watermark right away, because its own consumers are
+        waiting for it."""
+
         self._deferred: Deferred[list[FetchResult]]
-        """The future results. This attribute exists only if the request must wait."""
+        """The deferred results. This attribute is only set if the request has to wait."""
         self._watched: list[Partition] = []
         self._deadline: Deadline | None = None
         self._is_scheduled = self._is_over = self._is_overdue = False
         self._is_loading = False
-        """Whether all records that the last read has found must first be loaded into the page cache."""
+        """Whether all the records that the last read found still have to be loaded into the page cache."""
         self._remote_deadline: Deadline | None = None
         self._has_waited_for_store = False
 
@@ -97,6 +100,7 @@ class PendingFetch:
             self._partitions.last_fetch_ms[follower.broker] = now.mono_ms
             if session is not None and session.rechecks and self._partitions.may_join_isrs(follower.broker):
                 session.start_rechecks()
+
         results = self._read_all(now, has_arrived=True)
         awaited = awaited_results(results, self._params)
         partition_count = len(self._requested if session is None else session.partitions)
@@ -107,12 +111,13 @@ class PendingFetch:
             if self._remote_deadline is not None:
                 self._remote_deadline.cancel()
             return results
+
         self._deferred = Deferred()
         self._deadline = self._deadlines.at(now.mono_ms + self._params.max_wait_ms, self._time_out)
         self._watch_all()
         if follower is not None and (session is None or session.due):
-            # The follower's fetch has advanced a high watermark. A coordinator may then have appended to
-            # another partition.
+            # This follower's fetch has advanced a high watermark, which may have caused a coordinator to
+            # append to another partition.
             self._read_again_soon()
         return self._deferred
 
@@ -130,11 +135,12 @@ class PendingFetch:
     # Waiting
 
     def _watch_all(self) -> None:
-        """Read again whenever a partition has more to send."""
+        """Arrange to read again whenever a partition has more data to send."""
         is_consumer = self._params.follower is None
         if self._session is not None:
             self._session.on_due = self._read_again_soon
             return
+
         for requested in self._requested:
             partition, _ = self._find(requested.topic, requested.topic_id, requested.partition)
             if partition is not None:
@@ -142,10 +148,11 @@ class PendingFetch:
                 self._watched.append(partition)
 
     def _read_again_soon(self) -> None:
-        """Read again after this event-loop iteration, so that one response has all its changes.
+        """Read again after this event loop iteration, so that one response covers all its changes.
 
-        A follower waits for one more iteration. Producers that have just got their responses send their next
-        requests one after the other, and without the pause each fetch would return only the first of them.
+        A follower waits one extra iteration. Producers that have just received their responses send their
+        next requests in quick succession, and without this delay each fetch would only return the first of
+        them.
         """
         if not self._is_scheduled:
             self._is_scheduled = True
@@ -178,7 +185,7 @@ class PendingFetch:
         self._deferred.settle(results)
 
     def _count_throttled(self, results: Sequence[FetchResult], now: Now) -> None:
-        """Count the bytes that the response will contain against the leader's throttle."""
+        """Count the response's bytes against the leader's replication throttle."""
         for result in results:
             if result.is_throttled and result.size:
                 self._partitions.throttles.leader.record(result.size, now.mono_ms)
@@ -190,16 +197,17 @@ class PendingFetch:
             if result.is_urgent or (awaits_commits and result.has_unsent_high_watermark):
                 return True
             size += result.size
+
         if self._is_overdue and self._params.follower is not None:
-            return True  # its next fetch shows that it is alive, even if this disk hangs (`hanging_disk.py`)
+            return True  # its next fetch proves it's alive, even if this disk hangs (`hanging_disk.py`)
         return not self._is_loading and (self._is_overdue or size >= self._params.min_bytes)
 
     # Reading
 
     def _read_all(self, now: Now, *, has_arrived: bool = False) -> list[FetchResult]:
-        """Read the partitions in order until `max_bytes` are found. The first batch is always included.
+        """Read the partitions in order, up to `max_bytes`. The first batch is always included.
 
-        `has_arrived` is True for the first read, which records the progress of a follower.
+        `has_arrived` is True for the request's first read, which records a follower's progress.
         """
         session = self._session
         results = []
@@ -209,12 +217,14 @@ class PendingFetch:
         memory = self._memory
         if memory is not None and memory.fetch_bytes_max < bytes_left and self._params.follower is None:
             bytes_left = memory.fetch_bytes_max
+
         for requested in self._requested if session is None else session.due_partitions():
             result = self._read_one(requested, bytes_left, is_first, now, has_arrived)
             if result.size:
                 bytes_left = bytes_left - result.size
                 is_first = False
             results.append(result)
+
         self._is_loading &= is_first
         return results
 
@@ -225,14 +235,17 @@ class PendingFetch:
         if is_unnamed or (self._may_read is not None and not self._may_read(requested)):
             error = ErrorCode.UNKNOWN_TOPIC_ID if is_unnamed else ErrorCode.TOPIC_AUTHORIZATION_FAILED
             return FetchResult(requested, error)
+
         partition, error = self._find(requested.topic, requested.topic_id, requested.partition)
         if partition is None:
             return FetchResult(requested, error)
         partition.traffic.fetches += has_arrived
+
         session = self._session
         params = self._params
         if session is not None and requested.watched is not partition:
             self._watch_for(session, requested, partition)
+
         replica = partition.replica
         log = partition.log
         end = None
@@ -248,19 +261,25 @@ class PendingFetch:
             end = read_end(replica, log, params, throttle, now.mono_ms)
             if end is not None:
                 self._read_records(partition, result, end, min(requested.max_bytes, bytes_left), is_first)
+
         if not result.error:
             result.high_watermark = replica.high_watermark
             result.last_stable_offset = log.last_stable_offset(replica.high_watermark)
             result.log_start_offset = log.log_start_offset
+
         if session is not None and end is not None and requested.fetch_offset >= end and not result.is_unsent:
             session.mark_idle(result, needs_recheck=awaits_isr_change(replica, params))
         return result
 
     def _watch_for(self, session: FetchSession, requested: RequestedPartition, partition: Partition) -> None:
-        """Let the partition notify the session. Followers wait for appends, and usually not for commits."""
+        """Subscribe the session to changes in the partition.
+
+        Followers wait for appends, and usually don't wait for commits.
+        """
         if requested.watched is not None:
             requested.watched.unwatch(session)
         requested.watched = partition
+
         is_follower = self._params.follower is not None
         on_commit = session.mark_due if is_follower and not self._awaits_commits else session.notify
         partition.watch(session, partial(on_commit, requested.key))
@@ -270,7 +289,7 @@ class PendingFetch:
     def _read_records(
         self, partition: Partition, result: FetchResult, end: Offset, max_bytes: int, is_first: bool
     ) -> None:
-        """Find the records below `end`, or set the error."""
+        """Locate the records below `end` and store them in `result`, or set its error."""
         log = partition.log
         offset = Offset(result.requested.fetch_offset)
         try:
@@ -309,7 +328,7 @@ class PendingFetch:
 
 
 def count_sent(results: Sequence[FetchResult]) -> None:
-    """Count the records that a response has for a consumer."""
+    """Add the record bytes in a consumer's response to the traffic counters."""
     for result in results:
         if result.traffic is not None:
             result.traffic.bytes_out += result.size

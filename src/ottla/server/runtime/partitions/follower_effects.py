@@ -1,4 +1,4 @@
-"""Applies the effects of a follower to its log."""
+"""Applies a follower's effects to its log."""
 
 import logging
 from collections.abc import Callable, Iterable
@@ -28,7 +28,7 @@ from ottla.server.runtime.partitions.partition import Partition
 
 _log = logging.getLogger("kafka.server.ReplicaFetcherThread")
 UNSOUND = (AppendRefused, *UNREADABLE, OffsetsOutOfOrder, UnexpectedOffset)
-"""Errors of batches that can't be copied. Other logs are not affected."""
+"""Errors raised for batches that can't be replicated. They don't affect other logs."""
 
 
 def carry_out(
@@ -38,10 +38,10 @@ def carry_out(
     now: Now,
     steps: AppendSteps | None = None,
 ) -> DiskSteps[Locate | None]:
-    """Apply `effects` up to the first effect that needs a request to the leader, and return that effect.
+    """Apply `effects` until one needs a request to the leader, and return that effect.
 
-    Readers are woken even without effects, because the follower may have learned a new high watermark.
-    Partitions from the same response share their `steps`.
+    Readers are woken even if there are no effects, because the follower may have learned a new high
+    watermark. Partitions from the same response share their `steps`.
     """
     try:
         for effect in effects:
@@ -60,6 +60,7 @@ def carry_out(
         replica.step(AppendFailed(), now)
     except OSError as error:
         partition.disk_failed("appending records to", error)
+
     partition.wake()
     return None
 
@@ -67,13 +68,13 @@ def carry_out(
 def _append(
     partition: Partition, replica: FollowerReplica, records: Records, now: Now, steps: AppendSteps
 ) -> DiskSteps[None]:
-    """Append in parts that each fit into a segment. Raises LogGone if the role changes in between."""
+    """Append in chunks that each fit in a segment. Raises LogGone if the role changes meanwhile."""
     log = partition.log
     restart = partial(partition.truncate_to, fully=True)
 
     for part in steps.split(records, log.config.segment_bytes):
         if part.must_pause_first:
-            # A follower that catches up can append a million batches between two periodic checkpoints.
+            # A follower that is catching up can append a million batches between periodic checkpoints.
             log.checkpoint_producers(replica.high_watermark)
             yield PAUSE
             partition.require_role(replica)
@@ -113,14 +114,18 @@ def append_copied(
     *,
     restart_at: Callable[[Offset], DiskSteps[None]],
 ) -> DiskSteps[None]:
-    """Append batches from another replica. `restart_at` empties the log. Raises the errors in `UNSOUND`."""
+    """Append batches from another replica, using `restart_at` if the log has to be emptied.
+
+    Raises any error in `UNSOUND`.
+    """
     try:
         log.append_as_follower(records, epoch, now)
     except UnexpectedOffset as unexpected:
-        # The start offset of an empty log may lie inside a batch. The log then stores the whole batch, but
-        # keeps its start offset.
+        # An empty log's start offset may fall in the middle of a batch. In that case, the log stores the
+        # whole batch but keeps its start offset.
         if log.log_end_offset != log.log_start_offset or unexpected.last_offset < log.log_end_offset:
             raise
+
         start = log.log_start_offset
         yield from restart_at(Offset(unexpected.first_offset))
         log.append_as_follower(records, epoch, now)

@@ -1,4 +1,4 @@
-"""All log directories of a broker."""
+"""Manages all of a broker's log directories."""
 
 import asyncio
 import logging
@@ -18,22 +18,22 @@ from ottla.server.runtime.partitions.log_directory import LogDirectory
 _log = logging.getLogger("kafka.log.LogManager")
 _SLICE_MS = 20
 _PROGRESS_LOG_INTERVAL_MS = 2_000
-"""How often the progress of loading logs is logged."""
+"""How often to report progress while loading logs."""
 
 
 class LogDirectories:
-    """The directories in `log.dirs`. A new partition goes to the directory with the fewest partitions."""
+    """The directories in `log.dirs`. New partitions go to the one with the fewest partitions."""
 
     def __init__(self, directories: Sequence[LogDirectory], clock: Clock) -> None:
         self._directories = directories
         self._clock = clock
         self._preferred: dict[TopicPartition, LogDirectory] = {}
         self.incomplete: set[TopicPartition] = set()
-        """Partitions whose logs were shortened or missing at the start."""
+        """Partitions whose logs were found to be shortened or missing at startup."""
 
     async def load(self, keep: Callable[[TopicPartition, Uuid | None], bool]) -> None:
-        """Open all logs, and recover them after a crash. Logs that `keep` refuses are marked as stray."""
-        began_ms = self._clock.mono_ms()
+        """Open all logs, recovering them after a crash. Logs that `keep` rejects are marked as stray."""
+        started_ms = self._clock.mono_ms()
         for directory in self._directories:
             if directory.offline:
                 _log.error(
@@ -44,12 +44,13 @@ class LogDirectories:
                 await self._run_in_slices(self._load_one(directory, keep))
             except OSError as error:
                 directory.fail("Error while loading logs", error)
+
         count = sum(map(len, self._directories))
         if count:
-            _log.info("Loaded %d logs in %dms", count, self._clock.mono_ms() - began_ms)
+            _log.info("Loaded %d logs in %dms", count, self._clock.mono_ms() - started_ms)
 
     async def _run_in_slices(self, steps: Iterator[None]) -> None:
-        """Run all steps, with pauses in which the node sends heartbeats and takes part in the quorum."""
+        """Run all the steps, pausing so that the node can send heartbeats and take part in the quorum."""
         paused_ms = self._clock.mono_ms()
         for _ in steps:
             if self._clock.mono_ms() - paused_ms >= _SLICE_MS:
@@ -70,16 +71,18 @@ class LogDirectories:
                     len(directory),
                     directory.found,
                 )
+
         for partition in directory.partitions():
             if not keep(partition, directory.topic_id(partition)):
                 directory.mark_stray(partition, self._clock.now())
             yield
 
     def finish_moves(self, reported_directory: Callable[[TopicPartition], Uuid | None]) -> None:
-        """Delete the old log of each partition that an interrupted move has left in two directories.
+        """Delete the old log of any partition that an interrupted move left in two directories.
 
-        The old log is the one that lacks records. If both are equal, it is the one in the directory that the
-        metadata names, which `reported_directory` returns. If that log stays, the move starts again.
+        The old log is the one that is missing records. If the two are identical, it is the one in the
+        directory listed in the metadata, which `reported_directory` returns. If the log in that directory is
+        the one that is kept, the move starts again.
         """
 
         def recency(partition: TopicPartition, directory: LogDirectory) -> tuple[int, int, bool]:
@@ -109,7 +112,8 @@ class LogDirectories:
     def find_incomplete(self) -> None:
         """Find the logs that have lost flushed records. Call this after `finish_moves`.
 
-        A missing log is no error: its topic may be deleted, or an operator may have removed it.
+        A missing log isn't an error, since its topic may have been deleted or an operator may have removed
+        it.
         """
         for directory in self._directories:
             self.incomplete.update(
@@ -127,23 +131,24 @@ class LogDirectories:
                 )
 
     def prepare_for(self, partition: TopicPartition) -> DiskSteps[None]:
-        """Pause until a new log of `partition` can't be confused with a deleted one after a crash."""
+        """Wait until a crash could no longer confuse a new log for `partition` with a deleted one."""
         for directory in self._directories:
             if not directory.offline and partition not in directory:
-                with suppress(OSError):  # the directory itself reports a failure
+                with suppress(OSError):  # the directory reports any failure itself
                     yield from directory.prepare_for(partition)
 
     def open_log(
         self, partition: TopicPartition, topic_id: bytes, now: Now, *, is_new: bool
     ) -> tuple[PartitionLog, Offset] | None:
-        """Return the log of a partition and its checkpointed high watermark. Create it if there is none.
+        """Return a partition's log and checkpointed high watermark, creating the log if needed.
 
-        Return None if a failed directory may contain the log, or if all directories have failed.
-        Raises CaseClash.
+        Return None if the log might be in a failed directory, or if all directories have failed. Raises
+        CaseClash.
         """
         for directory in self._directories:
             if partition in directory:
                 return None if directory.offline else directory.loaded_log(partition)
+
         preferred = self._preferred.pop(partition, None)
         online = sorted(
             (candidate for candidate in self._directories if not candidate.offline),
@@ -151,6 +156,7 @@ class LogDirectories:
         )
         if not is_new and len(online) < len(self._directories):
             return None
+
         for directory in online:
             try:
                 return directory.create(partition, topic_id, now), Offset(0)
@@ -159,7 +165,7 @@ class LogDirectories:
         return None
 
     def delete_log(self, partition: TopicPartition, now: Now) -> None:
-        """Delete the log of a partition. If its directory has failed, a later start deletes it."""
+        """Delete a partition's log. If its directory has failed, a later startup will delete it."""
         directory = self.directory_of(partition)
         if directory is not None and not directory.offline:
             directory.delete(partition, now)
@@ -169,7 +175,7 @@ class LogDirectories:
         return any(partition in directory.futures for directory in self._directories)
 
     def drop_future(self, partition: TopicPartition) -> None:
-        """Delete the copy of a log that is no longer needed."""
+        """Delete a partition's future log, which is no longer needed."""
         for directory in self._directories:
             directory.drop_future(partition, self._clock.now())
 
@@ -177,20 +183,20 @@ class LogDirectories:
         return next((directory for directory in self._directories if directory.path == path), None)
 
     def prefer(self, partition: TopicPartition, directory: LogDirectory) -> None:
-        """Remember in which directory to create a partition if it is assigned to this broker later."""
+        """Remember where to create a partition if it is assigned to this broker later."""
         self._preferred[partition] = directory
 
     def directory_of(self, partition: TopicPartition) -> LogDirectory | None:
         return next((directory for directory in self._directories if partition in directory), None)
 
     def checkpoint_recovery_point(self, partition: TopicPartition) -> DiskSteps[None]:
-        """Write the recovery points of the partition's directory. Raises OSError."""
+        """Checkpoint the recovery points in the partition's directory. Raises OSError."""
         for directory in self._directories:
             if partition in directory:
                 yield from wait_for(directory.checkpoint_recovery_points)
 
     def cleaned_offset(self, partition: TopicPartition) -> int | None:
-        """Return the offset up to which the partition is compacted, according to the checkpoint."""
+        """Return the checkpointed offset up to which the partition has been compacted."""
         return next(
             (
                 directory.cleaned_offset(partition)
@@ -224,7 +230,7 @@ class LogDirectories:
                 directory.fail("Error while reading how the last stop was", error)
 
     def previous_broker_epoch(self) -> int:
-        """Return the broker epoch of the last clean shutdown, or -1 if a directory was not closed cleanly."""
+        """Return the broker epoch at the last shutdown, or -1 unless every directory closed cleanly."""
         epochs = {directory.previous_broker_epoch for directory in self._directories}
         epoch = epochs.pop() if len(epochs) == 1 else None
         return -1 if epoch is None else epoch
@@ -239,6 +245,6 @@ class LogDirectories:
 
 
 def _progress(log: PartitionLog) -> tuple[int, int]:
-    """Return the last leader epoch and the end offset of the part of a log that has no gap."""
+    """Return a log's last leader epoch and end offset, ignoring everything after its first gap."""
     end = log.log_end_offset if log.first_gap is None else log.first_gap
     return max((epoch for epoch, start in log.epochs.entries() if start < end), default=-1), end

@@ -1,7 +1,8 @@
-"""One log directory: its partitions and checkpoint files (`LogManager`).
+"""Manages the partitions and checkpoint files in one log directory (`LogManager`).
 
-At startup, the node opens all logs and recovers them after a crash. A running node writes checkpoints of the
-recovery points, log start offsets and high watermarks. A clean shutdown writes `.kafka_cleanshutdown` last.
+At startup, the node opens every log, recovering it if there was a crash. While running, it checkpoints the
+recovery points, log start offsets and high watermarks. The last step of a clean shutdown is to write
+`.kafka_cleanshutdown`.
 """
 
 import asyncio
@@ -63,7 +64,7 @@ _CONSEQUENCES = {
 
 
 class CaseClash(Exception):
-    """A partition's directory is taken by a topic whose name differs only in case."""
+    """A partition's directory is already used by a topic whose name differs only in case."""
 
 
 class LogDirectory:
@@ -78,10 +79,10 @@ class LogDirectory:
         config_of: Callable[[str], LogConfig],
         on_failure: "Callable[[LogDirectory, str, OSError], None]",
     ) -> None:
-        """`config_of` returns the configuration of a topic.
+        """`config_of` looks up a topic's configuration.
 
-        `on_failure` is called with a description if a disk operation fails that does not belong to one
-        partition.
+        If a disk operation that isn't specific to one partition fails, `on_failure` is called with a
+        description of that operation.
         """
         self._disk = disk
         self._entropy = entropy
@@ -90,18 +91,22 @@ class LogDirectory:
         self.directory_id = directory_id
         self._producer_expiration_ms = PRODUCER_EXPIRATION_MS
         self._config_of = config_of
+
         self._logs: dict[TopicPartition, PartitionLog] = {}
         self._topic_ids: dict[TopicPartition, Uuid | None] = {}
         self._deleted: dict[str, PartitionLog] = {}
-        """Deleted logs whose directories are not renamed yet, by path."""
+        """Deleted logs whose directories haven't been renamed yet, keyed by path."""
         self.futures: dict[TopicPartition, PartitionLog] = {}
-        """Future logs: copies of logs that are moving here from other directories."""
+        """Future logs, which are copies of logs that are being moved here from other directories."""
         self.interrupted: list[TopicPartition] = []
         """Partitions that were being moved to this directory when the node stopped."""
         self.shortened: dict[TopicPartition, int] = {}
-        """The checkpointed recovery point of each log that ended below it when it was loaded."""
+        """The checkpointed recovery point of each log that turned out to end before that point when it was
+        loaded."""
         self.missing: set[TopicPartition] = set()
-        """Partitions that had records according to the checkpoint, but no directory at the start."""
+        """Partitions that had records according to the checkpoint, but whose directory was missing at
+        startup."""
+
         self._high_watermarks: dict[TopicPartition, int] = {}
         self._has_new_high_watermarks = False
         self._cleaned_offsets: dict[TopicPartition, int] = {}
@@ -111,13 +116,14 @@ class LogDirectory:
             )
             for name in (RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED_OFFSETS)
         }
+
         self.offline = directory_id == ZERO
-        """Whether a disk operation has failed, after which the directory is not used any more."""
+        """Whether a disk operation has failed, after which the directory is no longer used."""
         self.previous_broker_epoch: int | None = None
         """The broker epoch at the last clean shutdown, or None after a crash."""
         self._measuring: asyncio.Future[tuple[int, int] | None] | None = None
         self.found = 0
-        """Number of logs to load."""
+        """The number of logs that were found at startup and have to be loaded."""
 
     def __contains__(self, name: object) -> bool:
         return name in self._logs
@@ -126,7 +132,7 @@ class LogDirectory:
         return len(self._logs)
 
     def read_last_shutdown(self) -> None:
-        """Read the broker epoch of the last clean shutdown, which the registration needs. Raises OSError."""
+        """Read the last clean shutdown's broker epoch, for use in registration. Raises OSError."""
         if not self.offline:
             _, self.previous_broker_epoch = read_clean_shutdown(self._disk, self.path)
 
@@ -137,12 +143,14 @@ class LogDirectory:
         starts = self._read_checkpoint(LOG_STARTS)
         self._cleaned_offsets = self._read_checkpoint(CLEANED_OFFSETS)
         high_watermarks = self._read_checkpoint(HIGH_WATERMARKS)
+
         partitions = yield from self._find_partitions()
         self._high_watermarks = {
             partition: high_watermarks[partition] for partition in partitions if partition in high_watermarks
         }
         self.found = len(partitions)
         self.missing = {partition for partition, offset in recovery_points.items() if offset} - {*partitions}
+
         for partition in partitions:
             partition_dir = f"{self.path}/{partition}"
             loading = open_log(
@@ -159,14 +167,18 @@ class LogDirectory:
                 producer_expiration_ms=self._producer_expiration_ms,
             )
             self._logs[partition] = yield from _log_steps(partition, loading)
+
             self._logs[partition].use_workers()
             self._topic_ids[partition] = self._read_topic_id(self._logs[partition])
             if self._logs[partition].log_end_offset < recovery_points.get(partition, 0):
                 self.shortened[partition] = recovery_points[partition]
-            yield  # a log that needs no recovery has no steps of its own
+            yield  # a log that needs no recovery never yields by itself
 
     def _read_topic_id(self, log: PartitionLog) -> Uuid | None:
-        """Return None if the creation of the log was interrupted. A failing disk may write half of the id."""
+        """Read a log's topic id, or return None if creating the log was interrupted.
+
+        In that case, a failing disk may have written only part of the id.
+        """
         try:
             return read_partition_metadata(self._disk, log.directory)
         except CheckpointDamaged:
@@ -177,7 +189,7 @@ class LogDirectory:
     def _read_checkpoint(self, name: str) -> dict[TopicPartition, int]:
         """Return the offsets in a checkpoint file.
 
-        A damaged file counts as empty, because logs can be opened without a checkpoint.
+        A corrupt file is treated as empty, because logs can be opened without a checkpoint.
         """
         try:
             offsets = read_offsets(self._disk, f"{self.path}/{name}")
@@ -195,7 +207,7 @@ class LogDirectory:
         return offsets
 
     def create(self, partition: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
-        """Create the log of a new partition. `prepare_for` must come first. Raises CaseClash, OSError."""
+        """Create a new partition's log. Call `prepare_for` first. Raises CaseClash, OSError."""
         self.check_name(partition)
         partition_dir = f"{self.path}/{partition}"
         log = self._new_log(partition_dir, partition, now)
@@ -205,7 +217,10 @@ class LogDirectory:
         return log
 
     def prepare_for(self, partition: TopicPartition) -> DiskSteps[None]:
-        """Pause until a deleted log of `partition` has left its name and the checkpoints. Raises OSError."""
+        """Wait until a deleted log for `partition` has been renamed and removed from the checkpoints.
+
+        Raises OSError.
+        """
         deleted = self._deleted.get(f"{self.path}/{partition}")
         if deleted is None and (other := self._clashing_name(partition)) is not None:
             deleted = self._deleted.get(f"{self.path}/{other}")
@@ -215,7 +230,7 @@ class LogDirectory:
             yield from file.forget_deleted(partition, self._logs)
 
     def check_name(self, partition: TopicPartition) -> None:
-        """Raise CaseClash if the partition would share its directory with another topic. Raises OSError."""
+        """Raise CaseClash if another topic already uses the partition's directory. May raise OSError."""
         if (other := self._clashing_name(partition)) is not None:
             raise CaseClash(
                 f"The topics {partition.topic} and {other.rpartition('-')[0]} differ only in case, and "
@@ -224,23 +239,25 @@ class LogDirectory:
             )
 
     def _clashing_name(self, partition: TopicPartition) -> str | None:
-        """Return the differently spelled directory that the partition's path leads to, if there is one."""
+        """Return the directory that the partition's path resolves to, if its name differs in case."""
         name = str(partition)
         if not self._disk.is_dir(f"{self.path}/{name}"):
             return None
+
         listed = self._disk.list(self.path)
         if name in listed:
             return None
         return next((other for other in listed if other.lower() == name.lower()), None)
 
     def create_future(self, partition: TopicPartition, topic_id: bytes, now: Now) -> PartitionLog:
-        """Create an empty future log for a partition that moves here. Startup does not load it as the log."""
+        """Create an empty future log for a partition that is moving here. Startup never loads it."""
         partition_dir = f"{self.path}/{marked_directory_name(partition, self._entropy.uuid().hex(), FUTURE)}"
         try:
             log = self.futures[partition] = self._new_log(partition_dir, partition, now)
         except OSError:
-            self._disk.remove_later([partition_dir])  # or the next start would resume the move
+            self._disk.remove_later([partition_dir])  # or the next startup would resume the move
             raise
+
         content = partition_metadata(topic_id)
         log.changes.add(partial(self._disk.replace_later, f"{partition_dir}/{PARTITION_METADATA}", content))
         return log
@@ -259,25 +276,26 @@ class LogDirectory:
         return log
 
     def drop_future(self, partition: TopicPartition, now: Now) -> None:
-        """Delete a copy that is no longer needed."""
+        """Delete a partition's future log, which is no longer needed."""
         future = self.futures.pop(partition, None)
         if future is None or self.offline:
             return
-        if future.directory.endswith(FUTURE):  # it needs no rename, which could fail on a full volume
+        if future.directory.endswith(FUTURE):  # skip the rename, which could fail on a full volume
             future.changes.then(lambda _: self._disk.remove_later([future.directory]))
         else:
             self.delete_files(future, now)
 
     def promote_future(self, partition: TopicPartition, topic_id: bytes) -> None:
-        """Use a complete copy, which already has its final name, as the log of the partition."""
+        """Make a complete copy, which already has its final name, the partition's current log."""
         self._logs[partition] = self.futures.pop(partition)
         self._topic_ids[partition] = Uuid(topic_id)
 
     def _write_topic_id(self, log: PartitionLog, topic_id: bytes) -> None:
-        """Write `partition.metadata` before the log has records, because startup keeps no log without it.
+        """Write `partition.metadata` before any records, as startup doesn't keep logs without it.
 
-        The plain write survives a kill. The replacement survives a power cut. It completes before the first
-        flush of the log, which starts with a later replacement, that of the leader epochs.
+        The plain write survives the process being killed, and the atomic replacement also survives a power
+        failure. The replacement completes before the log's first flush, because that flush starts by
+        replacing the leader epoch file, which is queued behind it.
         """
         content = partition_metadata(topic_id)
         file = self._disk.open(f"{log.directory}/{PARTITION_METADATA}")
@@ -286,7 +304,7 @@ class LogDirectory:
         self._disk.replace_later(file.path, content, partial(self._topic_id_written, log))
 
     def _topic_id_written(self, log: PartitionLog, error: OSError | None) -> None:
-        """Handle the result of writing a log's topic id to disk."""
+        """Fail the log if its topic id couldn't be written to disk."""
         if error is not None and self._logs.get(log.partition) is log:
             log.fail(error)
 
@@ -297,22 +315,22 @@ class LogDirectory:
         return log, Offset(max(high_watermark, log.local_start_offset))
 
     def topic_id(self, partition: TopicPartition) -> Uuid | None:
-        """Return the topic id of a partition, or None if unknown."""
+        """Return a partition's topic id, or None if it is unknown."""
         return self._topic_ids[partition]
 
     def sizes(self, only: Container[tuple[str, int]] | None = None) -> dict[TopicPartition, int]:
-        """Return the size in bytes of each partition, or `only` of some."""
+        """Return each partition's size in bytes, restricted to the partitions in `only` if given."""
         partitions = sorted(partition for partition in self._logs if only is None or partition in only)
         return {partition: self._logs[partition].size for partition in partitions}
 
     def usage(self) -> tuple[int, int]:
-        """Return the total and usable bytes of the volume."""
+        """Return the volume's total and usable bytes."""
         return self._disk.usage(self.path)
 
     def measure(self) -> asyncio.Future[tuple[int, int] | None]:
-        """Read `usage` in a worker. The result is None if the directory has failed.
+        """Call `usage` in a worker thread. The result is None if the directory has failed.
 
-        Concurrent calls share one measurement, so a hanging disk holds only one thread.
+        Concurrent calls share one measurement, so a hung disk only ties up one thread.
         """
 
         def read() -> tuple[int, int] | None:
@@ -329,11 +347,11 @@ class LogDirectory:
         return sorted(self._logs)
 
     def delete(self, partition: TopicPartition, now: Now) -> None:
-        """Delete the log of a partition."""
+        """Delete a partition's log."""
         self.delete_files(self.forget(partition), now)
 
     def delete_files(self, log: PartitionLog, now: Now) -> None:
-        """Rename the directory of a log that is no longer used, and then remove it, in the background."""
+        """Rename an unused log's directory and then remove it, both in the background."""
         path = log.directory
         renamed = log.rename_for_deletion(now)
         self._deleted[path] = log
@@ -351,7 +369,7 @@ class LogDirectory:
         log.changes.then(on_renamed)
 
     def mark_stray(self, partition: TopicPartition, now: Now) -> None:
-        """Rename the directory of a partition that is not assigned to this broker, and keep its files.
+        """Rename the directory of a partition that isn't assigned to this broker, keeping its files.
 
         Only the operator knows whether the files are still needed.
         """
@@ -362,7 +380,7 @@ class LogDirectory:
         _log.warning("Log in %s marked stray and renamed to %s", log.directory, partition_dir)
 
     def forget(self, partition: TopicPartition) -> PartitionLog:
-        """Stop using the log of a partition, and return it. Its files stay."""
+        """Stop using a partition's log, and return it. Its files are left in place."""
         self._topic_ids.pop(partition)
         self.shortened.pop(partition, None)
         self._high_watermarks.pop(partition, None)
@@ -371,7 +389,7 @@ class LogDirectory:
         return self._logs.pop(partition)
 
     def cleaned_offset(self, partition: TopicPartition) -> int | None:
-        """Return the offset up to which the partition is compacted, according to the checkpoint."""
+        """Return the checkpointed offset up to which the partition has been compacted."""
         return self._cleaned_offsets.get(partition)
 
     def set_cleaned_offset(self, partition: TopicPartition, offset: int) -> None:
@@ -385,12 +403,12 @@ class LogDirectory:
             log.set_producer_expiration(expiration_ms)
 
     def update_high_watermarks(self, offsets: Iterable[tuple[PartitionLog, int]]) -> None:
-        """Set high watermarks for the next checkpoint. Ignores logs that this directory does not have."""
+        """Set the high watermarks for the next checkpoint, ignoring logs in other directories."""
         logs = self._logs
-        known = self._high_watermarks
+        high_watermarks = self._high_watermarks
         for log, offset in offsets:
-            if known.get(log.partition) != offset and logs.get(log.partition) is log:
-                known[log.partition] = offset
+            if high_watermarks.get(log.partition) != offset and logs.get(log.partition) is log:
+                high_watermarks[log.partition] = offset
                 self._has_new_high_watermarks = True
 
     def checkpoint_high_watermarks(self) -> None:
@@ -400,14 +418,14 @@ class LogDirectory:
             self._files[HIGH_WATERMARKS].write_later(self._high_watermarks.copy())
 
     def checkpoint_steps(self) -> Iterator[None]:
-        """Write the recovery points and log start offsets if they have changed, one file in each step."""
+        """Checkpoint the recovery points and log start offsets if they have changed, one per step."""
         for name, offsets in ((RECOVERY_POINTS, self._recovery_points), (LOG_STARTS, self._starts)):
             if not self.offline:
                 self._files[name].write_later(offsets())
                 yield
 
     def checkpoint_log_start(self, partition: TopicPartition, done: Callable[[], None]) -> None:
-        """Write the start offset of one log in the background. Call `done` unless the directory fails."""
+        """Checkpoint a log's start offset in the background, then call `done` unless that fails."""
         self._files[LOG_STARTS].update(partition, self._logs[partition].log_start_offset, done)
 
     def checkpoint_log_starts(self, done: Done) -> None:
@@ -419,9 +437,9 @@ class LogDirectory:
         self._files[RECOVERY_POINTS].write_later(self._recovery_points(), done)
 
     def lower_checkpoints(self, partition: TopicPartition) -> None:
-        """Lower the recovery point and the cleaned offset in the checkpoints after a log was truncated.
+        """Lower a log's checkpointed recovery point and cleaned offset after it has been truncated.
 
-        Otherwise, the records that are appended next would count as flushed and compacted.
+        Otherwise, the next records to be appended would be treated as already flushed and compacted.
         """
         log = self._logs[partition]
         if self._files[RECOVERY_POINTS].may_exceed(partition, log.checkpoint_max):
@@ -431,15 +449,17 @@ class LogDirectory:
             self.set_cleaned_offset(partition, log.segments.active.base_offset)
 
     async def close(self, broker_epoch: int, high_watermarks: dict[TopicPartition, int]) -> None:
-        """Close all logs, and mark the clean shutdown, unless the disk has failed. Raises OSError."""
+        """Close all logs and record a clean shutdown, unless the disk has failed. Raises OSError."""
         for partition, high_watermark in self._in_this_directory(high_watermarks).items():
             self._logs[partition].replicated_to(Offset(high_watermark))
 
         await close_logs(takewhile(lambda _: not self.offline, self._logs.values()))
         if self.offline:
             return
+
         for deleted in list(self._deleted.values()):
             await complete(deleted.changes.finished())
+
         self._files[RECOVERY_POINTS].write_now(self._recovery_points())
         self._files[LOG_STARTS].write_now(self._starts())
         self._files[HIGH_WATERMARKS].write_now(self._in_this_directory(high_watermarks))
@@ -465,8 +485,8 @@ class LogDirectory:
         self._on_failure(self, what, error)
 
     def _find_partitions(self) -> Generator[None, None, list[TopicPartition]]:
-        """Return the partitions that have a directory. Continue deletions that were interrupted."""
-        found = []
+        """Return the partitions that have a directory, and resume any interrupted deletions."""
+        partitions = []
         for name in self._disk.list(self.path):
             parsed = parse_directory_name(name)
             if parsed is None or parsed.partition.topic == METADATA_TOPIC:
@@ -477,22 +497,23 @@ class LogDirectory:
                 self._disk.remove_later([f"{self.path}/{name}"])
                 self.interrupted.append(parsed.partition)
             elif not parsed.suffix and self._disk.is_dir(f"{self.path}/{name}"):
-                found.append(parsed.partition)
+                partitions.append(parsed.partition)
             yield
-        return found
+        return partitions
 
 
 def _log_steps(
     partition: TopicPartition, loading: Generator[LoadingStep | None, None, PartitionLog]
 ) -> Generator[None, None, PartitionLog]:
-    """Log what opening a log has found, with Kafka's messages."""
+    """Run the steps that open a log, and report what they find using Kafka's messages."""
     while True:
         try:
-            fact = next(loading)
+            step = next(loading)
         except StopIteration as done:
             log: PartitionLog = done.value
             return log
-        match fact:
+
+        match step:
             case RecoveringSegment(base_offset, remaining):
                 _log.info(
                     "[LogLoader partition=%s] Recovering unflushed segment %d. %d remaining.",

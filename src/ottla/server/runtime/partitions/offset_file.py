@@ -1,4 +1,4 @@
-"""One checkpoint file of a log directory, written in the background."""
+"""Writes one of a log directory's checkpoint files in the background."""
 
 from collections.abc import Callable, Container, Mapping
 from functools import partial
@@ -10,7 +10,7 @@ from ottla.server.core.log.disk_waits import DiskSteps, wait_for
 
 
 class OffsetFile:
-    """Writes the latest offsets. Of several updates that arrive during a write, only the last is written."""
+    """A checkpoint file. If several updates arrive during a write, only the latest is written."""
 
     def __init__(self, disk: Disk, path: str, on_failure: Callable[[OSError], None]) -> None:
         self._disk = disk
@@ -18,21 +18,21 @@ class OffsetFile:
         self._on_failure = on_failure
         self._written: Mapping[TopicPartition, int] | None = None
         self._requested: Mapping[TopicPartition, int] = {}
-        self._under_way: Mapping[TopicPartition, int] | None = None
+        self._in_flight: Mapping[TopicPartition, int] | None = None
         self._callbacks: list[Done] = []
-        """The callbacks that wait for the next write."""
+        """The callbacks that are waiting for the next write."""
 
     def found(self, offsets: Mapping[TopicPartition, int]) -> None:
-        """Set the offsets that were read from the file."""
+        """Record the offsets that were read from the file."""
         self._written = self._requested = dict(offsets)
 
     def may_exceed(self, partition: TopicPartition, offset: int) -> bool:
-        """Return whether the file may have a larger offset for `partition`, now or after pending writes."""
-        versions = self._written, self._under_way, self._requested
+        """Return whether the file may hold a higher offset for `partition`, now or after pending writes."""
+        versions = self._written, self._in_flight, self._requested
         return any(offsets and offsets.get(partition, 0) > offset for offsets in versions)
 
     def forget_deleted(self, partition: TopicPartition, logs: Container[TopicPartition]) -> DiskSteps[None]:
-        """Remove all partitions but `logs` from the file, if it may have an offset for `partition`.
+        """If the file may hold an offset for `partition`, remove every partition that isn't in `logs`.
 
         Call this before `partition` is recreated. Otherwise, recovery would apply the old offset to the new
         log. Raises OSError.
@@ -42,24 +42,24 @@ class OffsetFile:
             yield from wait_for(partial(self.write_later, kept))
 
     def write_later(self, offsets: Mapping[TopicPartition, int], done: Done | None = None) -> None:
-        """Write `offsets` in the background if they differ from the file. The caller must not change them.
+        """Write `offsets` in the background unless they match the file. Don't modify them afterwards.
 
-        `done` is called when the file has these offsets or later ones.
+        `done` is called once the file contains these offsets or newer ones.
         """
         if done is not None:
             self._callbacks.append(done)
         self._requested = offsets
-        if self._under_way is None:
+        if self._in_flight is None:
             self._write_next()
 
     def update(self, partition: TopicPartition, offset: int, done: Callable[[], None]) -> None:
-        """Change one offset in the background, and call `done` when the file has it."""
+        """Update one offset in the background, and call `done` once it has been written."""
         self.write_later({**self._requested, partition: offset}, lambda error: None if error else done())
 
     def write_now(self, offsets: Mapping[TopicPartition, int]) -> None:
-        """Write `offsets` before returning, for a shutdown. Raises OSError."""
+        """Write `offsets` synchronously, for use during shutdown. Raises OSError."""
         self._requested = offsets
-        if offsets != self._written or self._under_way is not None:
+        if offsets != self._written or self._in_flight is not None:
             self._disk.replace(self._path, offsets_text(offsets))
             self._written = offsets
 
@@ -67,16 +67,17 @@ class OffsetFile:
         offsets = self._requested
         callbacks = self._callbacks
         self._callbacks = []
+
         if offsets == self._written:
             for done in callbacks:
                 done(None)
         else:
-            self._under_way = offsets
-            self._disk.replace_later(self._path, offsets_text(offsets), partial(self._ended, callbacks))
+            self._in_flight = offsets
+            self._disk.replace_later(self._path, offsets_text(offsets), partial(self._on_written, callbacks))
 
-    def _ended(self, callbacks: list[Done], error: OSError | None) -> None:
-        offsets = self._under_way
-        self._under_way = None
+    def _on_written(self, callbacks: list[Done], error: OSError | None) -> None:
+        offsets = self._in_flight
+        self._in_flight = None
         if error is None:
             self._written = offsets
             self._write_next()
@@ -84,5 +85,6 @@ class OffsetFile:
             callbacks += self._callbacks
             self._callbacks = []
             self._on_failure(error)
+
         for done in callbacks:
             done(error)

@@ -1,4 +1,4 @@
-"""One partition on this broker: its log, its replica state, and the requests that wait for it."""
+"""A partition on this broker, with its log, its replica state and the requests waiting on it."""
 
 import logging
 from collections.abc import Callable, Sequence
@@ -37,7 +37,7 @@ Watcher = Callable[[], None]
 
 
 class Host(Protocol):
-    """What a partition needs from its broker."""
+    """The services that a partition needs from its broker."""
 
     deadlines: Deadlines
     fsyncs: FsyncProgress
@@ -46,23 +46,23 @@ class Host(Protocol):
     def now(self) -> Now: ...
     def traffic_of(self, topic: str) -> TopicTraffic: ...
     def disk_failed(self, partition: "Partition", operation: str, error: OSError) -> None:
-        """Report that an operation on the partition's files failed. `operation` describes the operation."""
+        """Report that `operation` failed on the partition's files."""
 
     def propose_isr(self, partition: "Partition", proposal: ProposeIsr) -> None:
-        """Propose another ISR to the controller."""
+        """Propose a new ISR to the controller."""
 
     def log_changed(self, partition: "Partition") -> None:
-        """Report that the partition has a new log, or that its log has a new configuration."""
+        """Report that the partition's log has been replaced or reconfigured."""
 
     def log_truncated(self, partition: "Partition") -> None:
         """Report that the log was truncated."""
 
     def checkpoint_log_start(self, partition: "Partition", done: Callable[[], None]) -> None:
-        """Write the start offset of the log in the background, then call `done`."""
+        """Checkpoint the log start offset in the background, then call `done`."""
 
 
 class Partition:
-    """A replica on this broker. It changes between leading and following, and keeps its log."""
+    """A replica on this broker, which keeps its log as it switches between leader and follower."""
 
     __slots__ = (
         "_acks",
@@ -97,21 +97,25 @@ class Partition:
         self.log = log
         self._host = host
         self.traffic = host.traffic_of(topic_partition.topic)
-        """The topic's traffic counters, which all its partitions share."""
+        """The topic's traffic counters, which are shared by all of its partitions."""
         self.is_offline = False
         self.switch: DiskWait | None = None
-        """Set while a copy in another log directory takes the place of the log (`directory_moves.py`)."""
+        """Set while the log is being replaced by its copy in another log directory (see
+        `directory_moves.py`)."""
         self._loading: tuple[str, ...] = ()
-        """Paths of the files that workers load into the page cache for readers."""
+        """Paths of the files that workers are currently loading into the page cache for readers."""
+
         self._acks = AckWaiters(replica.high_watermark)
         self._deferreds: dict[Ticket, Deferred[ErrorCode]] = {}
         self._last_ticket = 0
         self._watchers: dict[object, Watcher] = {}
         self._append_watchers: dict[object, Watcher] = {}
         self._deadline: Deadline | None = None
+
         self.replica: LeaderReplica | FollowerReplica = replica
         self.leader: LeaderReplica | None = None
-        """The same as `replica` while this broker leads the partition and its disk works, else None."""
+        """The same object as `replica` while this broker leads the partition and its disk is working,
+        otherwise None."""
 
     @property
     def high_watermark(self) -> Offset:
@@ -128,7 +132,7 @@ class Partition:
 
     @property
     def waiting(self) -> int:
-        """Number of requests that wait for this partition. Fetch sessions do not count."""
+        """The number of requests that are waiting on this partition, not counting fetch sessions."""
         watchers = sum(not isinstance(key, FetchSession) for key in self._watchers)
         return watchers + len(self._deferreds)
 
@@ -144,13 +148,15 @@ class Partition:
     def lead(self, replica: LeaderReplica) -> None:
         """Start leading, or continue in a new leader epoch."""
         assert not self.log.changes.is_truncating, "a leader can append at any time"
+
         if self.leader is None:
             self._acks = AckWaiters(replica.high_watermark)
         self.replica = self.leader = replica
         self.log.epochs.assign(replica.epoch, self.log.log_end_offset)
-        self.log.first_gap = None  # followers copy this log including its gaps
-        if self.log.must_flush:  # records of earlier epochs also count only when they are on disk
+        self.log.first_gap = None  # followers will replicate this log, gaps included
+        if self.log.must_flush:  # records from earlier epochs must also be on disk to count
             replica.log_end = max(replica.high_watermark, self.log.recovery_point)
+
         self.advance_high_watermark(self._host.now())
         self._schedule_deadline()
         self.wake()
@@ -170,7 +176,7 @@ class Partition:
         transaction_version: int = TV_0,
         header: BatchHeader | None = None,
     ) -> Appended:
-        """Append a batch as leader. `PartitionLog.append` explains `header` and the errors.
+        """Append a batch as leader. See `PartitionLog.append` for `header` and the possible errors.
 
         `required_acks` is -1 if all in-sync replicas must acknowledge the records.
         """
@@ -187,9 +193,10 @@ class Partition:
         except OSError as error:
             self.disk_failed("appending records to", error)
             raise
+
         traffic = self.traffic
         traffic.produces += 1
-        traffic.records_in += appended[1] - appended[0] + 1  # the offsets; reading them by name is slower
+        traffic.records_in += appended[1] - appended[0] + 1  # offsets by index, which is faster than by name
         traffic.bytes_in += len(data)
         self._appended(leader, now)
         return appended
@@ -205,6 +212,7 @@ class Partition:
         except OSError as error:
             self.disk_failed("appending records to", error)
             raise
+
         if offsets:
             traffic = self.traffic
             traffic.produces += len(offsets)
@@ -214,34 +222,36 @@ class Partition:
         return offsets
 
     def _leader_for(self, required_acks: int, origin: Origin) -> LeaderReplica:
-        """Return the leader. Raises AppendRefused if too few replicas are in sync, or disks are full."""
+        """Return the leader state. Raises AppendRefused if the ISR is too small or disks are full."""
         leader = self.leader
-        assert leader is not None, "only the leader appends records of clients"
+        assert leader is not None, "only the leader appends client records"
         if required_acks == ALL_IN_SYNC and not leader.has_enough_in_sync_replicas:
             raise AppendRefused(
                 ErrorCode.NOT_ENOUGH_REPLICAS,
                 f"The size of the current ISR {len(leader.isr)} is insufficient to satisfy the min.isr "
                 f"requirement of {leader.min_isr} for partition {self.topic_partition}",
             )
+
         space = self._host.space
         if space.low_space and origin is Origin.CLIENT:
             space.check_room(self.topic_partition, leader)
         return leader
 
     def _appended(self, leader: LeaderReplica, now: Now) -> None:
-        """Update the high watermark after an append, or start the flush that must come first."""
+        """Update the high watermark after an append, or start a flush if one is required first."""
         if self.log.must_flush:
             self._host.fsyncs.awaited[self.topic_partition] = None
             self.log.sync_later(partial(self._flushed, leader, self.log.log_end_offset))
         elif leader.appended(self.log.log_end_offset, now):
             self._committed(now)
+
         if self._append_watchers:
             _call(self._append_watchers)
 
     def _flushed(self, leader: LeaderReplica, end: Offset, error: OSError | None) -> None:
         """Tell the leader that the records below `end` are flushed, so that they can be committed.
 
-        An error was already reported to `disk_failed`.
+        Any error has already been reported to `disk_failed`.
         """
         self._host.fsyncs.has_progressed = True
         now = self._host.now()
@@ -263,7 +273,7 @@ class Partition:
                 self.wake()
 
     def wait_committed(self, offset: Offset, deadline_ms: int, now: Now) -> Deferred[ErrorCode]:
-        """Return a result that is set when all records below `offset` are committed, or at the deadline."""
+        """Return a result that settles when all records below `offset` commit, or at the deadline."""
         self._last_ticket += 1
         ticket = Ticket(self._last_ticket)
         deferred = self._deferreds[ticket] = Deferred()
@@ -272,7 +282,7 @@ class Partition:
         return deferred
 
     def wait_flushed(self) -> Deferred[ErrorCode]:
-        """Return a result that is set when all records are on this leader's disk. Followers may lack them."""
+        """Return a result that settles once all records are on the leader's disk, ignoring followers."""
         flushed: Deferred[ErrorCode] = Deferred()
         log = self.log
 
@@ -290,12 +300,12 @@ class Partition:
     # Following
 
     def follow(self, replica: FollowerReplica, now: Now) -> None:
-        """Become a follower, even if the partition has no leader. Pending requests get an error."""
+        """Become a follower, even if the partition has no leader. Pending requests fail."""
         self.replica = replica
         self.depose(now)
 
     def depose(self, now: Now) -> None:
-        """Stop leading the partition. Requests that wait get an error."""
+        """Stop leading the partition, and fail any requests that are waiting on it."""
         self.leader = None
         self._settle(self._acks.step(Deposed(), now))
         self.wake()
@@ -303,14 +313,14 @@ class Partition:
     # Waiting
 
     def watch(self, key: object, watcher: Watcher, *, appends: bool = False) -> None:
-        """Call `watcher` after each commit, until `unwatch`.
+        """Call `watcher` after each commit, until `unwatch` is called.
 
-        If `appends` is true, call it after each append.
+        If `appends` is true, call it after each append instead.
         """
         (self._append_watchers if appends else self._watchers)[key] = watcher
 
     def unwatch(self, key: object) -> None:
-        """Stop calling the watcher with this key."""
+        """Stop calling the watchers that were registered under `key`."""
         self._watchers.pop(key, None)
         self._append_watchers.pop(key, None)
 
@@ -332,8 +342,8 @@ class Partition:
             self._deferreds.pop(effect.ticket).settle(effect.error)
 
     def _schedule_deadline(self) -> None:
-        """Set one deadline for the requests that wait and for the next check of lagging followers."""
-        due = [at for at in (self._acks.next_deadline(), self._next_check()) if at is not None]
+        """Schedule one deadline that covers both waiting requests and the next follower lag check."""
+        due = [at_ms for at_ms in (self._acks.next_deadline(), self._next_check()) if at_ms is not None]
         if due and (self._deadline is None or min(due) < self._deadline.at_ms):
             if self._deadline is not None:
                 self._deadline.cancel()
@@ -346,6 +356,7 @@ class Partition:
         self._deadline = None
         now = self._host.now()
         self._settle(self._acks.step(Ticked(), now))
+
         check_ms = self._next_check()
         if check_ms is not None and check_ms <= now.mono_ms:
             self.step(Ticked(), now)
@@ -354,7 +365,7 @@ class Partition:
     # The disk
 
     def disk_failed(self, operation: str, error: OSError) -> None:
-        """Take the log directory offline after a failed operation, which `operation` describes."""
+        """Take the log directory offline, because `operation` has failed."""
         self._host.disk_failed(self, operation, error)
 
     def take_offline(self, now: Now) -> None:
@@ -374,18 +385,18 @@ class Partition:
         self.wake()  # the log start offset advances when tiered storage is turned off
 
     def start_overdue_flush(self) -> None:
-        """Start a flush that a crash has interrupted, or that a new `flush.messages` requires.
+        """Start a flush that was interrupted by a crash, or that a new `flush.messages` value requires.
 
-        An idle log would start none. A log with a gap is not flushed yet, because the next recovery must find
-        the gap again.
+        An idle log would never start this flush by itself. A log with a gap isn't flushed yet, because the
+        next recovery has to find the gap again.
         """
         log = self.log
         is_overdue = log.must_flush or log.recovery_point < log.segments.active.base_offset
         if is_overdue and log.first_gap is None and not self.is_offline:
-            log.sync_later(lambda _: None)  # the log itself reports a failure
+            log.sync_later(lambda _: None)  # the log reports any failure itself
 
     def load(self, cold: ColdRead) -> None:
-        """Load what a reader has missed in the page cache, and then wake all readers."""
+        """Load the data that a reader couldn't find in the page cache, then wake all readers."""
 
         def on_loaded(error: OSError | None) -> None:
             self._loading = tuple(other for other in self._loading if other != path)
@@ -400,7 +411,7 @@ class Partition:
             cold.load(on_loaded)
 
     def preload(self, read: Callable[[PartitionLog], object]) -> DiskSteps[None]:
-        """Call `read` without blocking, for values that the log remembers. Handles the errors of the disk."""
+        """Call `read` without blocking, so that the log caches its values. Disk errors are handled."""
         try:
             if not self.is_offline:
                 yield from self.log.when_cached(partial(read, self.log))
@@ -410,26 +421,28 @@ class Partition:
             self.disk_failed("reading records of", error)
 
     def flush_recovered(self) -> DiskSteps[None]:
-        """Flush recovered records that count only when flushed, so that clients see no lower high watermark.
+        """Flush the recovered records, if they only count towards the high watermark once flushed.
 
-        A log with a gap is not flushed yet, because the next recovery must find the gap again.
+        This keeps clients from seeing the high watermark go backwards. A log with a gap isn't flushed yet,
+        because the next recovery has to find the gap again.
         """
         if self.log.must_flush and self.log.first_gap is None:
-            with suppress(OSError):  # the log itself reports a failure
+            with suppress(OSError):  # the log reports any failure itself
                 yield from wait_for(self.log.sync_later)
 
     def settled(self) -> DiskSteps[None]:
-        """Pause until neither a truncation nor a switch of log directories is under way."""
+        """Wait until no truncation or log directory switch is in progress."""
         while self.switch is not None or self.log.changes.is_truncating:
             if self.switch is not None:
                 yield self.switch
-            with suppress(OSError):  # the log itself reports a failure
+            with suppress(OSError):  # the log reports any failure itself
                 yield from self.log.changes.finished()
 
     def truncate_to(self, offset: Offset, *, fully: bool = False) -> DiskSteps[None]:
-        """Remove all records from `offset` on, or `fully` and start at `offset`. Pause until that is on disk.
+        """Remove all records from `offset` onwards, and wait until the change is on disk.
 
-        Raises CorruptBatch, OSError, and LogGone if the partition gets another role meanwhile.
+        If `fully` is true, empty the log and restart it at `offset` instead. Raises CorruptBatch, OSError, or
+        LogGone if the partition's role changes meanwhile.
         """
         replica = self.replica
         yield from self._settled_as(replica)
@@ -447,7 +460,7 @@ class Partition:
         yield from self._settled_as(replica)
 
     def _prepare_truncation(self, offset: Offset) -> DiskSteps[Truncation]:
-        """Run the log's preparation, and check after each step that the truncation is still wanted."""
+        """Prepare to truncate the log, checking after each step that the truncation is still wanted."""
         replica = self.replica
         steps = self.log.prepare_truncation(offset, self._host.now())
         while True:
@@ -463,10 +476,12 @@ class Partition:
         yield from self._settled_as(replica)
         if not self.log.config.remote_storage_enable:
             raise LogGone
+
         self.log.restart_after(prefix, self._host.now())
         replica.skip_to(prefix.end)
         self._host.log_truncated(self)
         self._host.checkpoint_log_start(self, lambda: None)
+
         yield from self._settled_as(replica)
 
     def _settled_as(self, replica: LeaderReplica | FollowerReplica) -> DiskSteps[None]:
@@ -479,7 +494,7 @@ class Partition:
             raise LogGone
 
     def advance_log_start(self, offset: Offset, on_durable: Callable[[], None] = lambda: None) -> None:
-        """Delete records before `offset`. Call `on_durable` when a crash can't bring them back."""
+        """Delete the records before `offset`, and call `on_durable` once a crash can't restore them."""
         self.log.advance_log_start(offset)
         self._host.checkpoint_log_start(self, on_durable)
         self.wake()
@@ -493,7 +508,7 @@ def _call(watchers: dict[object, Watcher]) -> None:
 def wait_until_committed(
     partition: Partition, offset: Offset, deadline_ms: int, now: Now
 ) -> Deferred[ErrorCode] | None:
-    """Wait until all records below `offset` are committed. Return None if they are, the usual case."""
+    """Wait for the records below `offset` to commit. Return None if, as usual, they already have."""
     if partition.high_watermark >= offset:
         return None
     return partition.wait_committed(offset, deadline_ms, now)

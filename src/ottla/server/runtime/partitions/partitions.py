@@ -1,4 +1,4 @@
-"""All partitions of this broker: creates, finds and deletes them, and applies their state in the metadata."""
+"""Creates, finds and deletes this broker's partitions, and applies their metadata state to them."""
 
 import logging
 from collections.abc import Callable, Collection, Iterator
@@ -32,7 +32,7 @@ _log = logging.getLogger("kafka.server.ReplicaManager")
 
 
 class Partitions:
-    """The partitions that this broker leads and follows."""
+    """The partitions that this broker leads or follows."""
 
     def __init__(
         self,
@@ -48,14 +48,14 @@ class Partitions:
         """Create an empty collection.
 
         Args:
-            broker: this broker.
-            directories: the log directories of this broker.
-            image: returns the current metadata.
-            config: the configuration of replication.
-            clock: the clock of this node.
-            deadlines: the timers of this node.
-            on_disk_failure: called with a description when an operation on a partition's files fails.
-            on_proposal: called when a leader proposes a new ISR to the controller.
+            broker: This broker's id.
+            directories: This broker's log directories.
+            image: Returns the current metadata.
+            config: The replication settings.
+            clock: This node's clock.
+            deadlines: This node's timers.
+            on_disk_failure: Called with a description of any operation that fails on a partition's files.
+            on_proposal: Called when a leader proposes a new ISR to the controller.
         """
         self._broker = broker
         self._directories = directories
@@ -63,23 +63,26 @@ class Partitions:
         self.config = config
         self._clock = clock
         self.deadlines = deadlines
+
         self._by_name: dict[str, dict[int, Partition]] = {}
         self._names: dict[bytes, str] = {}
-        self._out_of_reach: set[TopicPartition] = set()
+        self._inaccessible: set[TopicPartition] = set()
         """Partitions whose logs are in a failed log directory, or could not be created."""
         self.traffic: dict[str, TopicTraffic] = {}
         """Traffic counters by topic name, for each topic that has a partition on this broker."""
         self.traffic_of_removed = TopicTraffic()
-        """Traffic of topics that have left this broker, so that the broker's totals never decrease."""
+        """Traffic from topics that have left this broker, kept so that the broker's totals never decrease."""
+
         self.throttles = throttles(config)
         self.fsyncs = FsyncProgress()
         self.space = DiskSpace(image)
         self.last_fetch_ms: dict[int, int] = {}
-        """Monotonic time of the last fetch of each follower."""
+        """The monotonic time of each follower's most recent fetch."""
         self._on_disk_failure = on_disk_failure
         self._on_proposal = on_proposal
         self.on_log_changed: Callable[[Partition], None] = lambda _: None
-        """Tiered storage sets this callback."""
+        """Called when a partition's log is created, replaced or reconfigured. Tiered storage sets this
+        callback."""
 
     def __iter__(self) -> Iterator[Partition]:
         for partitions in self._by_name.values():
@@ -96,7 +99,7 @@ class Partitions:
         return list(self._by_name.get(topic, {}).values())
 
     def find_leader(self, topic: str, topic_id: bytes, index: int) -> tuple[Partition | None, ErrorCode]:
-        """Find a partition by topic id, or else by name. Return an error if this broker does not lead it."""
+        """Find a partition by topic id or name, with an error if this broker doesn't lead it."""
         partition, error = self.find_replica(topic, topic_id, index)
         if partition is None or partition.leader is not None:
             return partition, error
@@ -105,10 +108,10 @@ class Partitions:
     def find_in_epoch(
         self, topic: str, index: int, epoch: int, *, may_follow: bool = False
     ) -> tuple[Partition | None, ErrorCode]:
-        """Find a partition, and validate the leader epoch of the request (KIP-320).
+        """Find a partition, and validate the request's leader epoch (KIP-320).
 
-        `epoch` is -1 if the request has no leader epoch. The epoch is checked before the leadership, so that
-        even a follower's error shows whether the client or the broker has older metadata.
+        `epoch` is -1 if the request has no leader epoch. The epoch is checked before leadership, so that even
+        a follower's error shows whether it is the client or the broker that has stale metadata.
         """
         partition, error = self.find_replica(topic, ZERO, index)
         if partition is not None:
@@ -118,9 +121,10 @@ class Partitions:
         return None if error else partition, error
 
     def find_replica(self, topic: str, topic_id: bytes, index: int) -> tuple[Partition | None, ErrorCode]:
-        """Find a partition by topic id, or else by name. Return an error if this broker has no replica."""
+        """Find a partition by topic id or name, with an error if this broker has no replica of it."""
         if topic_id != ZERO:
             topic = self._names.get(topic_id, "")
+
         partitions = self._by_name.get(topic)
         partition = partitions.get(index) if partitions is not None else None
         if partition is None:
@@ -133,26 +137,29 @@ class Partitions:
         """Return the error for a partition without a replica on this broker."""
         topics = self._image().topics
         topic = topics.by_name(name) if topic_id == ZERO else topics.by_id(topic_id)
+
         if topic is None and topic_id != ZERO:
             return ErrorCode.UNKNOWN_TOPIC_ID
         if topic is None or index not in topic.partitions:
             return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        if (topic.name, index) in self._out_of_reach:
+        if (topic.name, index) in self._inaccessible:
             return ErrorCode.KAFKA_STORAGE_ERROR
         return ErrorCode.NOT_LEADER_OR_FOLLOWER
 
     def prepare(self, topic: Topic, index: int, state: PartitionRegistration) -> DiskSteps[None]:
-        """Do the disk work that must come before `lead` or `follow` with this `state`."""
+        """Do the disk work that is needed before calling `lead` or `follow` with this `state`."""
         if self.find(topic.name, index) is None:
             yield from self._directories.prepare_for(TopicPartition(topic.name, index))
+
         partition = self._get_or_create(topic, index, state, self.now())
         if partition is None or partition.is_offline:
             return
+
         yield from partition.settled()
         try:
             yield from self._truncate_at_gap(partition, state)
         except LogGone:
-            return  # its directory has failed meanwhile
+            return  # its directory failed in the meantime
         except OSError as error:
             partition.disk_failed("truncating log for", error)
 
@@ -160,36 +167,40 @@ class Partitions:
         log = partition.log
         if log.first_gap is None or state.leader == NO_LEADER:
             return
+
         if state.leader != self._broker:
-            # The leader still has the records that a power cut may have removed here.
+            # The leader still has any records that this replica lost in a power failure.
             yield from partition.truncate_to(log.first_gap)
         elif len(state.replicas) > 1:
-            # A follower's log end advances only by copying batches. If the last segment is empty and starts
-            # after a gap, followers could never reach the leader's log end.
+            # A follower's log end only advances when it copies batches. If the last segment were empty and
+            # started after a gap, followers could never reach the leader's log end.
             end = yield from log.when_cached(log.end_of_records)
             yield from partition.truncate_to(end)
 
     def lead(self, topic: Topic, index: int, state: PartitionRegistration, now: Now) -> Partition | None:
-        """Lead a partition, or apply its new state if this broker leads it already.
+        """Become a partition's leader, or apply its new state if this broker already leads it.
 
-        Create the log if it does not exist. Return None if it is in a failed directory.
+        The log is created if it doesn't exist. Returns None if it is in a failed directory.
         """
         partition = self._get_or_create(topic, index, state, now)
         if partition is None or partition.is_offline:
             return None
+
         if partition.leader is not None and partition.leader.epoch == state.leader_epoch:
             partition.step(StateChanged(state), now)
             partition.wake()
             return partition
+
         partition.lead(self._leader(partition, state, now))
         partition.start_overdue_flush()
         return partition
 
     def follow(self, topic: Topic, index: int, state: PartitionRegistration, now: Now) -> Partition | None:
-        """Follow the leader, if there is one. Return None if the log is in a failed directory."""
+        """Follow the partition's leader, if any. Return None if the log is in a failed directory."""
         partition = self._get_or_create(topic, index, state, now)
         if partition is None or partition.is_offline:
             return None
+
         if partition.replica.epoch < state.leader_epoch:
             log = partition.log
             partition.follow(
@@ -199,17 +210,18 @@ class Partitions:
         return partition
 
     def replace_log(self, partition: Partition, log: PartitionLog) -> None:
-        """Use another log with the same records, after a move between log directories."""
+        """Switch a partition to an identical copy of its log, after a move between log directories."""
         committed = partition.high_watermark
         replica = partition.replica
         log.adopt_producers(partition.log)
         partition.log = log
         self.log_changed(partition)
         log.on_disk_failure(partial(partition.disk_failed, "flushing log for"))
+
         if isinstance(replica, FollowerReplica):
             partition.replica = self._follower(log, committed, replica.leader, replica.epoch)
         else:
-            # The copy knows only the epochs of its batches.
+            # The copy only knows the epochs of its own batches, so add the current one.
             log.epochs.assign(replica.epoch, max(replica.epoch_start, log.log_start_offset))
         partition.advance_high_watermark(self.now())
 
@@ -217,9 +229,10 @@ class Partitions:
         self, topic: Topic, index: int, state: PartitionRegistration, now: Now
     ) -> Partition | None:
         """Return the partition, creating it if needed, or None if its log can't be opened."""
-        found = self.find(topic.name, index)
-        if found is not None:
-            return found
+        existing = self.find(topic.name, index)
+        if existing is not None:
+            return existing
+
         topic_partition = TopicPartition(topic.name, index)
         self._names[topic.id] = topic.name
         try:
@@ -228,13 +241,14 @@ class Partitions:
             )
         except CaseClash as clash:
             opened = None
-            if topic_partition not in self._out_of_reach:
+            if topic_partition not in self._inaccessible:
                 _log.error(
                     "Can't create the log for %s. %s Then restart this broker.", topic_partition, clash
                 )
         if opened is None:
-            self._out_of_reach.add(topic_partition)
+            self._inaccessible.add(topic_partition)
             return None
+
         log, high_watermark = opened
         replica = self._follower(log, high_watermark, NO_LEADER, -1)
         partition = Partition(topic_partition, topic.id, log, replica, self)
@@ -275,17 +289,17 @@ class Partitions:
 
     @property
     def short_directories(self) -> Collection[str]:
-        """The paths of this broker's log directories that are short of space."""
+        """The paths of this broker's log directories that are low on space."""
         return self.space.low_space.get(self._broker, {})
 
     def leader_throttle(self, partition: Partition) -> Throttle | None:
-        """Return the throttle for followers that copy the partition from this broker, or None."""
+        """Return the throttle for followers that replicate the partition from this broker, or None."""
         replicas = partition.log.config.leader_replication_throttled_replicas
         is_named = is_throttled(replicas, partition.topic_partition.partition, self._broker)
         return self.throttles.leader if is_named else None
 
     def is_throttled_follower(self, partition: Partition) -> bool:
-        """Return whether the throttle applies to this broker's copy of the partition."""
+        """Return whether the follower throttle applies to this broker's replica of the partition."""
         replicas = partition.log.config.follower_replication_throttled_replicas
         return is_throttled(replicas, partition.topic_partition.partition, self._broker)
 
@@ -294,13 +308,14 @@ class Partitions:
         return {partition.topic_partition: partition.replica.high_watermark for partition in self}
 
     def remove(self, topic: Topic, index: int, now: Now) -> None:
-        """Remove a partition and delete its log. Requests that wait get an error."""
-        self._out_of_reach.discard(TopicPartition(topic.name, index))
+        """Remove a partition and delete its log, failing any requests that are waiting on it."""
+        self._inaccessible.discard(TopicPartition(topic.name, index))
         partitions = self._by_name.get(topic.name, {})
         partition = partitions.pop(index, None)
         if partition is not None:
             partition.depose(now)
         self._directories.delete_log(TopicPartition(topic.name, index), now)
+
         if not partitions:
             self._by_name.pop(topic.name, None)
             self._names.pop(topic.id, None)
@@ -312,7 +327,7 @@ class Partitions:
         for partition in [partition for partition in self if partition.log.directory == log_directory]:
             partition.disk_failed("reading records of", error)
 
-    # For partitions (`Host`)
+    # The `Host` interface for partitions
 
     def now(self) -> Now:
         return self._clock.now()
@@ -328,7 +343,7 @@ class Partitions:
 
     def checkpoint_log_start(self, partition: Partition, done: Callable[[], None]) -> None:
         directory = self._directories.directory_of(partition.topic_partition)
-        assert directory is not None, "only records of an existing log are deleted"
+        assert directory is not None, "records are only deleted from an existing log"
         directory.checkpoint_log_start(partition.topic_partition, done)
 
     def log_changed(self, partition: Partition) -> None:

@@ -1,8 +1,8 @@
 """Takes a log directory offline when its disk fails (`ReplicaManager.handleLogDirFailure`).
 
-The node stops if all log directories or the directory of the metadata log have failed. A failed operation is
-never retried: after a failed fsync the kernel may have dropped the pages, and a second fsync would report
-success.
+The node stops if every log directory has failed, or if the one that holds the metadata log has. A failed
+operation is never retried, because the kernel may drop the dirty pages after a failed fsync, and a second
+fsync would then report success.
 """
 
 import logging
@@ -40,20 +40,21 @@ class StorageFailures:
         self._stop_fetching = stop_fetching
 
     def offline_ids(self) -> list[Uuid]:
-        """Return the ids of failed directories, for the controller."""
+        """Return the ids of the failed directories, to be reported to the controller."""
         offline = [directory.directory_id for directory in self._directories.all() if directory.offline]
         return [directory_id for directory_id in offline if directory_id != ZERO]
 
     def partition_failed(self, partition: Partition, operation: str, error: OSError) -> None:
-        """Handle a failed operation on a partition's files. `operation` describes the operation."""
+        """Take a partition's directory offline, because `operation` failed on its files."""
         directory = self._directories.directory_of(partition.topic_partition)
         if directory is not None:
             self.failed(directory, f"Error while {operation} {partition.topic_partition}", error)
 
     def failed(self, directory: LogDirectory, what: str, error: OSError) -> None:
-        """Take the directory offline after a failed operation, which `what` describes."""
+        """Take the directory offline, because the operation described by `what` has failed."""
         if directory.offline:
             return
+
         path = directory.path
         directory.offline = True
         _log.error("%s in dir %s: %s", what, path, error.strerror or error)
@@ -62,10 +63,12 @@ class StorageFailures:
             path,
             uuid_text(directory.directory_id),
         )
+
         for partition in list(self._partitions):
             if partition.topic_partition in directory:
                 partition.take_offline(self._now())
-                self._stop_fetching(partition)  # or its leader would count it as caught up
+                self._stop_fetching(partition)  # or its leader would consider it caught up
+
         if path == self._metadata_directory:
             self._halt(f"Shutdown broker because the metadata log dir {path} has failed")
         elif all(log_directory.offline for log_directory in self._directories.all()):

@@ -1,4 +1,4 @@
-"""Periodic work on the logs of a broker: retention, compaction, flushing, checkpoints (`LogManager`)."""
+"""Periodic log maintenance: retention, compaction, flushing and checkpoints (`LogManager`)."""
 
 import asyncio
 import logging
@@ -24,7 +24,7 @@ _SHORT_RETENTION_CHECK_MS = 10_000
 
 @dataclass(frozen=True, slots=True)
 class UpkeepSchedule:
-    """The intervals of the periodic work, in milliseconds. Each field names its Kafka setting."""
+    """The maintenance intervals in milliseconds, each documented with its Kafka setting."""
 
     retention_check_ms: int = 300_000
     """`log.retention.check.interval.ms`"""
@@ -39,7 +39,7 @@ class UpkeepSchedule:
 
 
 class Upkeep:
-    """The periodic work of one broker. Work on all partitions runs in short steps, to keep latency low."""
+    """Runs a broker's periodic log maintenance, in short steps to keep request latency low."""
 
     def __init__(
         self,
@@ -64,10 +64,12 @@ class Upkeep:
     def start(self) -> None:
         """Write the first checkpoint and start all periodic work.
 
-        The first checkpoint lists all existing logs, so a log that it lacks must have been created later.
+        The first checkpoint lists every existing log, so any log missing from it must have been created
+        later.
         """
         schedule = self._schedule
         list(self._directories.checkpoint_steps())
+
         self._checkpoint_high_watermarks_later()
         self._every(schedule.offset_checkpoint_ms, lambda: self._start(self._checkpoint_logs()))
         self._walk_every(schedule.retention_check_ms, self._delete_expired)
@@ -78,7 +80,7 @@ class Upkeep:
             self._start(self._cleaner.run())
 
     async def stop(self) -> None:
-        """Cancel all work, before the logs are closed."""
+        """Cancel all maintenance work. Call this before closing the logs."""
         self._is_over = True
         await self._tasks.end(self._running)
 
@@ -108,12 +110,13 @@ class Upkeep:
             for directory in self._directories.all():
                 directory.update_high_watermarks(offsets)
             await asyncio.sleep(0)
+
         for directory in self._directories.all():
             directory.checkpoint_high_watermarks()
         self._checkpoint_high_watermarks_later()
 
     async def _make_room_while_short(self) -> None:
-        """Apply the retention often while any broker is short of space, because producers wait for it."""
+        """Apply retention frequently while any broker is low on space, since producers are blocked."""
         while True:
             await asyncio.sleep(_SHORT_RETENTION_CHECK_MS / 1000)
             if self._partitions.space.low_space:
@@ -121,7 +124,8 @@ class Upkeep:
 
     async def _make_room(self, partition: Partition) -> None:
         if self._partitions.short_directories:
-            partition.log.remove_deleted_files()  # first, so that responses can still read the next ones
+            # Do this first, so responses can still read newly expired files.
+            partition.log.remove_deleted_files()
         await self._delete_expired(partition)
 
     async def _delete_expired(self, partition: Partition) -> None:
@@ -163,13 +167,14 @@ class Upkeep:
             self._every(interval_ms, begin)
 
     async def _walk(self, work: Callable[[Partition], Awaitable[None]]) -> None:
-        began_ms = self._clock.mono_ms()
+        slice_start_ms = self._clock.mono_ms()
+
         for partition in list(self._partitions):
             if self._partitions.find(*partition.topic_partition) is partition and not partition.is_offline:
                 try:
                     await work(partition)
                 except OSError as error:
                     partition.disk_failed("deleting segments for", error)
-            if self._clock.mono_ms() - began_ms >= _SLICE_MS:
+            if self._clock.mono_ms() - slice_start_ms >= _SLICE_MS:
                 await asyncio.sleep(0)
-                began_ms = self._clock.mono_ms()
+                slice_start_ms = self._clock.mono_ms()

@@ -1,4 +1,4 @@
-"""Connections of a broker to the other brokers, for one kind of request."""
+"""A broker's connections to the other brokers, dedicated to one kind of request."""
 
 import asyncio
 from collections import defaultdict
@@ -17,7 +17,7 @@ _CONNECT_S = 30.0
 
 
 class BrokerChannels:
-    """One connection to each other broker, opened on first use."""
+    """Keeps one connection to each of the other brokers, opening it on first use."""
 
     def __init__(
         self,
@@ -34,19 +34,22 @@ class BrokerChannels:
         self._channels: dict[int, Channel] = {}
         self._opening: defaultdict[int, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._attempts: dict[int, asyncio.Timeout] = {}
-        """The connection attempts that are under way, by broker."""
+        """The connection attempts in progress, keyed by broker id."""
 
     async def request(self, broker_id: int, request: Message, timeout_s: float) -> Any:
-        """Return the response. Raises Disconnected, at once if the broker is or becomes fenced."""
+        """Send a request to a broker, and return its response.
+
+        Raises Disconnected on failure, and does so immediately if the broker is or becomes fenced.
+        """
         channel = await self._open(broker_id, _CONNECT_S, may_be_fenced=False)
         try:
             return await channel.request(request, timeout_s=timeout_s)
         except Disconnected:
-            channel.close()  # if it is only slow, its responses are no longer expected
+            channel.close()  # even if the broker is just slow, stop expecting its responses
             raise
 
     async def probe(self, broker_id: int, request: Message, timeout_s: float) -> Any:
-        """Return the response, or None if there is none. `timeout_s` also limits the time to connect."""
+        """Return a broker's response, or None if it doesn't respond. `timeout_s` also limits connecting."""
         try:
             channel = await self._open(broker_id, timeout_s, may_be_fenced=True)
             return await channel.request(request, timeout_s=timeout_s)
@@ -54,7 +57,7 @@ class BrokerChannels:
             return None
 
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
-        """Stop waiting for brokers that were just fenced. After a power loss, their connections stay open."""
+        """Stop waiting for newly fenced brokers, whose connections stay open after a power failure."""
         for change in delta.brokers():
             if change.after is not None and change.after.fenced:
                 if (channel := self._channels.get(change.after.id)) is not None:
@@ -73,6 +76,7 @@ class BrokerChannels:
                 raise Disconnected(f"Broker {broker_id} is not registered")
             if broker.fenced and not may_be_fenced:
                 raise Disconnected(f"Broker {broker_id} is fenced")
+
             channel = self._channels.get(broker_id)
             if (
                 channel is None

@@ -1,11 +1,11 @@
-"""Requests of a node to the active controller, over TCP even in the same process.
+"""Sends a node's requests to the active controller, over TCP even within the same process.
 
-Kafka's `NodeToControllerChannelManager`.
+This corresponds to Kafka's `NodeToControllerChannelManager`.
 
-If the controller can't be reached or returns NOT_CONTROLLER, the request is retried with a back-off of 2 to
-50 ms, until it succeeds or times out. A client's request is not retried if the connection breaks after it was
-sent: if the request has crashed one controller, it must not crash the next. But a request does not wait for a
-frozen or isolated controller: as soon as the quorum has elected a successor, the request is sent there.
+If the controller is unreachable or returns NOT_CONTROLLER, the request is retried with a backoff of 2 to 50
+ms until it succeeds or times out. A client's request isn't retried if the connection breaks after it was
+sent, so that a request that crashed one controller can't crash the next. However, requests don't keep waiting
+on a frozen or isolated controller: they are resent as soon as the quorum has elected a successor.
 """
 
 import asyncio
@@ -32,11 +32,11 @@ _BACKOFF = Backoff(initial_ms=2, max_ms=50)
 _LEADER_CHECK_S = 0.25
 Address = tuple[str, int]
 OnAbandon = Callable[[Callable[[], None]], None]
-"""Registers a callback that runs if the client disconnects before it gets its response."""
+"""Registers a callback that runs if the client disconnects before receiving its response."""
 
 
 class ControllerUnreachable(Exception):
-    """No active controller has responded in time."""
+    """No active controller responded in time."""
 
 
 class ControllerChannel:
@@ -54,31 +54,33 @@ class ControllerChannel:
         tasks: Tasks,
         entropy: Entropy,
     ) -> None:
-        """`find` returns the address of the active controller on `listener`, or None if unknown."""
+        """`find` returns the active controller's address on `listener`, or None if it is unknown."""
         self._client_id = client_id
         self._listener = listener
         self._find = find
         self._dialer = dialer
         self._tasks = tasks
         self._entropy = entropy
+
         self._channel: Channel | None = None
         self._opening = asyncio.Lock()
-        self._turns = WeakValueDictionary[Session, asyncio.Lock]()
+        self._client_locks = WeakValueDictionary[Session, asyncio.Lock]()
         """A FIFO lock for each client with forwarded requests."""
         self._unsent: set[Deferred[Bytes | ApiError]] = set()
-        """The results of the forwarded requests that are queued and not sent yet."""
+        """The deferred results of forwarded requests that are still queued."""
         self._last_failure = ""
         """Why the last attempt to reach the controller failed."""
         self.absent_s = 0.0
-        """Total back-off since the last response. It grows if no controller is active, not if it is slow."""
+        """Total backoff time since the last response. It grows while no controller is active, but not while
+        one is merely slow."""
 
     async def request(self, request: Message, timeout_s: float, *, is_from_client: bool = False) -> Any:
-        """Return the response of the active controller. Raises ControllerUnreachable, UnsupportedVersion."""
+        """Return the active controller's response. Raises ControllerUnreachable, UnsupportedVersion."""
         failures = 0
         try:
             async with asyncio.timeout(timeout_s):
                 while True:
-                    response = await self._try(request, is_from_client=is_from_client)
+                    response = await self._attempt_request(request, is_from_client=is_from_client)
                     if response is not None:
                         self.absent_s = 0.0
                         return response
@@ -87,23 +89,26 @@ class ControllerChannel:
                     await asyncio.sleep(delay_s)
                     self.absent_s += delay_s
         except TimeoutError as error:
-            self.close()  # the connection may have broken without a notice
+            self.close()  # the connection may have broken silently
             reason = self._last_failure or f"no active controller within {timeout_s:g} s"
             raise ControllerUnreachable(reason) from error
 
     async def request_for(self, session: Session, request: Message, timeout_s: float) -> Any:
-        """Send a request with the permissions of a client, in an Envelope.
+        """Send a request in an Envelope, so that it runs with a client's permissions.
 
-        Return the response. Raises ControllerUnreachable, and ApiError for an error in the EnvelopeResponse.
+        Returns the response. Raises ControllerUnreachable, or ApiError if the EnvelopeResponse contains an
+        error.
         """
         key = request.KEY
         version = request.VERSIONS[1]
         frame = bytearray()
         put_request_header(frame, key, version, 0, self._client_id)
         request.write(frame, version)
+
         enveloped = await self.request(_envelope(bytes(frame), session), timeout_s, is_from_client=True)
         if enveloped.error_code:
             raise ApiError(ErrorCode(enveloped.error_code))
+
         _, body_at = read_response_header(enveloped.response_data, response_header_version(key, version))
         return response_class(key).read(Reader(enveloped.response_data, body_at), version)
 
@@ -112,10 +117,11 @@ class ControllerChannel:
     ) -> Deferred[Bytes | ApiError]:
         """Send a client's request frame in an Envelope (KIP-590).
 
-        The controller serves this connection in order. So each client has at most one request in flight. Its
-        queued requests are dropped if it disconnects.
+        Because the controller handles this connection's requests in order, each client is limited to one
+        request in flight. A client's queued requests are dropped if it disconnects.
 
-        Return the response frame, REQUEST_TIMED_OUT, or the error in the controller's EnvelopeResponse.
+        The result is the response frame, REQUEST_TIMED_OUT, or the error from the controller's
+        EnvelopeResponse.
         """
         deferred: Deferred[Bytes | ApiError] = Deferred()
         task = self._tasks.start_for_client(self._forward(frame, session, timeout_s, deferred), deferred.fail)
@@ -134,12 +140,12 @@ class ControllerChannel:
     async def _forward(
         self, frame: bytes, session: Session, timeout_s: float, deferred: Deferred[Bytes | ApiError]
     ) -> None:
-        turn = self._turns.setdefault(session, asyncio.Lock())
+        client_lock = self._client_locks.setdefault(session, asyncio.Lock())
         self._unsent.add(deferred)
         try:
             # The timeout of `request` closes the connection. Time spent waiting for the client's FIFO lock
             # must not count towards that timeout.
-            async with asyncio.timeout(timeout_s) as waiting, turn:
+            async with asyncio.timeout(timeout_s) as waiting, client_lock:
                 waiting.reschedule(None)
                 self._unsent.remove(deferred)
                 response = await self.request(_envelope(frame, session), timeout_s, is_from_client=True)
@@ -148,17 +154,19 @@ class ControllerChannel:
             return
         finally:
             self._unsent.discard(deferred)
+
         data = response.response_data
         if response.error_code or data is None:
             deferred.settle(ApiError(ErrorCode(response.error_code or ErrorCode.UNKNOWN_SERVER_ERROR)))
         else:
             deferred.settle(len(data).to_bytes(4, "big") + data)
 
-    async def _try(self, request: Message, *, is_from_client: bool) -> Any:
+    async def _attempt_request(self, request: Message, *, is_from_client: bool) -> Any:
         """Send the request once. Return None if it must be retried. Raises ControllerUnreachable."""
         address = self._find(self._listener)
         if address is None:
             return None
+
         channel = None
         try:
             async with self._until_replaced(address):
@@ -171,11 +179,12 @@ class ControllerChannel:
             if is_from_client and channel is not None and not self._is_replaced(address):
                 raise ControllerUnreachable(str(error)) from error
             return None
+
         self._last_failure = ""
         if getattr(response, "error_code", 0) == ErrorCode.NOT_CONTROLLER:
             if channel is self._channel:
                 self._channel = None
-            channel.retire()  # other requests on it still get their responses
+            channel.retire()  # its other requests can still complete
             return None
         return response
 
@@ -184,10 +193,10 @@ class ControllerChannel:
 
     @asynccontextmanager
     async def _until_replaced(self, address: Address) -> AsyncIterator[None]:
-        """Interrupt the block with TimeoutError when the controller at `address` has a successor."""
+        """Interrupt the block with TimeoutError if the controller at `address` is replaced."""
 
         async def watch(attempt: asyncio.Timeout) -> None:
-            while not self._is_replaced(address):  # noqa: ASYNC110  few requests last longer than one check
+            while not self._is_replaced(address):  # noqa: ASYNC110  # few requests outlast one check
                 await asyncio.sleep(_LEADER_CHECK_S)
             attempt.reschedule(0)
 
@@ -220,6 +229,7 @@ def _envelope(frame: bytes, session: Session) -> Message:
     )
     principal = bytearray(b"\0\0")
     user.write(principal, 0)
+
     family = socket.AF_INET6 if ":" in session.client_host else socket.AF_INET
     address = socket.inet_pton(family, session.client_host.partition("%")[0])
     return EnvelopeRequest(

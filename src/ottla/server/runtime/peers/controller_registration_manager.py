@@ -1,7 +1,7 @@
 """Registers a controller with the active controller, so that brokers and tools can find it (KIP-919).
 
-As in Kafka, it registers when the metadata.version supports this, and again when the metadata contains
-another incarnation of this node.
+As in Kafka, it registers once the metadata.version supports registration, and registers again whenever the
+metadata lists a different incarnation of this node.
 """
 
 import asyncio
@@ -41,8 +41,9 @@ class ControllerRegistrationManager:
 
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
         request = self._request()
-        known = image.controllers.get(request.controller_id)
-        self._registered = known is not None and known.incarnation_id == request.incarnation_id
+        registration = image.controllers.get(request.controller_id)
+        self._registered = registration is not None and registration.incarnation_id == request.incarnation_id
+
         level = image.features.metadata_version or 0
         if not self._registered and not self._sending and level >= metadata_version.CONTROLLER_REGISTRATION:
             self._sending = True
@@ -57,6 +58,7 @@ class ControllerRegistrationManager:
                 response = None
             if response is not None and response.error_code == ErrorCode.NONE:
                 break
+
             _log.info("Controller %d could not register. Retrying.", request.controller_id)
             failures += 1
             await asyncio.sleep(_BACKOFF.delay_s(failures, self._entropy))

@@ -28,7 +28,7 @@ from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.peers.broker_channels import BrokerChannels
 
 _PAUSES_S: Final = (1, 2, 4, 8)
-"""The back-off before each retry of a batch."""
+"""The backoff before each retry of a batch."""
 _TIMEOUT_S: Final = 30
 _ALL_IN_SYNC: Final = -1
 _BROKER_DEFAULT: Final = -1
@@ -47,7 +47,7 @@ class DeadLetterQueues:
         clock: Clock,
         tasks: Tasks,
     ) -> None:
-        """`log_config` returns the configuration of a topic. `create_topics` does not wait for the result."""
+        """`log_config` looks up a topic's configuration. `create_topics` doesn't wait for the result."""
         self._image = image
         self._config = config
         self._log_config = log_config
@@ -64,9 +64,9 @@ class DeadLetterQueues:
         source: TopicPartition,
         originals: Mapping[int, Original],
     ) -> Deferred[str | None]:
-        """Write records of `source` to the queue `topic`.
+        """Write records from `source` to the dead-letter topic `topic`.
 
-        The result is None on success, or else the reason for the failure.
+        The result is None on success, and otherwise the reason for the failure.
         """
         written: Deferred[str | None] = Deferred()
         failure = self._refusal(group_id, topic)
@@ -99,7 +99,7 @@ class DeadLetterQueues:
         )
 
     async def _write(self, topic: str, source_partition: int, batch: list[Record]) -> str | None:
-        """Write a batch, retrying after temporary errors. Return the last error."""
+        """Write a batch, retrying transient errors. Return the last error, or None on success."""
         failure = await self._try_to_write(topic, source_partition, batch)
         for pause_s in _PAUSES_S:
             if failure is None or not failure.retriable:
@@ -123,6 +123,7 @@ class DeadLetterQueues:
                 ]
             )
             return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+
         index = source_partition % len(topic.partitions)
         data = PartitionProduceData(index=index, records=bytes(build_batch(batch)))
         request = ProduceRequest(
@@ -130,6 +131,7 @@ class DeadLetterQueues:
             timeout_ms=_TIMEOUT_S * 1000,
             topic_data=[TopicProduceData(name=name, topic_id=topic.id, partition_data=[data])],
         )
+
         leader = topic.partitions[index].leader
         if leader < 0:
             return ErrorCode.LEADER_NOT_AVAILABLE
@@ -139,5 +141,6 @@ class DeadLetterQueues:
             return ErrorCode.NETWORK_EXCEPTION
         except UnsupportedVersion:
             return ErrorCode.UNSUPPORTED_VERSION
+
         error = ErrorCode(response.responses[0].partition_responses[0].error_code)
         return error or None

@@ -1,7 +1,8 @@
 """Reports the log directory of each replica to the controller (KIP-858).
 
-Like Kafka's `AssignmentsManager`. A broker with several directories chooses one for each replica. If a
-directory fails, the controller must know its partitions to elect other leaders for them.
+This corresponds to Kafka's `AssignmentsManager`. A broker with several directories chooses one for each
+replica. If a directory fails, the controller needs to know which partitions it held in order to elect new
+leaders for them.
 
 A replica that has lost records may be reported in LOST_DIRECTORY instead
 (`core/replication/election_guard.py`).
@@ -30,7 +31,8 @@ from ottla.server.runtime.peers.controller_channel import ControllerChannel, Con
 
 _log = logging.getLogger("org.apache.kafka.server.AssignmentsManager")
 _MAX_PER_REQUEST = 250
-"""Assignments per request. The controller must handle a request well within the quorum's timeouts."""
+"""The maximum assignments per request, so that the controller can handle it well within the quorum's
+timeouts."""
 _TIMEOUT_S = 30.0
 _BACKOFF = Backoff(initial_ms=100, max_ms=10_000)
 _WITHHOLDING = (
@@ -38,13 +40,13 @@ _WITHHOLDING = (
     "If the partition gets no leader, `ottla status` says how to elect one."
 )
 Replica = tuple[Uuid, int]
-"""Topic id and index of a partition."""
+"""A partition's topic id and index."""
 
 
 class DirectoryAssignments:
     """Sends directory assignments to the controller, one request at a time.
 
-    Called with each new image, after it was applied to the partitions.
+    It receives each new metadata image after that image has been applied to the partitions.
     """
 
     def __init__(
@@ -70,11 +72,11 @@ class DirectoryAssignments:
         """Whether the metadata.version supports log directories."""
 
     def moved(self, partition: Partition) -> None:
-        """Report that a partition is in another directory."""
-        held = self._directories.directory_of(partition.topic_partition)
+        """Report that a partition has moved to another directory."""
+        directory = self._directories.directory_of(partition.topic_partition)
         replica = Uuid(partition.topic_id), partition.topic_partition.partition
-        if self._is_supported and held is not None and replica not in self._withheld:
-            self._due[replica] = held.directory_id
+        if self._is_supported and directory is not None and replica not in self._withheld:
+            self._due[replica] = directory.directory_id
             self._start_sending()
 
     def publish(self, image: MetadataImage, changes: LocalChanges) -> None:
@@ -86,26 +88,28 @@ class DirectoryAssignments:
         self._is_first_image = False
 
     async def wait_until_withheld(self) -> None:
-        """Wait until the controller can't elect a withheld replica. Only then may the broker be unfenced."""
+        """Wait until the controller can't elect any withheld replica. Call this before unfencing."""
         if self._withheld and self._sending is not None:
             await asyncio.wait([self._sending])
 
     def _update(self, image: MetadataImage, change: PartitionChange) -> None:
-        """Make the assignment of a replica due if the metadata has another directory for it."""
+        """Queue an assignment for a replica if the metadata lists a different directory for it."""
         replica = change.topic.id, change.partition_id
         partition = TopicPartition(change.topic.name, change.partition_id)
         state = change.after
-        held = self._directories.directory_of(partition)
+        directory = self._directories.directory_of(partition)
+
         self._due.pop(replica, None)
-        if state is None or held is None or self._broker not in state.replicas:
+        if state is None or directory is None or self._broker not in state.replicas:
             self._withheld.discard(replica)
             return
+
         if self._is_first_image and must_withhold(
             self._broker,
             state,
             image.brokers,
             is_shortened=partition in self._directories.incomplete,
-            has_crashed=held.previous_broker_epoch is None,
+            has_crashed=directory.previous_broker_epoch is None,
         ):
             self._withheld.add(replica)
             _log.error(_WITHHOLDING, partition)
@@ -115,7 +119,8 @@ class DirectoryAssignments:
         elif self._is_first_image and state.directory(self._broker) == LOST_DIRECTORY:
             reason = "another broker leads" if has_other_leader(self._broker, state) else "no other can lead"
             _log.warning("No longer withholding the replica of %s, because %s.", partition, reason)
-        directory_id = LOST_DIRECTORY if replica in self._withheld else held.directory_id
+
+        directory_id = LOST_DIRECTORY if replica in self._withheld else directory.directory_id
         if directory_id != state.directory(self._broker):
             self._due[replica] = directory_id
 
@@ -134,6 +139,7 @@ class DirectoryAssignments:
                 )
             except ControllerUnreachable:
                 response = None
+
             for replica in _accepted_assignments(response):
                 if self._due.get(replica) == requested.get(replica):
                     self._due.pop(replica, None)
@@ -144,11 +150,12 @@ class DirectoryAssignments:
                 )
                 failures += 1
                 await asyncio.sleep(_BACKOFF.delay_s(failures, self._entropy))
+
         self._sending = None
 
 
 def _request(broker: BrokerId, broker_epoch: int, assignments: Mapping[Replica, Uuid]) -> Message:
-    # Imported here, because most brokers have one directory and never send this request.
+    # Imported lazily, because most brokers have a single directory and never send this request.
     from ottla.protocol.wire.messages import assign_replicas_to_dirs_request as parts
 
     topics: dict[tuple[Uuid, Uuid], parts.TopicData] = {}
@@ -160,6 +167,7 @@ def _request(broker: BrokerId, broker_epoch: int, assignments: Mapping[Replica, 
             topic = topics[directory_id, topic_id] = parts.TopicData(topic_id=topic_id)
             directory.topics.append(topic)
         topic.partitions.append(parts.PartitionData(partition_index=index))
+
     return parts.AssignReplicasToDirsRequest(
         broker_id=broker, broker_epoch=broker_epoch, directories=list(directories.values())
     )

@@ -1,4 +1,4 @@
-"""Measures the free space of all brokers for `core/replication/disk_space.py`."""
+"""Measures every broker's free disk space, for use by `core/replication/disk_space.py`."""
 
 import asyncio
 import logging
@@ -25,7 +25,10 @@ _DENIED_PAUSE_S = 600.0
 
 
 class DiskSpaceWatch:
-    """Has a task for each broker, so that a silent broker delays no other. Its last response then holds."""
+    """Polls each broker's free space in a separate task, so a silent broker can't delay the others.
+
+    While a broker isn't responding, its last response remains in effect.
+    """
 
     def __init__(
         self,
@@ -45,7 +48,7 @@ class DiskSpaceWatch:
         self._watching: dict[int, asyncio.Task[None]] = {}
 
     async def run(self) -> None:
-        """Watch each registered broker as soon as this broker has a log, until the task is cancelled."""
+        """Watch every registered broker once this broker has any logs. Runs until cancelled."""
         try:
             while True:
                 for broker in self._image().brokers.sorted():
@@ -62,6 +65,7 @@ class DiskSpaceWatch:
             if directories is not None:
                 self._update(broker, directories)
             await asyncio.sleep(check_interval_s(directories or []))
+
         self._space.update(broker, [])
         del self._watching[broker]
 
@@ -75,9 +79,10 @@ class DiskSpaceWatch:
         return measured
 
     async def _ask(self, broker: int) -> list[DirectorySpace] | None:
-        """Return the directories of another broker, or None without a response."""
+        """Return the space in another broker's directories, or None if it doesn't respond."""
         if not self._image().brokers.is_active(broker):
             return None
+
         directories = await self._describe(broker, DescribeLogDirsRequest(topics=[]))
         if any(space.free_bytes < RESERVE_BYTES_MAX for space in directories or ()):
             return await self._describe(broker, DescribeLogDirsRequest(topics=None))
@@ -95,6 +100,7 @@ class DiskSpaceWatch:
             await asyncio.sleep(_DENIED_PAUSE_S)
         if response is None or response.error_code:
             return None
+
         return [
             DirectorySpace(
                 result.log_dir,
@@ -114,6 +120,7 @@ class DiskSpaceWatch:
         before = self._space.low_space.get(broker, {})
         self._space.update(broker, directories)
         after = self._space.low_space.get(broker, {})
+
         for path, free_bytes, _ in directories:
             if path in after and path not in before:
                 _log.error(

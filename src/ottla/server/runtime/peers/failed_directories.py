@@ -23,7 +23,7 @@ class FailedDirectories:
         self._halt = halt
 
     def report(self, directory_id: Uuid) -> None:
-        """Report a directory that has just failed, and check later that the controller knows it."""
+        """Report a newly failed directory, and check later that the controller has been told."""
         self._lifecycle.send_heartbeat_soon()
         self._deadlines.after(self._timeout_ms, partial(self._check, directory_id))
 

@@ -1,8 +1,9 @@
 """Disconnects the clients of a fenced broker, so that they look for the new leaders.
 
-A broker that is cut off from the controllers, or whose disk hangs, gets no new metadata. It would keep
-telling its clients that it leads. An expired session alone proves nothing: without a quorum, all sessions
-expire, and the leaders must go on. So the broker acts only on the responses of other brokers.
+A broker that is cut off from the controllers, or whose disk is hanging, receives no new metadata, so it would
+keep telling clients that it is their leader. An expired session alone proves nothing, because every session
+expires when the quorum is down, and the leaders must then keep serving. The broker therefore only acts on
+what the other brokers report.
 """
 
 import asyncio
@@ -21,7 +22,7 @@ _TIMEOUT_S = 2.0
 
 
 class FencingWatch:
-    """Asks the other brokers whether this broker is fenced, while its session is not valid."""
+    """Asks the other brokers whether this broker is fenced, whenever its session has expired."""
 
     def __init__(
         self,
@@ -31,7 +32,7 @@ class FencingWatch:
         channels: BrokerChannels,
         refuse_clients: Callable[[], AbstractContextManager[None]],
     ) -> None:
-        """Within `refuse_clients`, the broker listeners close all their connections."""
+        """While the `refuse_clients` context is active, the broker's listeners close all connections."""
         self._lifecycle = lifecycle
         self._cluster_id = cluster_id
         self._image = image
@@ -45,6 +46,7 @@ class FencingWatch:
             await asyncio.sleep(_INTERVAL_S)
             if not self._is_in_doubt:
                 continue
+
             witnesses = await self._find_witnesses()
             if witnesses and self._is_in_doubt:
                 _log.error(
@@ -62,7 +64,7 @@ class FencingWatch:
         return self._lifecycle.may_be_fenced and not self._lifecycle.may_stop.is_set()
 
     async def _find_witnesses(self) -> list[int]:
-        """Return the unfenced brokers that respond, unless one of them still lists this broker."""
+        """Return the unfenced brokers that respond, or none if any of them still lists this broker."""
         own_id = self._lifecycle.broker_id
         others = [broker.id for broker in self._image().brokers.sorted() if broker.id != own_id]
         lists = await asyncio.gather(*map(self._listed_by, others))
@@ -70,7 +72,7 @@ class FencingWatch:
         return [] if any(own_id in listed for listed in valid.values()) else list(valid)
 
     async def _listed_by(self, broker_id: int) -> set[int]:
-        """Return the unfenced brokers according to one broker, or none if it does not respond."""
+        """Return the brokers that `broker_id` lists as unfenced, or none if it doesn't respond."""
         response = await self._channels.probe(broker_id, MetadataRequest(topics=[]), _TIMEOUT_S)
         if response is None or response.cluster_id != self._cluster_id:
             return set()

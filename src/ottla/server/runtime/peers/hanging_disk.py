@@ -1,11 +1,12 @@
-"""Lets a broker step down while its disk hangs. Its heartbeats would otherwise keep it the leader.
+"""Makes a broker step down while its disk hangs, since its heartbeats would keep it the leader.
 
-The broker asks to be fenced if all of this holds:
+The broker asks to be fenced when all of the following are true:
 
-1. For `broker.session.timeout.ms`, acknowledgements have waited for an fsync, and no log has completed one.
-2. In one such partition, the followers are ahead of the leader. That proves that their disks work, so a
-   cluster whose disks all hang keeps its leaders.
-3. The session is valid, so a controller can elect the successors.
+1. Acknowledgements have been waiting on an fsync for `broker.session.timeout.ms`, and no log has completed
+   one in that time.
+2. In at least one affected partition, the followers are ahead of the leader. This proves that their disks
+   work, so a cluster whose disks all hang keeps its leaders.
+3. The broker's session is valid, which means that a controller is available to elect new leaders.
 """
 
 import asyncio
@@ -23,6 +24,7 @@ async def step_down_while_disk_hangs(partitions: Partitions, lifecycle: BrokerLi
     """Check the disk once a second, until the task is cancelled."""
     while True:
         await asyncio.sleep(_CHECK_INTERVAL_MS / 1000)
+
         waiting = [
             partition
             for topic_partition in partitions.fsyncs.awaited
@@ -32,6 +34,7 @@ async def step_down_while_disk_hangs(partitions: Partitions, lifecycle: BrokerLi
         checks = partitions.fsyncs.check([partition.topic_partition for partition in waiting])
         if checks * _CHECK_INTERVAL_MS < lifecycle.session_timeout_ms or lifecycle.may_be_fenced:
             continue
+
         now = partitions.now()
         for partition in waiting:
             if partition.leader is not None and partition.leader.followers_are_ahead(
@@ -42,7 +45,7 @@ async def step_down_while_disk_hangs(partitions: Partitions, lifecycle: BrokerLi
 
 
 async def _step_down(partition: Partition, lifecycle: BrokerLifecycle) -> None:
-    """Keep the broker fenced until the fsync of `partition` has ended."""
+    """Keep the broker fenced until the partition's fsync has finished."""
     log = partition.log
     directory = log.directory
     _log.error(
@@ -52,9 +55,12 @@ async def _step_down(partition: Partition, lifecycle: BrokerLifecycle) -> None:
         directory,
     )
     lifecycle.set_disk_hanging(is_hanging=True)
+
     has_ended = asyncio.Event()
-    # The log itself reports a failure. Its deletion fails the flush at once, although the disk still hangs.
+    # The log reports any failure itself. Deleting the log fails the flush immediately even though the disk is
+    # still hanging, so wait for the running fsync as well.
     log.sync_later(lambda _: log.after_running_sync(has_ended.set))
     await has_ended.wait()
+
     _log.warning("The fsync in %s has ended. The broker asks to be unfenced.", directory)
     lifecycle.set_disk_hanging(is_hanging=False)

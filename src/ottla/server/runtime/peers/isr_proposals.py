@@ -1,6 +1,6 @@
-"""Sends the ISR proposals of partition leaders to the controller in batches (`AlterPartitionManager`).
+"""Sends partition leaders' ISR proposals to the controller in batches (`AlterPartitionManager`).
 
-There is one request at a time. Proposals that are made meanwhile are sent with the next request.
+Only one request is in flight at a time. Proposals made in the meantime go out with the next request.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ from ottla.server.runtime.peers.controller_channel import ControllerChannel, Con
 _log = logging.getLogger("kafka.server.DefaultAlterPartitionManager")
 _RETRY_S = 0.05
 _PROPOSALS_PER_REQUEST_MAX = 100
-"""Proposals per request. The controller handles a request in one step, which blocks other requests."""
+"""Limits each request, because the controller handles it in one step that blocks other requests."""
 _Proposals = dict[tuple[bytes, int], tuple[Partition, ProposeIsr]]
 
 
@@ -67,13 +67,14 @@ class IsrProposals:
             self._sending = False
 
     async def _ask(self, proposals: _Proposals) -> bool:
-        """Send one request. Return whether the controller has decided on it."""
+        """Send one request, and return whether the controller processed it."""
         try:
             response = await self._channel.request(self._request(proposals), self._timeout_s)
             error = ErrorCode(response.error_code)
         except ControllerUnreachable:
             response = AlterPartitionResponse()
             error = ErrorCode.REQUEST_TIMED_OUT
+
         responses = {
             (topic.topic_id, data.partition_index): data
             for topic in response.topics
@@ -81,6 +82,7 @@ class IsrProposals:
         }
         if error is not ErrorCode.NONE:
             _log.warning("AlterPartition failed with %s. Retrying.", error.name)
+
         for key, (partition, proposal) in proposals.items():
             data = responses.get(key)
             if data is None:

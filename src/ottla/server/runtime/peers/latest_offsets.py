@@ -1,4 +1,4 @@
-"""Finds the end offsets of partitions, on this broker or on other brokers."""
+"""Looks up partition end offsets, whether the leader is this broker or another one."""
 
 from collections import defaultdict
 from collections.abc import Callable
@@ -26,7 +26,7 @@ _Item = tuple[TopicPartition, Deferred[int | None]]
 
 
 class LatestOffsets:
-    """Asks the leaders of partitions for their high watermarks."""
+    """Asks partition leaders for their high watermarks."""
 
     def __init__(
         self,
@@ -47,24 +47,27 @@ class LatestOffsets:
         partition, _ = self._partitions.find_leader(topic_partition.topic, ZERO, topic_partition.partition)
         if partition is not None:
             return settled(partition.high_watermark)
-        found = self._image().topics.partition(*topic_partition)
-        if found is None or found.leader < 0:
+
+        state = self._image().topics.partition(*topic_partition)
+        if state is None or state.leader < 0:
             return settled(None)
+
         offset: Deferred[int | None] = Deferred()
-        self._outbox.add(found.leader, (topic_partition, offset))
+        self._outbox.add(state.leader, (topic_partition, offset))
         return offset
 
     async def _send(self, broker_id: int, items: list[_Item]) -> None:
         topics: defaultdict[str, list[ListOffsetsPartition]] = defaultdict(list)
         for (topic, index), _ in items:
             topics[topic].append(ListOffsetsPartition(partition_index=index, timestamp=_LATEST))
+
         request = ListOffsetsRequest(
             replica_id=_CONSUMER,
             topics=[
-                ListOffsetsTopic(name=name, partitions=its_partitions)
-                for name, its_partitions in topics.items()
+                ListOffsetsTopic(name=name, partitions=partitions) for name, partitions in topics.items()
             ],
         )
+
         try:
             response = await self._channels.request(broker_id, request, self._timeout_s)
         except (Disconnected, UnsupportedVersion):
@@ -76,5 +79,6 @@ class LatestOffsets:
                 for partition in topic.partitions
                 if not partition.error_code
             }
+
         for partition, offset in items:
             offset.settle(offsets.get(partition))

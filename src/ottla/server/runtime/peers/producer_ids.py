@@ -1,4 +1,4 @@
-"""Producer ids, from blocks that the controller allocates (KIP-730, `RPCProducerIdManager`)."""
+"""Hands out producer ids from blocks allocated by the controller (KIP-730, `RPCProducerIdManager`)."""
 
 from collections import deque
 from collections.abc import Callable
@@ -11,11 +11,11 @@ from ottla.server.runtime.peers.controller_channel import ControllerChannel, Con
 
 _TIMEOUT_S = 30.0
 _PREFETCH_BELOW = 100
-"""When fewer ids than this are left, the next block is requested in advance."""
+"""The next block is requested in advance when fewer than this many ids remain."""
 
 
 class ProducerIds:
-    """Hands out unique producer ids. Ids that are left when the process exits are never used."""
+    """Hands out unique producer ids. Any that remain when the process exits are never used."""
 
     def __init__(
         self, broker_id: int, broker_epoch: Callable[[], int], channel: ControllerChannel, tasks: Tasks
@@ -29,7 +29,7 @@ class ProducerIds:
         self._is_requesting = False
 
     def generate(self) -> int | Deferred[int | None]:
-        """Return a new id. It is None if the controller does not respond in time."""
+        """Return a new id, or a deferred one that is None if the controller doesn't respond in time."""
         producer_id = self._next()
         if producer_id is not None:
             return producer_id
@@ -45,7 +45,7 @@ class ProducerIds:
         return producer_id
 
     def prefetch(self) -> None:
-        """Request a block if few ids are left."""
+        """Request another block if the remaining ids are running low."""
         if not self._is_requesting and sum(map(len, self._blocks)) < _PREFETCH_BELOW:
             self._is_requesting = True
             self._tasks.start(self._request())
@@ -65,10 +65,12 @@ class ProducerIds:
             response = await self._channel.request(request, _TIMEOUT_S)
         except ControllerUnreachable:
             response = None
+
         self._is_requesting = False
         if response is not None and not response.error_code:
             start = response.producer_id_start
             self._blocks.append(range(start, start + response.producer_id_len))
+
         waiting = self._waiting
         self._waiting = deque()
         for deferred in waiting:

@@ -1,4 +1,4 @@
-"""Advice for the log when the controller refuses a broker. Apache Kafka logs only the error."""
+"""Advice to log when the controller rejects a broker. Apache Kafka only logs the error code."""
 
 from typing import Final
 
@@ -33,5 +33,5 @@ HEARTBEAT: Final = {
 
 
 def advice(known: dict[ErrorCode, str], error: ErrorCode) -> str:
-    """Return the advice for an error, to append to Kafka's message, or an empty string."""
+    """Return advice to append to Kafka's message for `error`, or an empty string if there is none."""
     return f". {known[error]}" if error in known else ""

@@ -1,4 +1,4 @@
-"""Copies partitions from one leader over one connection (`ReplicaFetcherThread`)."""
+"""Replicates partitions from one leader over a single connection (`ReplicaFetcherThread`)."""
 
 import asyncio
 import logging
@@ -30,13 +30,13 @@ from ottla.server.runtime.partitions.partitions import Partitions
 
 _log = logging.getLogger("kafka.server.ReplicaFetcherThread")
 _TRUNCATION_WAIT_S = 0.25
-"""How long truncations may delay the next fetch, which acknowledges the other partitions' records."""
+"""How long truncations may delay the next fetch, which also acknowledges other partitions' records."""
 SkipRemotePrefix = Callable[[Partition, FollowerReplica], Awaitable[bool]]
-"""Lets a log continue after the records that only tiered storage has. Returns whether that has succeeded."""
+"""Moves a log past the records that only exist in tiered storage, and returns whether that succeeded."""
 
 
 class ReplicaFetcher:
-    """Copies partitions until it is cancelled."""
+    """Fetches its partitions from their leader in a loop, until it is cancelled."""
 
     def __init__(
         self,
@@ -50,7 +50,7 @@ class ReplicaFetcher:
         tasks: Tasks,
         skip_remote_prefix: SkipRemotePrefix | None,
     ) -> None:
-        """`endpoint` returns the address of the leader, or None if it is not registered."""
+        """`endpoint` returns the leader's address, or None if the leader isn't registered."""
         self._broker = broker
         self._endpoint = endpoint
         self._client_id = client_id
@@ -73,7 +73,7 @@ class ReplicaFetcher:
         self._changed = asyncio.Event()
         self._to_locate: list[tuple[Partition, FollowerReplica, Locate]] = []
         self._flushes: list[asyncio.Event] = []
-        """The flushes that the next fetch waits for. They run side by side."""
+        """The concurrent flushes that must finish before the next fetch."""
         self._channel: Channel | None = None
 
     def add(self, partition: Partition, replica: FollowerReplica) -> None:
@@ -89,7 +89,7 @@ class ReplicaFetcher:
 
     @property
     def has_lost_leader(self) -> bool:
-        """Whether the connection is broken and was not replaced yet, which takes up to a second."""
+        """Whether the connection is broken and hasn't been replaced yet, which can take a second."""
         return bool(self._partitions) and self._channel is not None and self._channel.is_broken
 
     async def run(self) -> None:
@@ -97,26 +97,30 @@ class ReplicaFetcher:
             while self._flushes:
                 await self._flushes.pop().wait()
                 self._fsyncs.has_progressed = True
+
             self._changed.clear()
             request = self._core.next_request(self._clock.now())
             if request is None:
                 await self._pause()
                 continue
+
             try:
                 response = await self._ask(request)
             except (Disconnected, UnsupportedVersion) as error:
-                if not isinstance(error, Unreachable):  # logged once by the dialer, not at each attempt
+                # The dialer logs this once, rather than on every attempt.
+                if not isinstance(error, Unreachable):
                     _log.info("Error sending fetch request to the leader: %s", error)
                 self._core.disconnected(self._clock.now())
                 continue
+
             decided = self._core.handle_response(response, self._clock.now())
-            del response  # or its records would stay in memory until the next response has arrived
+            del response  # free its records now, rather than when the next response arrives
             while decided:
                 await self._apply(decided)
                 decided = await self._locate_all()
 
     def close(self) -> None:
-        """Cancel the background work and disconnect. The caller cancels `run`."""
+        """Cancel the background work and disconnect. The caller must cancel `run` itself."""
         for task in self._background:
             task.cancel()
         self._disconnect()
@@ -128,9 +132,9 @@ class ReplicaFetcher:
     async def _pause(self) -> None:
         """Wait until there may be something to fetch."""
         due_ms = self._core.next_deadline()
-        left_s = None if due_ms is None else max(1, due_ms - self._clock.mono_ms()) / 1000
+        remaining_s = None if due_ms is None else max(1, due_ms - self._clock.mono_ms()) / 1000
         try:
-            async with asyncio.timeout(left_s):
+            async with asyncio.timeout(remaining_s):
                 await self._changed.wait()
         except TimeoutError:
             pass
@@ -169,7 +173,7 @@ class ReplicaFetcher:
             self._resume(partition, replica)
 
     def _partition_of(self, key: Key, replica: FollowerReplica) -> Partition | None:
-        """Return the partition, unless it was removed or its leader epoch has changed meanwhile."""
+        """Return the partition, or None if it has since been removed or changed its leader epoch."""
         partition = self._partitions.get(key)
         return partition if partition is not None and partition.replica is replica else None
 
@@ -180,7 +184,7 @@ class ReplicaFetcher:
         return task
 
     def _resume(self, partition: Partition, replica: FollowerReplica) -> None:
-        """Fetch a partition again after its background work."""
+        """Resume fetching a partition once its background work has finished."""
         if self._partition_of(_key(partition), replica) is partition:
             self.add(partition, replica)
 
@@ -192,7 +196,7 @@ class ReplicaFetcher:
             return
 
         locate = yield from carry_out(partition, replica, decided.effects, self._clock.now(), steps)
-        if locate == Locate(OffsetSpec.EARLIEST_LOCAL):  # the store must not hold up the other partitions
+        if locate == Locate(OffsetSpec.EARLIEST_LOCAL):  # don't block other partitions on the store
             self._start(self._skip(partition, replica))
         elif locate is not None:
             self._to_locate.append((partition, replica, locate))
@@ -209,7 +213,7 @@ class ReplicaFetcher:
         self._resume(partition, replica)
 
     async def _locate_all(self) -> list[PartitionEffects]:
-        """Request the offsets that replicas need from the leader, and return their next effects."""
+        """Ask the leader for the offsets that replicas need, and return the replicas' next effects."""
         decided = []
         while self._to_locate:
             partition, replica, locate = self._to_locate.pop()
@@ -237,6 +241,7 @@ class ReplicaFetcher:
             replica_id=self._broker,
             topics=[ListOffsetsTopic(name=partition.topic_partition.topic, partitions=[requested])],
         )
+
         try:
             response = (await self._ask(request)).topics[0].partitions[0]
         except (Disconnected, UnsupportedVersion):
@@ -244,10 +249,11 @@ class ReplicaFetcher:
         return Located(locate.spec, response.offset, ErrorCode(response.error_code))
 
     async def _ask(self, request: Message) -> Any:
-        """Send a request to the leader. Reconnect if the connection is broken. Raises Disconnected."""
+        """Send a request to the leader, reconnecting first if necessary. Raises Disconnected."""
         endpoint = self._endpoint()
         if endpoint is None:
             raise Disconnected("it has no endpoint on the inter-broker listener")
+
         channel = self._channel
         if (
             channel is None
@@ -259,6 +265,7 @@ class ReplicaFetcher:
             channel = self._channel = await self._dialer.connect(
                 endpoint.listener, endpoint.host, endpoint.port, self._client_id
             )
+
         return await channel.request(request, timeout_s=self._timeout_s)
 
 

@@ -1,4 +1,4 @@
-"""Assigns partitions to fetchers, a few for each leader (`ReplicaFetcherManager`)."""
+"""Assigns partitions to replica fetchers, with a few fetchers per leader (`ReplicaFetcherManager`)."""
 
 import asyncio
 from collections.abc import Callable
@@ -23,7 +23,7 @@ class _RunningFetcher(NamedTuple):
 
 
 class ReplicaFetchers:
-    """The fetchers of one broker. Call `follow` after each change of a partition's role."""
+    """Manages a broker's replica fetchers. Call `follow` whenever a partition's role changes."""
 
     def __init__(
         self,
@@ -51,27 +51,28 @@ class ReplicaFetchers:
         self._copied: dict[Partition, tuple[int, int]] = {}
 
     def follow(self, partition: Partition) -> None:
-        """Copy the partition from its current leader.
+        """Start replicating the partition from its current leader.
 
-        Stop if it has no leader, or if this broker leads it.
+        If it has no leader, or this broker is its leader, replication stops instead.
         """
         replica = partition.replica
         self.forget(partition)
         if not isinstance(replica, FollowerReplica) or replica.leader < 0 or partition.is_offline:
             return
-        at = self._copied[partition] = (replica.leader, self._slot(partition))
-        if at not in self._running:
-            self._running[at] = self._start(*at)
-        self._running[at].fetcher.add(partition, replica)
+
+        key = self._copied[partition] = (replica.leader, self._slot(partition))
+        if key not in self._running:
+            self._running[key] = self._start(*key)
+        self._running[key].fetcher.add(partition, replica)
 
     def forget(self, partition: Partition) -> None:
-        """Stop copying the partition."""
-        at = self._copied.pop(partition, None)
-        if at is not None:
-            self._running[at].fetcher.remove(partition)
+        """Stop replicating the partition."""
+        key = self._copied.pop(partition, None)
+        if key is not None:
+            self._running[key].fetcher.remove(partition)
 
     def lost_leaders(self) -> frozenset[int]:
-        """Return the leaders that have just closed their connection, and so have probably failed."""
+        """Return the leaders whose connections have just closed, and which have probably failed."""
         return frozenset(
             leader for (leader, _), running in self._running.items() if running.fetcher.has_lost_leader
         )
@@ -84,13 +85,13 @@ class ReplicaFetchers:
         self._copied.clear()
 
     def _slot(self, partition: Partition) -> int:
-        """Return which of the `num.replica.fetchers` copies the partition."""
+        """Return which of the `num.replica.fetchers` fetchers is responsible for the partition."""
         return (
             sum(partition.topic_id) + partition.topic_partition.partition
         ) % self._partitions.config.num_replica_fetchers
 
     def _start(self, leader: int, slot: int) -> _RunningFetcher:
-        from ottla.server.runtime.peers.replica_fetcher import ReplicaFetcher  # a single node has none
+        from ottla.server.runtime.peers.replica_fetcher import ReplicaFetcher  # not needed on a single node
 
         def endpoint() -> Endpoint | None:
             broker = self._image().brokers.get(leader)

@@ -1,4 +1,4 @@
-"""Sends commands to share coordinators, on this broker or on others (`DefaultStatePersister`)."""
+"""Sends commands to local or remote share coordinators (`DefaultStatePersister`)."""
 
 import logging
 from collections import defaultdict
@@ -66,13 +66,13 @@ _REQUESTS: Final[dict[type, tuple[Any, Any]]] = {
     DeleteState: (DeleteShareGroupStateRequest, DeleteStateData),
     ReadSummary: (ReadShareGroupStateSummaryRequest, ReadStateSummaryData),
 }
-"""For each command type: the class of its request, and the class of a topic entry in that request."""
+"""Maps each command type to its request class and the class of that request's topic entries."""
 Result = TypeVar("Result")
 ResultType = TypeVar("ResultType", covariant=True)
 
 
 class ShareCommand(Command[SharesContext, ResultType], Protocol[ResultType]):
-    """A command for one partition. Its data and result have the types of the matching Kafka request."""
+    """A command for one partition, whose data and result use the matching Kafka request's types."""
 
     @property
     def key(self) -> SharePartitionKey: ...
@@ -81,7 +81,7 @@ class ShareCommand(Command[SharesContext, ResultType], Protocol[ResultType]):
 
 
 class _Sent(NamedTuple):
-    """A command that was sent and has no final result yet."""
+    """A command that has been sent and is still waiting for its final result."""
 
     command: ShareCommand[Any]
     result: Deferred[Any]
@@ -103,7 +103,7 @@ class ShareStates:
         entropy: Entropy,
         create_topic: Callable[[str], None],
     ) -> None:
-        """`coordinators` are those on this broker. `create_topic` creates their internal topic."""
+        """`coordinators` are this broker's own, and `create_topic` creates their internal topic."""
         self._broker_id = broker_id
         self._coordinators = coordinators
         self._image = image
@@ -114,7 +114,7 @@ class ShareStates:
         self._outbox = Outbox(self._send_all, tasks)
 
     def submit(self, command: ShareCommand[Result]) -> Deferred[Result]:
-        """Return the result, which contains the error if the command failed."""
+        """Send a command, and return its deferred result, which includes the error if it fails."""
         sent = _Sent(command, Deferred())
         self._send(sent)
         return sent.result
@@ -125,6 +125,7 @@ class ShareStates:
         index = self._coordinators.partition_for(key)
         if index is None:
             self._create_topic(topic)
+
         partition = None if index is None else self._image().topics.partition(topic, index)
         if partition is None or partition.leader < 0:
             self._refuse(sent, ErrorCode.COORDINATOR_NOT_AVAILABLE)
@@ -140,25 +141,29 @@ class ShareStates:
         if result.error_code not in _RETRIABLE or sent.waited_ms >= _WAIT_MAX_MS:
             sent.result.settle(result)
             return
+
         backoff_ms = _BACKOFF.delay_ms(sent.failures + 1, self._entropy)
         again = sent._replace(waited_ms=sent.waited_ms + backoff_ms, failures=sent.failures + 1)
         self._deadlines.after(backoff_ms, partial(self._send, again))
 
     async def _send_all(self, broker_id: int, items: list[_Sent]) -> None:
-        """Send one request for each group and type of command."""
+        """Send one request for each combination of group and command type."""
         requests: defaultdict[tuple[type, str], list[_Sent]] = defaultdict(list)
         for sent in items:
             requests[type(sent.command), sent.command.key.group_id].append(sent)
-        for (command_class, group_id), of_request in requests.items():
+
+        for (command_class, group_id), batch in requests.items():
             request_class, topic_class = _REQUESTS[command_class]
             topics: dict[bytes, Any] = {}
-            for sent in of_request:
+            for sent in batch:
                 topic_id = sent.command.key.topic_id
                 topic = topics.setdefault(topic_id, topic_class(topic_id=topic_id))
                 topic.partitions.append(sent.command.data)
+
             request = request_class(group_id=group_id, topics=list(topics.values()))
             results = await self._request(broker_id, request)
-            for sent in of_request:
+
+            for sent in batch:
                 result = results.get((sent.command.key.topic_id, sent.command.key.partition))
                 if result is None:
                     self._refuse(sent, ErrorCode.NETWORK_EXCEPTION)
@@ -166,13 +171,14 @@ class ShareStates:
                     self._on_result(sent, result)
 
     async def _request(self, broker_id: int, request: Any) -> dict[tuple[bytes, int], Any]:
-        """Return the results by topic id and partition. The result is empty if there is no response."""
+        """Return the results keyed by topic id and partition, or nothing if there is no response."""
         timeout_s = self._coordinators.config.write_timeout_ms / 1000
         try:
             response = await self._channels.request(broker_id, request, timeout_s)
         except (Disconnected, UnsupportedVersion) as error:
             _log.warning("%s failed for broker %d: %s", type(request).__name__, broker_id, error)
             return {}
+
         return {
             (topic.topic_id, result.partition): result
             for topic in response.results

@@ -50,7 +50,7 @@ _FENCED = frozenset({ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.TRANSACTION_COO
 
 
 class EndingTransaction:
-    """A transaction whose outcome is decided, and the partitions that have no marker yet."""
+    """A transaction whose outcome is decided, and the partitions that still need its marker."""
 
     def __init__(self, markers: WriteMarkers, coordinator: Leadership) -> None:
         self.transactional_id = markers.transactional_id
@@ -63,7 +63,7 @@ class EndingTransaction:
 
     @property
     def is_cancelled(self) -> bool:
-        """Whether to write no more markers, because another broker is the coordinator now."""
+        """Whether to stop writing markers, because another broker has become the coordinator."""
         return self._is_fenced or self._coordinator.is_over
 
     def fence(self) -> None:
@@ -71,7 +71,7 @@ class EndingTransaction:
         self._is_fenced = True
 
     def remove(self, partition: TopicPartition) -> None:
-        """Remove a partition that needs no marker any more. After the last one, notify the coordinator."""
+        """Mark a partition as done, and notify the coordinator if it was the last one."""
         self._remaining.remove(partition)
         if not self._remaining:
             self._coordinator.post(MarkersWritten(self.transactional_id, self.marker.producer))
@@ -90,10 +90,7 @@ class TransactionMarkers:
         tasks: Tasks,
         timeout_s: float,
     ) -> None:
-        """`writer` writes to the partitions that this broker leads.
-
-        Other leaders get WriteTxnMarkers requests.
-        """
+        """Use `writer` for partitions that this broker leads, and WriteTxnMarkers for the rest."""
         self._broker_id = broker_id
         self._writer = writer
         self._image = image
@@ -103,7 +100,7 @@ class TransactionMarkers:
         self._outbox = Outbox(self._send, tasks)
 
     def write(self, markers: WriteMarkers, coordinator: Leadership) -> None:
-        """Write `markers` to the leaders of their partitions, until all have them."""
+        """Send `markers` to their partitions' leaders, retrying until all have been written."""
         transaction = EndingTransaction(markers, coordinator)
         for partition in sorted(markers.partitions):
             self._write(transaction, partition)
@@ -111,8 +108,9 @@ class TransactionMarkers:
     def _write(self, transaction: EndingTransaction, partition: TopicPartition) -> None:
         if transaction.is_cancelled:
             return
-        found = self._image().topics.partition(*partition)
-        if found is None:
+
+        state = self._image().topics.partition(*partition)
+        if state is None:
             _log.info(
                 "Couldn't find leader endpoint for partitions %s while trying to send transaction markers "
                 "for %s, these partitions are likely deleted already and hence can be skipped",
@@ -120,28 +118,30 @@ class TransactionMarkers:
                 transaction.transactional_id,
             )
             transaction.remove(partition)
-        elif found.leader == self._broker_id:
+        elif state.leader == self._broker_id:
             written = self._writer.write(transaction.marker, partition)
             written.on_result(partial(self._handle_result, transaction, partition))
-        elif found.leader < 0:
+        elif state.leader < 0:
             self._retry_later(transaction, partition)
         else:
-            self._outbox.add(found.leader, (transaction, partition))
+            self._outbox.add(state.leader, (transaction, partition))
 
     def _retry_later(self, transaction: EndingTransaction, partition: TopicPartition) -> None:
         self._deadlines.after(_RETRY_MS, partial(self._write, transaction, partition))
 
     async def _send(self, broker_id: int, items: list[tuple[EndingTransaction, TopicPartition]]) -> None:
-        """Send one request, and handle the result of each partition."""
+        """Send one request, and handle the result for each partition."""
         transactions: defaultdict[EndingTransaction, list[TopicPartition]] = defaultdict(list)
         for transaction, partition in items:
             if not transaction.is_cancelled:
                 transactions[transaction].append(partition)
+
         request = WriteTxnMarkersRequest(markers=[_marker(*entry) for entry in transactions.items()])
         try:
             response = await self._channels.request(broker_id, request, self._timeout_s)
         except (Disconnected, UnsupportedVersion):
             response = WriteTxnMarkersResponse()
+
         errors = {
             (marker.producer_id, topic.name, partition.partition_index): ErrorCode(partition.error_code)
             for marker in response.markers
@@ -158,6 +158,7 @@ class TransactionMarkers:
     ) -> None:
         if transaction.is_cancelled:
             return
+
         if error is ErrorCode.NONE:
             transaction.remove(partition)
         elif error in _FENCED:

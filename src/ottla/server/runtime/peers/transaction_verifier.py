@@ -1,7 +1,7 @@
 """Checks with the transaction coordinator that partitions are part of a transaction (KIP-890).
 
-Without this check, a delayed request could start a transaction that never ends
-(`AddPartitionsToTxnManager`).
+Without this check, a delayed request could start a transaction that never ends. Kafka's equivalent is
+`AddPartitionsToTxnManager`.
 """
 
 import logging
@@ -38,7 +38,7 @@ from ottla.server.runtime.peers.outbox import Outbox
 
 _log = logging.getLogger("kafka.server.AddPartitionsToTxnManager")
 _FIRST_BACKOFF_MS = 2
-"""The first back-off, which doubles up to the configured value.
+"""The initial backoff, which doubles until it reaches the configured value.
 
 It is short because writing the previous transaction's markers often takes only milliseconds.
 """
@@ -54,34 +54,34 @@ class Brokers(Protocol):
 
 @dataclass(slots=True, eq=False)
 class _Verification:
-    """Partitions that one request of a producer writes to."""
+    """A pending check of the partitions that one produce request writes to."""
 
     transactional_id: str
     producer: ProducerIdAndEpoch
     partitions: frozenset[TopicPartition]
     add: bool
     errors: Errors | None = None
-    """The response of the coordinator."""
+    """The coordinator's response, or None until it arrives."""
     refused: Deferred[Errors] = field(default_factory=Deferred)
     """The partitions that the producer must not write to, with their errors.
 
-    Settled only after the verifications of the producer's earlier requests, to keep the batches in order.
+    This only settles after the producer's earlier verifications have, which keeps the batches in order.
     """
     failures: int = 0
     waited_ms: int = 0
 
 
 class _Queue:
-    """The verifications of one producer that have no result yet, in the order of its requests."""
+    """One producer's pending verifications, in request order."""
 
     __slots__ = ("refused", "verifications")
 
     def __init__(self) -> None:
         self.verifications: deque[_Verification] = deque()
         self.refused: dict[TopicPartition, ErrorCode] = {}
-        """Partitions with a refused batch.
+        """The partitions for which a batch has been rejected.
 
-        Later batches must be refused too, or they would overtake the retry of the refused batch.
+        Later batches must be rejected too, or they would overtake the retry of the rejected batch.
         """
 
 
@@ -98,10 +98,7 @@ class TransactionVerifier:
         tasks: Tasks,
         entropy: Entropy,
     ) -> None:
-        """`transactions` are the coordinators on this broker.
-
-        Remote coordinators get AddPartitionsToTxn requests.
-        """
+        """Use `transactions` for local coordinators, and AddPartitionsToTxn for remote ones."""
         self._broker_id = broker_id
         self._transactions = transactions
         self._image = image
@@ -113,7 +110,7 @@ class TransactionVerifier:
         self._queues: dict[ProducerIdAndEpoch, _Queue] = {}
 
     def is_verifying(self, producer: ProducerIdAndEpoch) -> bool:
-        """Return whether a request of this producer still waits for its result."""
+        """Return whether any of this producer's requests are still being verified."""
         return producer in self._queues
 
     def has_added(
@@ -121,7 +118,8 @@ class TransactionVerifier:
     ) -> bool:
         """Return whether a coordinator on this broker has added `partition` to an ongoing transaction.
 
-        The committed state is enough: markers are only written after the end of the transaction is committed.
+        Checking the committed state is enough, because markers are only written after the transaction's
+        outcome has been committed.
         """
         state: TransactionsState | None = self._transactions.committed_state(transactional_id)
         transaction = None if state is None else state.transactions.get(transactional_id)
@@ -135,10 +133,10 @@ class TransactionVerifier:
         *,
         add: bool,
     ) -> Deferred[Errors]:
-        """Return the partitions to which the producer must not write, with their errors.
+        """Return the partitions that the producer must not write to, with their errors.
 
-        Results are set in the order of the producer's requests. With `add`, the coordinator adds the
-        partitions to the transaction, for clients that expect this.
+        Results are settled in the order of the producer's requests. If `add` is true, the coordinator also
+        adds the partitions to the transaction, for clients that expect it to.
         """
         verification = _Verification(transactional_id, producer, frozenset(partitions), add)
         self._queues.setdefault(producer, _Queue()).verifications.append(verification)
@@ -150,6 +148,7 @@ class TransactionVerifier:
         transactional_id = verification.transactional_id
         partitions = verification.partitions
         coordinator = self._coordinator(transactional_id)
+
         if not partitions:
             self._on_errors(verification, {})
         elif coordinator is None:
@@ -172,7 +171,7 @@ class TransactionVerifier:
         return None if partition is None or partition.leader < 0 else partition.leader
 
     def _on_errors(self, verification: _Verification, errors: Errors) -> None:
-        """Handle the response of the coordinator."""
+        """Handle the coordinator's response, retrying if the previous transaction is still ending."""
         if (
             verification.add
             and ErrorCode.CONCURRENT_TRANSACTIONS in errors.values()  # until all markers are written
@@ -184,11 +183,12 @@ class TransactionVerifier:
             verification.waited_ms += backoff_ms
             self._deadlines.after(backoff_ms, partial(self._ask, verification))
             return
+
         verification.errors = errors
         self._set_results(verification.producer)
 
     def _set_results(self, producer: ProducerIdAndEpoch) -> None:
-        """Set the results of a producer's requests, up to the first that has no response yet."""
+        """Settle a producer's verifications in order, stopping at the first without a response."""
         queue = self._queues[producer]
         while queue.verifications and (errors := queue.verifications[0].errors) is not None:
             verification = queue.verifications.popleft()
@@ -214,8 +214,10 @@ class TransactionVerifier:
                 self._outbox.add(broker_id, verification)  # Kafka reads one entry per transactional id
             else:
                 entry.append(verification)
+
         request = AddPartitionsToTxnRequest(transactions=[_transaction(entry) for entry in entries.values()])
         error_of_all, errors = await self._request(broker_id, request)
+
         for verification in chain.from_iterable(entries.values()):
             self._on_errors(
                 verification,
@@ -228,7 +230,7 @@ class TransactionVerifier:
     async def _request(
         self, broker_id: int, request: AddPartitionsToTxnRequest
     ) -> tuple[ErrorCode, dict[tuple[str, str, int], ErrorCode]]:
-        """Send a request. Return its top-level error, and the errors by transactional id and partition."""
+        """Send a request, and return its top-level error and per-partition errors by transactional id."""
         try:
             response = await self._channels.request(
                 broker_id, request, self._config.request_timeout_ms / 1000
@@ -237,9 +239,10 @@ class TransactionVerifier:
             _log.warning("AddPartitionsToTxnRequest failed for broker %d: %s", broker_id, error)
             return ErrorCode.NETWORK_EXCEPTION, {}
         except UnsupportedVersion:
-            return ErrorCode.NONE, {}  # an old broker that can't verify
+            return ErrorCode.NONE, {}  # the broker is too old to verify
+
         if response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
-            return ErrorCode.INVALID_TXN_STATE, {}  # an error that producers can handle
+            return ErrorCode.INVALID_TXN_STATE, {}  # an error that producers know how to handle
         return ErrorCode(response.error_code), {
             (result.transactional_id, topic.name, partition.partition_index): ErrorCode(
                 partition.partition_error_code
@@ -251,12 +254,13 @@ class TransactionVerifier:
 
 
 def _transaction(verifications: Sequence[_Verification]) -> AddPartitionsToTxnTransaction:
-    """Combine the verifications of one producer into one transaction entry of the request."""
+    """Combine one producer's verifications into a single transaction entry for the request."""
     topics: dict[str, AddPartitionsToTxnTopic] = {}
     for topic, partition in sorted(
         frozenset().union(*(verification.partitions for verification in verifications))
     ):
         topics.setdefault(topic, AddPartitionsToTxnTopic(name=topic)).partitions.append(partition)
+
     producer = verifications[0].producer
     return AddPartitionsToTxnTransaction(
         transactional_id=verifications[0].transactional_id,

@@ -1,1 +1,1 @@
-"""Apply new cluster metadata to the parts of a broker."""
+"""Applies new cluster metadata to a broker's configuration, partitions and coordinators."""

@@ -1,7 +1,7 @@
-"""Applies committed metadata to a broker: image after image, a few partitions per event-loop iteration.
+"""Applies committed metadata to a broker one image at a time, a few partitions per loop iteration.
 
-Other requests are served in between. A client that already knows a partition whose log does not exist yet
-gets NOT_LEADER_OR_FOLLOWER and retries, as with Kafka.
+Other requests are served in between. As with Kafka, a client that learns of a partition before its log exists
+receives NOT_LEADER_OR_FOLLOWER and retries.
 """
 
 import asyncio
@@ -23,14 +23,14 @@ from ottla.server.runtime.publishers.partitions_publisher import PartitionsPubli
 
 _PARTITIONS_PER_ITERATION = 8
 _ITERATION_MS = 5
-"""Limits for one event-loop iteration: the number of partitions, and the time.
+"""The most partitions to apply, and the most time to spend, in one event loop iteration.
 
-If an image changes fewer partitions, they are applied together.
+If an image changes fewer partitions than that, they are all applied together.
 """
 
 
 class BrokerMetadataPublisher:
-    """Applies each new image to the configuration, partitions and coordinators of this broker."""
+    """Applies each new image to this broker's configuration, partitions and coordinators."""
 
     def __init__(
         self,
@@ -53,16 +53,17 @@ class BrokerMetadataPublisher:
         self._task: asyncio.Task[None] | None = None
         self._applied: MetadataImage | None = None
         self._disk_wait: DiskWait | None = None
-        """What the next step waits for."""
+        """The disk operation that the next step is waiting for, if any."""
         self._is_stopped = False
 
     def offset(self, newest: MetadataImage) -> int:
-        """Return the offset of the last applied image. Until the logs are open, return that of `newest`."""
+        """Return the last applied image's offset, or the offset of `newest` until the logs are open."""
         return (self._applied or newest).provenance.offset
 
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
         if self._is_stopped:
             return
+
         self._partitions.stop_leading(delta.deleted_topics())
         self._waiting.append(delta)
         if self._task is None:
@@ -72,22 +73,22 @@ class BrokerMetadataPublisher:
                 self._task = self._tasks.start(self._finish(steps))
 
     async def wait(self) -> None:
-        """Wait until everything published so far is applied, and withheld replicas are reported."""
+        """Wait until everything published has been applied, and withheld replicas have been reported."""
         if self._task is not None:
             await self._task
         await self._assignments.wait_until_withheld()
 
     async def stop(self) -> None:
-        """Apply nothing more, because the logs are about to be closed."""
+        """Stop applying metadata, because the logs are about to be closed."""
         self._is_stopped = True
         if self._task is not None:
             await self._tasks.end([self._task])
 
     async def _finish(self, steps: Iterator[DiskWait | None]) -> None:
-        is_more = True
-        while is_more:
+        has_more = True
+        while has_more:
             await (asyncio.sleep(0) if self._disk_wait is None else end_of(self._disk_wait))
-            is_more = self._run_steps(steps)
+            has_more = self._run_steps(steps)
         self._task = None
 
     def _run_steps(self, steps: Iterator[DiskWait | None]) -> bool:
@@ -100,13 +101,13 @@ class BrokerMetadataPublisher:
         return False
 
     def _steps(self) -> Iterator[DiskWait | None]:
-        """Apply all waiting deltas, with one step per partition."""
+        """Apply all pending deltas, with one step per partition."""
         while self._waiting:
             yield from self._apply(self._waiting[0])
             self._applied = self._waiting.popleft().after
 
     def _apply(self, delta: MetadataDelta) -> Iterator[DiskWait | None]:
-        """Apply a delta: first configurations, then partitions, then the coordinators on them."""
+        """Apply a delta to the configuration first, then the partitions, then their coordinators."""
         self._configs.publish(delta.after, delta)
         changes = local_changes(delta, self._broker)
         yield from self._partitions.publish(changes)

@@ -1,4 +1,4 @@
-"""Applies changed configurations of topics and of this broker (`DynamicConfigPublisher`)."""
+"""Applies changes to topic configurations and this broker's own (`DynamicConfigPublisher`)."""
 
 from collections.abc import Mapping
 
@@ -17,7 +17,7 @@ from ottla.server.runtime.publishers.node_configs import log_altered, update_nod
 
 
 class ConfigsPublisher:
-    """Applies the config changes of each new image, before `PartitionsPublisher` runs."""
+    """Applies each new image's config changes, before `PartitionsPublisher` runs."""
 
     def __init__(self, broker: BrokerId, configs: BrokerConfigs, partitions: Partitions) -> None:
         self._broker = broker
@@ -25,16 +25,17 @@ class ConfigsPublisher:
         self._partitions = partitions
         self._defaults: Mapping[str, str] = {}
         self._default_log_config = LogConfig()
-        """The configuration of topics without overrides."""
+        """The configuration for topics that have no overrides."""
         self._image: MetadataImage | None = None
         configs.follow(self._changed)
 
     def log_config(self, topic: str) -> LogConfig:
-        """Return the configuration for the logs of `topic`: its overrides and this broker's defaults."""
+        """Return the log configuration for `topic`: its overrides on top of this broker's defaults."""
         assert self._image is not None, "logs are opened after the first image"
         overrides = self._image.configs.in_effect(ConfigResource(ConfigResourceType.TOPIC, topic))
         if topic == REMOTE_LOG_METADATA_TOPIC:
-            # Its oldest record may list a copy. So no retention, compaction or DeleteRecords applies.
+            # Even its oldest record may describe a remote segment, so disable retention, compaction and
+            # DeleteRecords.
             overrides = {**overrides, "cleanup.policy": ""}
         if not overrides:
             return self._default_log_config
@@ -43,6 +44,7 @@ class ConfigsPublisher:
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
         self._image = image
         update_node_configs(self._broker, self._configs, delta)
+
         topics = set()
         for resource, _, overrides in delta.configs():
             if resource.type is ConfigResourceType.TOPIC and image.topics.by_name(resource.name) is not None:

@@ -11,10 +11,10 @@ from ottla.server.runtime.partitions.partitions import Partitions
 
 
 class CoordinatorsPublisher:
-    """Applies the leader changes of each new image to the coordinators, after `PartitionsPublisher`."""
+    """Applies each new image's leader changes to the coordinators, after `PartitionsPublisher`."""
 
     def __init__(self, types: Sequence[Coordinators[Any]], partitions: Partitions) -> None:
-        """`types` has the coordinators of each type."""
+        """`types` contains one `Coordinators` instance per coordinator type."""
         self._types = types
         self._partitions = partitions
 
@@ -30,5 +30,5 @@ class CoordinatorsPublisher:
         for change in changes.elected():
             if change.topic.name == coordinators.topic and change.after is not None:
                 partition = self._partitions.find(coordinators.topic, change.partition_id)
-                if partition is not None:  # it may be deleted already, or its disk may have failed
+                if partition is not None:  # it may already be deleted, or its disk may have failed
                     coordinators.elect(partition, LeaderEpoch(change.after.leader_epoch))

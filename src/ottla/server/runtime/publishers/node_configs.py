@@ -1,4 +1,4 @@
-"""Applies the dynamic configuration of one node, which may be a broker or a controller."""
+"""Applies a node's dynamic configuration, whether it is a broker or a controller."""
 
 import logging
 from collections.abc import Mapping
@@ -13,7 +13,7 @@ _log = logging.getLogger("kafka.server.metadata.DynamicConfigPublisher")
 
 
 def update_node_configs(node_id: int, configs: BrokerConfigs, delta: MetadataDelta) -> None:
-    """Apply the changes of the cluster-wide default, and of the node's own configuration."""
+    """Apply changes to the cluster-wide defaults and to the node's own configuration."""
     own = ConfigResource(ConfigResourceType.BROKER, str(node_id))
     for resource, _, overrides in delta.configs():
         if resource not in (ALL_BROKERS, own):
@@ -26,7 +26,7 @@ def update_node_configs(node_id: int, configs: BrokerConfigs, delta: MetadataDel
 
 
 def log_altered(target: str, definitions: Definitions, altered: Mapping[str, str]) -> None:
-    """Log altered configurations. Values that are or may be secret are hidden."""
+    """Log a configuration change, hiding any values that are or might be secret."""
     shown = [
         f"{name} -> {value if _is_public(name, definitions) else '[hidden]'}"
         for name, value in altered.items()

@@ -1,6 +1,6 @@
-"""Applies new metadata to the partitions of this broker.
+"""Applies new metadata to this broker's partitions.
 
-Deleted partitions come first, then the partitions that the broker leads, then the partitions that it follows.
+Deleted partitions are handled first, then those that the broker leads, and finally those that it follows.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -16,7 +16,7 @@ from ottla.server.runtime.peers.replica_fetchers import ReplicaFetchers
 
 
 class PartitionsPublisher:
-    """Applies the partition changes of each new image that concern this broker."""
+    """Applies the partition changes in each new image that affect this broker."""
 
     def __init__(
         self,
@@ -25,28 +25,30 @@ class PartitionsPublisher:
         image: Callable[[], MetadataImage],
         clock: Clock,
     ) -> None:
-        """`image` returns the newest image, which may be newer than the changes that are published."""
+        """`image` returns the latest image, which may be ahead of the changes being published."""
         self._partitions = partitions
         self._fetchers = fetchers
         self._image = image
         self._clock = clock
 
     def stop_leading(self, deleted: Iterable[Topic]) -> None:
-        """Stop leading the partitions of deleted topics at once, because a new topic may reuse the name."""
+        """Stop leading deleted topics' partitions right away, as a new topic may reuse the name."""
         now = self._clock.now()
         for topic in deleted:
             for partition in self._partitions.of_topic(topic.name):
                 partition.depose(now)
 
     def publish(self, changes: LocalChanges) -> Iterator[DiskWait | None]:
-        """Apply `changes`, one partition in each step."""
+        """Apply `changes`, one partition per step."""
         for change in changes.removed:
             yield from self._remove(change)
             yield None
+
         for change in changes.leading:
             yield from self._prepare(change)
             self._lead(change)
             yield None
+
         for change in changes.following:
             yield from self._prepare(change)
             self._follow(change)
@@ -78,5 +80,5 @@ class PartitionsPublisher:
             self._fetchers.follow(followed)
 
     def _is_deleted(self, topic: Topic) -> bool:
-        """Return whether a newer image lacks the topic. Its partitions are then not created or led."""
+        """Return whether a newer image has deleted the topic, so its partitions can be skipped."""
         return self._image().topics.by_id(topic.id) is None

@@ -1,4 +1,4 @@
-"""The active controller: drives the controller's state machine while this node leads the metadata log."""
+"""Runs the controller's state machine for as long as this node leads the metadata log."""
 
 import logging
 from collections.abc import Callable, Sequence
@@ -32,7 +32,7 @@ _REFUSAL_CHARACTERS_MAX = 1_000
 
 
 class _EpochLog:
-    """The metadata log, written as the leader of one epoch."""
+    """Writes to the metadata log as the leader of one particular epoch."""
 
     def __init__(
         self,
@@ -53,7 +53,7 @@ class _EpochLog:
     def fits(self, records: Sequence[MetadataRecord]) -> bool:
         """Check that all records can be encoded, and return True.
 
-        The size of the records is not checked here. Raises StringTooLong.
+        Their size isn't checked here. Raises StringTooLong.
         """
         for record in records:
             encode_metadata_record(record.message, record.version)
@@ -69,7 +69,7 @@ class _EpochLog:
 
 
 class ActiveController:
-    """Runs commands while this node leads the metadata log, and refuses them otherwise."""
+    """Runs commands while this node leads the metadata log, and rejects them otherwise."""
 
     def __init__(
         self,
@@ -94,20 +94,21 @@ class ActiveController:
         return self._runner is not None
 
     def submit(self, command: Command[ControllerContext, Response]) -> Deferred[Response]:
-        """Run `command`, or refuse it with NOT_CONTROLLER while this node does not lead."""
+        """Run `command`, or reject it with NOT_CONTROLLER if this node isn't the leader."""
         if self._runner is not None:
             return self._runner.submit(command)
         return settled(command.refused(ApiError(ErrorCode.NOT_CONTROLLER)))
 
     def post(self, event: Event[ControllerContext]) -> None:
-        """Process an event. Does nothing while this node does not lead."""
+        """Process an event, or ignore it if this node isn't the leader."""
         if self._runner is not None:
             self._runner.post(event)
 
     def activate(self, driver: QuorumDriver, epoch: int, loaded: LoadedMetadata) -> None:
-        """Become the active controller of `epoch`. `loaded` contains the state at the end of the log."""
+        """Become the active controller for `epoch`. `loaded` is the state at the end of the log."""
         end = driver.core.log_end_offset
         self._log_line(f"Becoming the active controller at epoch {epoch}, next write offset {end}.")
+
         self._claimed_epoch = epoch
         self._runner = MachineRunner(
             ControllerMachine(self._entropy, self.config),
@@ -125,6 +126,7 @@ class ActiveController:
         """Log the new leader if it is another node. Everything up to `last_stable_offset` is committed."""
         if leader_id == self.config.node_id:
             return
+
         leader = "(none)" if leader_id is None else leader_id
         claimed = self._claimed_epoch
         self._claimed_epoch = None

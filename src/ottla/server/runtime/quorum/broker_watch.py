@@ -1,7 +1,7 @@
 """Fences a broker whose process has exited, without waiting for `broker.session.timeout.ms`.
 
-If the broker is alive, and only its proxy has exited, its next heartbeat unfences it. It is not fenced again,
-because a broker is watched only after it has accepted a connection.
+If only the broker's proxy has exited, the broker's next heartbeat unfences it. It won't be fenced again,
+because a broker is only watched after it has accepted a connection.
 """
 
 import asyncio
@@ -16,9 +16,9 @@ from ottla.server.runtime.quorum.listener_watch import ListenerWatch
 
 
 class BrokerWatch:
-    """Keeps a connection to each unfenced broker.
+    """Keeps a connection open to each unfenced broker, to notice when its process exits.
 
-    Standby controllers watch too, because each of them may become active at any time.
+    Standby controllers keep watch too, because any of them may become active at any time.
     """
 
     def __init__(
@@ -31,16 +31,17 @@ class BrokerWatch:
         self._watched: dict[int, asyncio.Task[None]] = {}
 
     def publish(self, image: MetadataImage, delta: MetadataDelta) -> None:
-        """Watch each incarnation of a broker while it is unfenced."""
+        """Watch each broker incarnation for as long as it is unfenced."""
         for change in delta.brokers():
             before = _if_unfenced(change.before)
-            now = _if_unfenced(change.after)
-            if before is not None and now is not None and before.epoch == now.epoch:
+            after = _if_unfenced(change.after)
+            if before is not None and after is not None and before.epoch == after.epoch:
                 continue
+
             if before is not None and before.id in self._watched:
                 self._watched.pop(before.id).cancel()
-            if now is not None and now.id != self._node_id:
-                self._watched[now.id] = self._tasks.start(self._watch(now))
+            if after is not None and after.id != self._node_id:
+                self._watched[after.id] = self._tasks.start(self._watch(after))
 
     async def _watch(self, broker: BrokerRegistration) -> None:
         def fence(checked_ms: int) -> None:

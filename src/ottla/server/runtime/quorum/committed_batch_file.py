@@ -1,4 +1,4 @@
-"""The file in which a broker notes a committed batch of the metadata log, for `core.raft.history_check`."""
+"""The file where a broker records a committed metadata batch, for `core.raft.history_check`."""
 
 from collections.abc import Callable
 
@@ -10,10 +10,10 @@ from ottla.server.core.raft.history_check import CommittedBatch
 
 
 class CommittedBatchFile:
-    """Names the batch with the last change of the topics, or a later one. Written in the background."""
+    """Records a batch that is no older than the last topic change. Written in the background."""
 
     def __init__(self, disk: Disk, directory: str, on_failure: Callable[[OSError], None]) -> None:
-        """Read the file, if there is one. Raises CheckpointDamaged."""
+        """Read the file if it exists. Raises CheckpointDamaged."""
         self._disk = disk
         self._path = f"{directory}/committed-batch-checkpoint"
         self._on_failure = on_failure
@@ -22,12 +22,14 @@ class CommittedBatchFile:
         self.batch = self._read() if disk.exists(self._path) else None
 
     def update(self, batch: CommittedBatch, image: MetadataImage) -> None:
-        """Note `batch`, the last one in `image`, if the topics have changed.
+        """Record `batch`, the last batch in `image`, if the topics have changed.
 
-        A call during a write is skipped. The next batch makes up for it: even an idle quorum appends some.
+        The call is skipped if a write is in progress. The next batch makes up for that, since even an idle
+        quorum keeps appending batches.
         """
         if self._is_writing or image.topics is self._topics or (self.batch and batch <= self.batch):
             return
+
         self.batch = batch
         self._topics = image.topics
         self._is_writing = True

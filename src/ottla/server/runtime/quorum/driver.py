@@ -1,4 +1,4 @@
-"""Applies the effects of the raft core in order, and passes events to it."""
+"""Feeds events to the Raft core, and applies its effects in order."""
 
 import asyncio
 from collections import deque
@@ -48,7 +48,7 @@ from ottla.server.runtime.quorum.quorum_counts import QuorumCounts
 
 
 class QuorumListener(Protocol):
-    """Receives changes of the committed log and the leader."""
+    """Receives notifications when the committed log or the leader changes."""
 
     def committed(self, end: int) -> DiskSteps[None]: ...
 
@@ -66,10 +66,10 @@ class QuorumListener(Protocol):
 
 
 class QuorumDriver:
-    """Runs the Raft core. If an effect causes an event, the event is queued until the current step ends.
+    """Runs the Raft core. Events caused by an effect are queued until the current step ends.
 
-    While an effect waits for the disk, later effects and events wait too, but the event loop does not. So a
-    vote is on disk before its response is sent.
+    While an effect is waiting for the disk, later effects and events wait too, without blocking the event
+    loop. This guarantees, for example, that a vote is on disk before its response is sent.
     """
 
     def __init__(
@@ -88,6 +88,7 @@ class QuorumDriver:
         self._deadlines = deadlines
         self._on_failure = on_failure
         self.listener: QuorumListener | None = None
+
         self.counts = QuorumCounts()
         self._events: list[Event] = []
         self._effects: deque[Effect] = deque()
@@ -106,11 +107,11 @@ class QuorumDriver:
 
     @property
     def is_waiting(self) -> bool:
-        """Whether an effect waits for the disk. The core is then ahead of the files."""
+        """Whether an effect is waiting for the disk, in which case the core is ahead of the files."""
         return self._paused is not None
 
     def continue_soon(self, action: Callable[[], DiskSteps[None]]) -> None:
-        """Run `action` in a later event-loop iteration, between two steps of the core."""
+        """Run `action` in a later event loop iteration, between two of the core's steps."""
         asyncio.get_running_loop().call_soon(self._continue, action)
 
     def _continue(self, action: Callable[[], DiskSteps[None]]) -> None:
@@ -124,15 +125,17 @@ class QuorumDriver:
     def _resume(self) -> None:
         if self._stepping:
             return
+
         self._stepping = True
         steps = self._paused or self._steps()
         self._paused = None
         try:
             wait = next(steps, None)
-        except Exception as error:  # noqa: BLE001  an effect may be applied in part
-            # The node must stop, because later effects could rely on the effect that has failed.
+        except Exception as error:  # noqa: BLE001  # an effect may have been partly applied
+            # The node must stop, because later effects could depend on the one that failed.
             self._on_failure(error)
             return
+
         self._stepping = False
         if wait is None:
             self._set_deadline()
@@ -150,7 +153,7 @@ class QuorumDriver:
                 self._effects += self.core.step(self._events.pop(0), self._clock.now())
 
     def handle_request(self, request: Message, version: int, listener: str) -> Deferred[Any]:
-        """Handle a request of a peer or client."""
+        """Handle a request from a peer or a client."""
         ticket = self._ticket()
         deferred: Deferred[Message] = Deferred()
         self._pending_responses[ticket] = deferred
@@ -158,25 +161,27 @@ class QuorumDriver:
         return deferred
 
     def propose(self, epoch: int, batches: tuple[PreparedBatch, ...]) -> Accepted | ProposalRefused:
-        """Append as the leader of `epoch`. Return the offsets of the records, which are not committed yet.
+        """Append as the leader of `epoch`, and return the offsets of the still uncommitted records.
 
         Must not be called during a step.
         """
-        assert not self._stepping, "the core has one step at a time"
+        assert not self._stepping, "the core runs one step at a time"
+
         ticket = self._ticket()
         refused = ProposalRefused(ticket, ErrorCode.NOT_CONTROLLER)
         try:
-            # The caller needs the offsets now, even if earlier effects still wait for the disk.
+            # The caller needs the offsets now, even if earlier effects are still waiting for the disk.
             effects = list(self.core.step(Proposed(ticket, epoch, batches), self._clock.now()))
-        except Exception as error:  # noqa: BLE001  the state of the core may be wrong
+        except Exception as error:  # noqa: BLE001  # the core's state may be inconsistent
             self._on_failure(error)
             return refused
+
         self._effects += effects
         self._run()
         return next((effect for effect in effects if isinstance(effect, Accepted | ProposalRefused)), refused)
 
     def when_left(self) -> Deferred[bool]:
-        """Return a result that is set when the core has left the quorum after ShutdownRequested."""
+        """Return a result that settles once the core has left the quorum after ShutdownRequested."""
         return self._leaving
 
     def drop(self) -> None:
@@ -200,10 +205,11 @@ class QuorumDriver:
         if at_ms is not None:
             self._deadline = self._deadlines.at(at_ms, lambda: self.step(Ticked()))
 
-    def _carry_out(self, effect: Effect) -> DiskSteps[None]:  # noqa: C901  one case for each effect
+    def _carry_out(self, effect: Effect) -> DiskSteps[None]:  # noqa: C901  # one case per effect
         log = self.log
         listener = self.listener
         assert listener is not None, "the listener is set before the first step"
+
         match effect:
             case PersistQuorumState(content):
                 yield from log.write_quorum_state(content)
@@ -214,7 +220,7 @@ class QuorumDriver:
             case TruncateTo(offset):
                 yield from log.truncate_to(offset)
             case Accepted() | ProposalRefused():
-                pass  # `propose` returns them
+                pass  # already returned by `propose`
             case HighWatermarkAdvanced(offset):
                 self.counts.count_commit(offset, self._clock.mono_ms())
                 yield from listener.committed(offset)

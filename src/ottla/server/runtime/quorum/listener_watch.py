@@ -1,11 +1,12 @@
-"""Detects that a broker's process has exited: its listeners close their connections and refuse new ones.
+"""Detects that a broker's process has exited, because its listeners refuse new connections.
 
-Only ECONNREFUSED counts, because it is a response of the broker's machine. A timeout, an unknown name or a
-connection that is closed at once can also occur with a living broker.
+When the process exits, its listeners close their connections and refuse new ones. Only ECONNREFUSED counts as
+evidence, because it is a response from the broker's machine. Timeouts, unknown host names and connections
+that close immediately can all happen with a live broker.
 
-Listeners without TLS are preferred. They respond to ApiVersions before a client authenticates, which tells a
-broker from a proxy in front of it. To a TLS listener, the watch opens a bare TCP connection and sends
-nothing. So it needs no certificate, and the broker sees no failed authentication.
+Listeners without TLS are preferred, because they respond to ApiVersions before the client authenticates,
+which distinguishes a broker from a proxy in front of it. For a TLS listener, the watch opens a bare TCP
+connection and sends nothing, so it needs no certificate and the broker doesn't see a failed authentication.
 """
 
 import asyncio
@@ -30,11 +31,11 @@ _RETRY_MS = 100
 _RENEWAL_MAX_S = 30.0
 _SEARCH_BACKOFF = Backoff(initial_ms=_RETRY_MS, max_ms=60_000)
 _RECONNECT_BACKOFF = Backoff(initial_ms=_RETRY_MS, max_ms=1_000)
-"""A broker that closes each connection at once has too many already, so the watch slows down."""
+"""A broker that closes every connection immediately already has too many, so the watch backs off."""
 
 
 class _Outcome(Enum):
-    """The result of an attempt to connect."""
+    """The result of a connection attempt."""
 
     ACCEPTED = auto()
     REFUSED = auto()
@@ -43,7 +44,7 @@ class _Outcome(Enum):
 
 @dataclass(frozen=True, slots=True)
 class ListenerWatch:
-    """Holds a connection to one listener of a broker, and tries the other listeners if that one refuses."""
+    """Stays connected to one of a broker's listeners, and tries the others if that one refuses."""
 
     client_id: str
     dialer: Dialer
@@ -53,11 +54,12 @@ class ListenerWatch:
     """`connections.max.idle.ms`, after which a broker logs an incomplete TLS handshake as failed."""
 
     async def run(self, name: str, endpoints: Sequence[Endpoint], on_dead: Callable[[int], None]) -> None:
-        """Watch a broker until cancelled. Listeners that don't accept at the start are ignored.
+        """Watch a broker until cancelled, ignoring listeners that don't accept connections at first.
 
         Args:
-            name: The broker, for the log.
-            on_dead: Called repeatedly while the broker is dead, with the monotonic ms of the latest attempt.
+            name: How to refer to the broker in log messages.
+            on_dead: Called repeatedly while the broker is dead, with the monotonic time of the latest attempt
+                in ms.
         """
         listeners = await self._find(endpoints)
         watched = listeners[0]
@@ -67,7 +69,7 @@ class ListenerWatch:
             watched = await self._report_until_accepted(listeners, on_dead)
 
     async def _find(self, endpoints: Sequence[Endpoint]) -> list[Endpoint]:
-        """Wait until the broker accepts connections, and return the endpoints at which it does."""
+        """Wait until the broker accepts connections, and return the endpoints that do."""
         without_tls = [endpoint for endpoint in endpoints if not _has_tls(endpoint)]
         failures = 0
         while True:
@@ -78,17 +80,18 @@ class ListenerWatch:
             await asyncio.sleep(_SEARCH_BACKOFF.delay_s(failures, self.entropy))
 
     async def _hold_until_refused(self, endpoint: Endpoint) -> None:
-        """Stay connected to a listener, and return when it refuses a connection."""
+        """Stay connected to a listener, reconnecting as needed until it refuses a connection."""
         hold_s = self._renewal_s if _has_tls(endpoint) else None
         early_ends = 0
         while True:
             started_ms = self.clock.mono_ms()
             if await self._hold(endpoint, hold_s) is _Outcome.REFUSED:
                 return
+
             interval_ms = _RECONNECT_BACKOFF.without_jitter_ms(early_ends + 1)
-            left_ms = started_ms + interval_ms - self.clock.mono_ms()
-            early_ends = early_ends + 1 if left_ms > 0 else 0
-            await asyncio.sleep(max(0, left_ms) / 1000)
+            remaining_ms = started_ms + interval_ms - self.clock.mono_ms()
+            early_ends = early_ends + 1 if remaining_ms > 0 else 0
+            await asyncio.sleep(max(0, remaining_ms) / 1000)
 
     async def _report_until_accepted(
         self, listeners: Sequence[Endpoint], on_dead: Callable[[int], None]
@@ -100,28 +103,31 @@ class ListenerWatch:
             outcomes = await self._probe(listeners)
             if accepting := _accepting(outcomes):
                 return accepting[0]
-            # The verdict lasts, because a container loses its name and address soon after its process.
-            is_dead = is_dead or _show_an_exit(outcomes)
+
+            # Stick to the verdict, because a container loses its name and address soon after its process
+            # exits.
+            is_dead = is_dead or _indicates_exit(outcomes)
             if is_dead:
                 on_dead(checked_ms)
             await asyncio.sleep(_RETRY_MS / 1000)
 
     @property
     def _renewal_s(self) -> float:
-        """How long a bare connection is held, so that its handshake never times out."""
+        """How long to hold a bare connection before renewing it, so its handshake never times out."""
         return min(_RENEWAL_MAX_S, self.idle_max_ms / 2000) if self.idle_max_ms > 0 else _RENEWAL_MAX_S
 
     async def _probe(self, endpoints: Sequence[Endpoint]) -> dict[Endpoint, _Outcome]:
         return {endpoint: await self._hold(endpoint, hold_s=0) for endpoint in endpoints}
 
     async def _hold(self, endpoint: Endpoint, hold_s: float | None) -> _Outcome:
-        """Connect, and wait until the broker closes the connection, but at most for `hold_s`."""
+        """Connect, and wait up to `hold_s` seconds for the broker to close the connection."""
         closed = asyncio.Event()
         try:
             connection = await self._connect(endpoint, closed.set)
         except (OSError, Disconnected) as error:
             cause = error.__cause__ if isinstance(error, Disconnected) else error
             return _Outcome.REFUSED if isinstance(cause, ConnectionRefusedError) else _Outcome.UNKNOWN
+
         try:
             with suppress(TimeoutError):
                 async with asyncio.timeout(hold_s):
@@ -144,7 +150,7 @@ class ListenerWatch:
 
 
 class _BareConnection(asyncio.Protocol):
-    """A connection that sends nothing, and discards what it receives."""
+    """A connection that sends nothing and discards whatever it receives."""
 
     def __init__(self, on_close: Callable[[], None]) -> None:
         self._on_close = on_close
@@ -154,7 +160,7 @@ class _BareConnection(asyncio.Protocol):
 
 
 async def _with_ip_addresses(endpoints: Sequence[Endpoint]) -> list[Endpoint]:
-    """Return an endpoint for each IP address. Names that this node can't resolve are left out."""
+    """Return one endpoint per IP address, skipping any names that this node can't resolve."""
     resolved = []
     for endpoint in endpoints:
         with suppress(OSError, ValueError):
@@ -166,11 +172,11 @@ def _accepting(outcomes: dict[Endpoint, _Outcome]) -> list[Endpoint]:
     return [endpoint for endpoint, outcome in outcomes.items() if outcome is _Outcome.ACCEPTED]
 
 
-def _show_an_exit(outcomes: dict[Endpoint, _Outcome]) -> bool:
+def _indicates_exit(outcomes: dict[Endpoint, _Outcome]) -> bool:
     """Return whether these failed attempts show that the broker's process has exited.
 
-    Each TLS listener must refuse. Without TLS one refusal is enough: the other listeners have not responded
-    to ApiVersions, as a proxy without its broker doesn't.
+    With TLS, every listener must refuse the connection. Without TLS, one refusal is enough, because the other
+    listeners have failed to respond to ApiVersions, just as a proxy would without its broker.
     """
     refusals = [outcome is _Outcome.REFUSED for outcome in outcomes.values()]
     return all(refusals) if any(map(_has_tls, outcomes)) else any(refusals)

@@ -1,4 +1,4 @@
-"""The files of `__cluster_metadata-0`: the log, its snapshots and `quorum-state`."""
+"""Manages the files in `__cluster_metadata-0`: the log, its snapshots and `quorum-state`."""
 
 from collections.abc import Callable, Iterator
 
@@ -21,7 +21,7 @@ _READ_BYTES = 1 << 20
 
 
 class MetadataLog:
-    """One replica of the metadata log on disk."""
+    """This node's on-disk replica of the metadata log."""
 
     def __init__(self, disk: Disk, directory: str, log: PartitionLog, now: Callable[[], Now]) -> None:
         self._disk = disk
@@ -44,7 +44,7 @@ class MetadataLog:
         return self._log.size
 
     def view(self) -> LogView:
-        """Return the state of the log for the raft core."""
+        """Return a view of the log's state for the Raft core."""
         return LogView.recovered(
             self._log.log_start_offset,
             self._log.log_end_offset,
@@ -53,7 +53,7 @@ class MetadataLog:
         )
 
     def voters(self, static: VoterSet) -> VoterHistory:
-        """Return the voters according to the latest snapshot and the log after it."""
+        """Recover the voter history from the latest snapshot and the log that follows it."""
         latest = max(self.snapshots.found(), default=None)
         first = b"" if latest is None else self.snapshots.read_all(latest)
         header = next((bytes(batch.data) for batch in read_batches(first)), b"")
@@ -67,6 +67,7 @@ class MetadataLog:
         end = EpochAndOffset(epochs[-1].epoch if epochs else 0, self.end_offset)
         names = self._disk.list(self._directory)
         recovered = recover_snapshots(names, self.start_offset, end)
+
         for name in recovered.unneeded:
             self._disk.remove(f"{self._directory}/{name}")
         if recovered.restart_at is not None:
@@ -81,11 +82,11 @@ class MetadataLog:
         yield from self._log.changes.finished()
 
     def use_workers(self) -> None:
-        """Stop blocking the event loop, because the node has started."""
+        """Move disk operations off the event loop, now that the node has started."""
         self._log.use_workers()
 
     def append(self, data: bytes, epoch: int) -> None:
-        """Append complete batches with their offsets."""
+        """Append complete batches whose offsets have already been assigned."""
         self._log.append_as_raft_leader(data, LeaderEpoch(epoch), self._now())
 
     def sync_later(self, done: Callable[[OSError | None], None]) -> None:
@@ -107,19 +108,19 @@ class MetadataLog:
         self.snapshots.remove(older)
 
     def read(self, offset: int, end: int, max_bytes: int) -> bytes:
-        """Return complete batches from `offset` up to `end`, at least one if there is any."""
+        """Return whole batches from `offset` up to `end`, always including the first if it exists."""
         found = self._log.read(Offset(offset), max_bytes, end_offset=Offset(end), min_one_message=True)
         return found.read()
 
     def read_cached(self, offset: int, end: int, max_bytes: int = _READ_BYTES) -> DiskSteps[bytes]:
-        """Do what `read` does, but pause instead of blocking."""
+        """Like `read`, but wait for the disk without blocking the event loop."""
         return self._log.when_cached(lambda: self.read(offset, end, max_bytes))
 
     def batches(self, start: int, end: int) -> Iterator[BatchView]:
         """Yield all batches from `start` up to `end`."""
         while start < end:
             data = self.read(start, end, _READ_BYTES)
-            assert data, "committed records can be read"
+            assert data, "committed records must be readable"
             for batch in read_batches(data):
                 if batch.end_offset > start:
                     yield batch

@@ -1,6 +1,6 @@
-"""Applies the committed metadata log of this node: builds images and passes them to the publishers.
+"""Builds images from this node's committed metadata log, and passes them to the publishers.
 
-It also activates and deactivates the controller of this node when the leader of the quorum changes.
+It also activates and deactivates this node's controller when the quorum's leader changes.
 """
 
 import asyncio
@@ -24,44 +24,44 @@ from ottla.server.runtime.quorum.driver import QuorumDriver
 _log = logging.getLogger("kafka.raft.KafkaRaftClient")
 MetadataPublisher = Callable[[MetadataImage, MetadataDelta], None]
 _RECORDS_PER_ITERATION = 128
-"""Records to load per event-loop iteration, so that the node serves requests during a long load."""
+"""How many records to load per event loop iteration, so that requests are still served during a long load."""
 
 
 class NodeMetadata:
     """Loads the committed metadata and publishes its images."""
 
     def __init__(self, driver: QuorumDriver, on_applied: Callable[[int], None]) -> None:
-        """`on_applied` is called with the size in bytes of the committed batches that were applied."""
+        """`on_applied` is called with the size in bytes of the batches that were just applied."""
         self._driver = driver
         self._on_applied = on_applied
         self.controller: ActiveController | None = None
-        """The controller of this node, if it has one. Set before the first step."""
+        """This node's controller, if it has one. It must be set before the first step."""
         self._loader = MetadataLoader()
         self._next = 0
         self._committed_end = 0
         self._loading: Iterator[DiskWait | None] | None = None
-        """The remaining steps until all committed batches are loaded."""
+        """The steps that remain in order to load all committed batches."""
         self._prefix = f"[RaftManager id={driver.core.replica.node_id}] "
         self._last_message = ""
         self._publishers: list[MetadataPublisher] = []
         self.leader: LeaderChanged | None = None
         self.last_batch: CommittedBatch | None = None
-        """The batch that was loaded last."""
+        """The most recently loaded batch."""
         self.caught_up = asyncio.Event()
-        """Set when all metadata that was committed when the node started is published."""
+        """Set once all the metadata that was committed when the node started has been published."""
 
     @property
     def image(self) -> MetadataImage:
-        """The image that was published last."""
+        """The most recently published image."""
         return self._loader.image
 
     @property
     def kraft_version(self) -> int:
-        """The current level of `kraft.version`, which the raft core keeps."""
+        """The current `kraft.version` level, which is tracked by the Raft core."""
         return self._driver.core.replica.voters.kraft_version
 
     def leader_address(self, listener: str) -> tuple[str, int] | None:
-        """Address of the active controller, or None if unknown."""
+        """Return the active controller's address on `listener`, or None if it is unknown."""
         if self.leader is None or self.leader.leader_id is None:
             return None
         endpoint = self.leader.endpoints.get(listener.upper())
@@ -80,7 +80,7 @@ class NodeMetadata:
             yield from self._continue()
 
     def _continue(self) -> DiskSteps[None]:
-        """Load the next portion of the committed batches, unless all were loaded meanwhile."""
+        """Load the next portion of the committed batches, unless they have all been loaded by now."""
         for wait in self._loading or ():
             if wait is None:
                 self._driver.continue_soon(self._continue)
@@ -89,12 +89,12 @@ class NodeMetadata:
         self._loading = None
 
     def _finish_loading(self) -> DiskSteps[None]:
-        """Load all committed batches, and pause only for the disk."""
+        """Load all committed batches, only pausing to wait for the disk."""
         yield from filter(None, self._loading or ())
         self._loading = None
 
     def _load_committed(self) -> Iterator[DiskWait | None]:
-        """Load and publish committed batches, including those that are committed meanwhile."""
+        """Load and publish the committed batches, including any that commit in the meantime."""
         end = -1
         paused_at = self._next
         while end < self._committed_end:
@@ -112,6 +112,7 @@ class NodeMetadata:
                 self._next = batch.end_offset
                 self.last_batch = CommittedBatch.of(batch)
                 applied += len(batch.data)
+
             delta = self._loader.publish()
             if delta is not None:
                 self._publish(delta)
@@ -125,11 +126,13 @@ class NodeMetadata:
         self._next = snapshot.offset
         if snapshot == BOOTSTRAP_SNAPSHOT:
             return
+
         reader = SnapshotReader()
         files = self._driver.log.snapshots
         content = yield from files.read_chunk(snapshot, 0, files.size(snapshot))
         messages = [message for batch in reader.feed(content) for message in batch]
         reader.finish()
+
         timestamp = reader.last_contained_log_timestamp_ms or -1
         provenance = Provenance(snapshot.offset - 1, snapshot.epoch, timestamp)
         delta = self._loader.load_snapshot(messages, provenance)
@@ -150,7 +153,7 @@ class NodeMetadata:
             self.controller.leader_changed(change.epoch, change.leader_id, self._next - 1)
 
     def log_message(self, text: str, *, is_error: bool) -> None:
-        if text != self._last_message:  # a refused replica retries every few milliseconds
+        if text != self._last_message:  # a rejected replica retries every few milliseconds
             self._last_message = text
             _log.log(logging.ERROR if is_error else logging.INFO, "%s%s", self._prefix, text)
 
@@ -160,18 +163,19 @@ class NodeMetadata:
         )
 
     def _load(self, batch: BatchView) -> Iterator[None]:
-        """Load a batch, with a pause after each `_RECORDS_PER_ITERATION` records."""
+        """Load a batch, pausing after every `_RECORDS_PER_ITERATION` records."""
         header = batch.header
         epoch = header.leader_epoch
         timestamp_ms = header.max_timestamp
         if batch.is_control:
             self._loader.load_batch((), header.last_offset, epoch, timestamp_ms)
             return
+
         records = read_metadata_records(batch)
         offset = header.base_offset
-        while some := list(islice(records, _RECORDS_PER_ITERATION)):
-            self._loader.load_batch(some, offset, epoch, timestamp_ms)
-            offset += len(some)
+        while chunk := list(islice(records, _RECORDS_PER_ITERATION)):
+            self._loader.load_batch(chunk, offset, epoch, timestamp_ms)
+            offset += len(chunk)
             if offset <= header.last_offset:
                 yield
 

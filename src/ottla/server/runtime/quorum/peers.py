@@ -1,4 +1,4 @@
-"""Requests of the raft core to the other replicas of the metadata log."""
+"""Sends the Raft core's requests to the other replicas of the metadata log."""
 
 from collections.abc import Callable
 
@@ -14,10 +14,10 @@ from ottla.server.runtime.loop.tasks import Tasks
 
 
 class QuorumPeers:
-    """Sends the requests of `Send` effects, and reports the outcome of each.
+    """Sends the request for each `Send` effect, and reports its outcome.
 
-    Each connection has one request at a time and is then reused. If no connection is idle, a new connection
-    is opened. Therefore a vote request never waits for a fetch that the old leader has parked.
+    Connections are reused, but each carries only one request at a time. A new connection is opened if none is
+    idle, so a vote request never waits behind a fetch that the old leader has parked.
     """
 
     def __init__(
@@ -61,7 +61,7 @@ class QuorumPeers:
             self._on_outcome(ResponseReceived(sent.correlation_id, response))
 
     async def _exchange(self, peer: Node, request: Message) -> Message:
-        """Return the response. Raises Disconnected, UnsupportedVersion."""
+        """Send a request, and return its response. Raises Disconnected, UnsupportedVersion."""
         channel = self._idle.pop(peer, None)
         try:
             if channel is None or channel.closed:
@@ -74,6 +74,7 @@ class QuorumPeers:
             if channel is not None:
                 channel.close()
             raise
+
         other = self._idle.get(peer)
         if other is not None:
             other.close()

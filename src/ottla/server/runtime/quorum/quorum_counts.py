@@ -1,10 +1,10 @@
-"""Counts the records of the metadata log, and times their commits (Kafka's `KafkaRaftMetrics`)."""
+"""Counts the metadata log's records, and times their commits (Kafka's `KafkaRaftMetrics`)."""
 
 from collections import deque
 
 
 class QuorumCounts:
-    """Totals since the node started."""
+    """Record and commit totals since the node started."""
 
     def __init__(self) -> None:
         self.appended_records = 0
@@ -12,7 +12,7 @@ class QuorumCounts:
         self.fetched_records = 0
         self.commits = self.commit_time_ms = 0
         self._uncommitted: deque[tuple[int, int]] = deque()
-        """The end offset and the monotonic time of each append of this leader that is not committed yet."""
+        """The end offset and monotonic time of each append that this leader has yet to commit."""
 
     def count_append(self, records: int, end_offset: int, now_ms: int, *, is_leader: bool) -> None:
         if is_leader:
@@ -27,5 +27,5 @@ class QuorumCounts:
             self.commit_time_ms += now_ms - self._uncommitted.popleft()[1]
 
     def forget_uncommitted(self) -> None:
-        """Called when the leadership ends: another leader may replace these records."""
+        """Stop timing uncommitted appends when leadership ends, as a new leader may replace them."""
         self._uncommitted.clear()

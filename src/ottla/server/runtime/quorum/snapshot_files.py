@@ -1,4 +1,4 @@
-"""The snapshot files of the metadata log: `<end offset>-<epoch>.checkpoint`."""
+"""Manages the metadata log's snapshot files, which are named `<end offset>-<epoch>.checkpoint`."""
 
 from ottla.host.ports import Disk
 from ottla.server.core.log.disk_waits import DiskSteps, when_cached
@@ -8,7 +8,7 @@ from ottla.server.core.raft.snapshots import parse_snapshot_name, part_name, sna
 
 
 class SnapshotFiles:
-    """The snapshots in one directory. An incomplete one has the suffix `.part` until it is renamed."""
+    """The snapshots in one directory. Incomplete snapshots have the suffix `.part`."""
 
     def __init__(self, disk: Disk, directory: str, changes: FileChanges) -> None:
         self._changes = changes

@@ -1,4 +1,4 @@
-"""Creates snapshots of the metadata, and deletes old ones with the log before them (KIP-630)."""
+"""Creates metadata snapshots, and deletes old ones along with the log before them (KIP-630)."""
 
 import asyncio
 import logging
@@ -45,9 +45,10 @@ class SnapshotGenerator:
         self._deadlines.after(RETENTION_CHECK_MS, self._clean)
 
     def applied(self, size: int) -> None:
-        """Called after committed batches of `size` bytes were published."""
+        """Start a snapshot if one is due, now that `size` more committed bytes have been published."""
         if self._image().features.metadata_version is None:
-            return  # the log has no records of the cluster yet
+            return  # the log doesn't contain any cluster records yet
+
         reason = self._schedule.applied(size, self._clock.mono_ms())
         if reason is not None and not self._writing:
             self._writing = True
@@ -59,6 +60,7 @@ class SnapshotGenerator:
         provenance = image.provenance
         snapshot = EpochAndOffset(provenance.epoch, provenance.offset + 1)
         files = self._driver.log.snapshots
+
         if snapshot not in self._driver.core.replica.log.snapshot_sizes:
             _log.info("Creating new KRaft snapshot file %s because %s.", files.name(snapshot), reason)
             await self._write(snapshot, image)
@@ -66,7 +68,7 @@ class SnapshotGenerator:
 
     async def _write(self, snapshot: EpochAndOffset, image: MetadataImage) -> None:
         from ottla.server.core.metadata.snapshot import (
-            records_of,  # a start does not need all kinds of records
+            records_of,  # lazy, since startup doesn't need every record type
         )
 
         voters = self._driver.core.replica.voters
@@ -84,12 +86,13 @@ class SnapshotGenerator:
             files.write_chunk(snapshot, size, batch)
             size += len(batch)
             await asyncio.sleep(0)
+
         await complete(files.complete(snapshot))
         self._taken_at[snapshot] = image.provenance.timestamp_ms
         self._driver.step(SnapshotCreated(snapshot, size))
 
     def _clean(self) -> None:
-        """Delete snapshots that exceed the retention, and the log before the oldest remaining snapshot."""
+        """Delete snapshots that are past retention, and the log before the oldest one that remains."""
         while not self._driver.is_waiting and (start := self._next_start()) is not None:
             self._driver.step(LogCleaned(start))
             self._taken_at = {kept: time_ms for kept, time_ms in self._taken_at.items() if kept >= start}

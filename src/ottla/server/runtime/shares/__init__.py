@@ -1,1 +1,1 @@
-"""Share groups on the leaders of their partitions."""
+"""Delivers records to share groups from the partitions that this broker leads."""

@@ -1,4 +1,4 @@
-"""Reads records from the log to copy their keys and values."""
+"""Reads records from the log, so that their keys and values can be copied to a dead-letter queue."""
 
 import logging
 from collections.abc import Iterator
@@ -19,19 +19,19 @@ _BYTES_MAX: Final = 1_048_576
 
 
 def read_records(log: ReadableLog, offsets: range, high_watermark: Offset) -> WithJobs[dict[int, Original]]:
-    """Return the records at `offsets`, without those that can't be read."""
-    found: dict[int, Original] = {}
+    """Return the records at `offsets`, skipping any that can't be read."""
+    originals: dict[int, Original] = {}
     allowance = WorkBudget()
     try:
-        # All batches are read first, because the log may be closed after a job.
+        # Read all the batches first, because the log may be closed by the time a job finishes.
         batches = yield from log.when_cached(lambda: list(_batches(log, offsets, high_watermark)))
         for header, data in batches:
-            found |= yield from run_or_offload(allowance, partial(_originals, header, data, offsets))
+            originals |= yield from run_or_offload(allowance, partial(_originals, header, data, offsets))
     except (LogGone, OffsetOutOfRange, OSError, *UNREADABLE) as error:
         _log.warning(
-            "Unable to read records at offset %d. Skipping it. %s", offsets.start + len(found), error
+            "Unable to read records at offset %d. Skipping it. %s", offsets.start + len(originals), error
         )
-    return found
+    return originals
 
 
 def _batches(log: ReadableLog, offsets: range, end: Offset) -> Iterator[tuple[BatchHeader, bytes]]:

@@ -1,4 +1,4 @@
-"""Log batches that were read for a share group, and the records in them that a member has acquired."""
+"""The log batches read for a share group, and the records in them that a member has acquired."""
 
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple, Self
@@ -11,24 +11,24 @@ from ottla.server.runtime.shares.batch_gaps import may_have_gaps
 
 
 class FoundRecords(NamedTuple):
-    """Consecutive batches in a file."""
+    """A run of consecutive batches in a segment file, read for a share group."""
 
     slice: Slice
     batches: list[LogBatch]
     positions: list[int]
-    """The position of each batch in the file, and the end of the last one."""
+    """The file position of each batch, followed by the end position of the last one."""
     aborted: list[LogBatch]
-    """Batches of aborted transactions, if the group must not get them."""
+    """Batches from aborted transactions, if the group isn't allowed to see them."""
     sparse: list[tuple[int, BatchHeader]]
-    """Position and header of the batches from which compaction has removed many records."""
+    """The position and header of each batch from which compaction has removed many records."""
     acquired: list[StateBatch]
     """The records that a member has acquired."""
     data: bytes = b""
-    """The batches with the acquired records."""
+    """The bytes of the batches that contain the acquired records."""
 
     @property
     def size(self) -> int:
-        """Size of all batches in bytes."""
+        """The total size of the batches in bytes."""
         return self.positions[-1] - self.positions[0]
 
     @classmethod
@@ -37,9 +37,9 @@ class FoundRecords(NamedTuple):
     ) -> Self | None:
         """Read the headers of the batches in `found`. Return None if there are none.
 
-        The last batch is the one that exceeds `max_records` from the offset `window_end` on.
-        `transactions` has producer id and first offset of aborted transactions.
-        Raises ColdRead, OSError and the errors in `UNREADABLE`.
+        Reading stops after the batch that exceeds `max_records`, counting from the offset `window_end`.
+        `transactions` lists the producer id and first offset of each aborted transaction. Raises ColdRead,
+        OSError or any error in `UNREADABLE`.
         """
         end = found.position + found.length
         batches: list[LogBatch] = []
@@ -49,21 +49,25 @@ class FoundRecords(NamedTuple):
         open_transactions = sorted(transactions, key=lambda transaction: transaction[1])
         aborting: set[int] = set()
         """Producers whose transaction will be aborted by a later marker."""
+
         for position, header in found.segment.batches_from(found.position, end):
             batch = LogBatch(header.base_offset, header.last_offset)
             batches.append(batch)
             positions.append(position + header.size)
+
             while open_transactions and open_transactions[0][1] <= batch.last:
                 aborting.add(open_transactions.pop(0)[0])
             if header.is_control:
                 aborting.discard(header.producer_id)
             elif header.is_transactional and header.producer_id in aborting:
                 aborted.append(batch)
+
             if may_have_gaps(header):
                 sparse.append((position, header))
             max_records -= max(0, batch.last + 1 - max(batch.first, window_end))
             if max_records < 0:
                 break
+
         found.file.require_cached(found.position, positions[-1] - found.position)
         return cls(found, batches, positions, aborted, sparse, []) if batches else None
 
@@ -71,10 +75,13 @@ class FoundRecords(NamedTuple):
         """Read the batches that contain the `acquired` records. Raises OSError."""
         if not acquired:
             return self._replace(batches=[], positions=self.positions[:1])
+
         first = acquired[0].first
         last = acquired[-1].last
-        low = next(at for at, batch in enumerate(self.batches) if batch.last >= first)
-        high = next((at for at, batch in enumerate(self.batches) if batch.first > last), len(self.batches))
+        low = next(index for index, batch in enumerate(self.batches) if batch.last >= first)
+        high = next(
+            (index for index, batch in enumerate(self.batches) if batch.first > last), len(self.batches)
+        )
         return self._replace(
             batches=self.batches[low:high],
             positions=self.positions[low : high + 1],

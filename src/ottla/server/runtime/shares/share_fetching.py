@@ -1,4 +1,4 @@
-"""Serves ShareFetch requests, and waits until there are records for the member."""
+"""Serves ShareFetch requests, waiting until there are records for the member."""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -22,7 +22,7 @@ class ShareFetchParams(NamedTuple):
     max_records: int
     batch_size: int
     is_strict: bool
-    """Whether the member can't take more than `max_records`, so that batches must be divided (KIP-1206)."""
+    """Whether `max_records` is a hard limit, in which case batches may have to be split (KIP-1206)."""
 
 
 class ShareFetched(NamedTuple):
@@ -34,7 +34,7 @@ class ShareFetched(NamedTuple):
 
 
 class PendingShareFetch:
-    """One request, from its arrival until its results are complete."""
+    """Tracks a ShareFetch request from its arrival until its results are ready."""
 
     def __init__(
         self,
@@ -43,7 +43,7 @@ class PendingShareFetch:
         deadlines: Deadlines,
         check_permission: Callable[[SharePartitionKey], ErrorCode],
     ) -> None:
-        """`check_permission` returns the error if the member may no longer read a partition."""
+        """`check_permission` returns an error if the member is no longer allowed to read a partition."""
         self._check_permission = check_permission
         self._leaders = leaders
         self._params = params
@@ -53,11 +53,12 @@ class PendingShareFetch:
         self._is_scheduled = self._is_over = False
 
     def begin(self, now_ms: int) -> Deferred[list[ShareFetched]]:
-        """Return the results, which are available when there are records or the request times out."""
+        """Return the results, which become available when records arrive or the request times out."""
         params = self._params
         if not self._leaders or params.max_records <= 0 or params.max_bytes <= 0:
             self._complete([])
             return self._fetched
+
         for leader in self._leaders:
             leader.watch(self, self._read_soon)
         self._deadline = self._deadlines.at(now_ms + max(params.max_wait_ms, 0), self._time_out)
@@ -73,7 +74,7 @@ class PendingShareFetch:
             leader.unwatch(self)
 
     def _read_soon(self) -> None:
-        """Schedule one read in the next event-loop iteration, however many changes this iteration has."""
+        """Schedule a single read in the next event loop iteration, however many changes occur."""
         if not self._is_scheduled:
             self._is_scheduled = True
             asyncio.get_running_loop().call_soon(self._read)
@@ -83,6 +84,7 @@ class PendingShareFetch:
         self._is_scheduled = False
         if self._is_over:
             return
+
         found = self._find()
         has_failed = any(leader.failure is not None for leader in self._leaders)
         if has_failed or (
@@ -94,7 +96,7 @@ class PendingShareFetch:
             ):
                 self._complete(results)
             else:
-                self._read_soon()  # these were aborted transactions, and other records may follow
+                self._read_soon()  # those were all aborted, but more records may follow
 
     def _time_out(self) -> None:
         if not self._is_over:
@@ -122,12 +124,14 @@ class PendingShareFetch:
             if records is not None and (error := self._check_permission(leader.key)):
                 results.append(refused(leader.key, error))
                 continue
+
             if records is not None and wanted > 0:
                 records = leader.acquire(
                     params.member_id, records, wanted, params.batch_size, is_strict=params.is_strict
                 )
                 wanted -= sum(batch.last - batch.first + 1 for batch in records.acquired)
                 leader.partition.traffic.bytes_out += records.size
+
             has_records = records is not None and bool(records.acquired)
             results.append(ShareFetched(leader.key, leader.failure, records if has_records else None))
         return results

@@ -1,7 +1,6 @@
-"""Delivers one partition to one share group while this broker leads the partition.
+"""Delivers one partition's records to one share group, while this broker leads the partition.
 
-The share coordinator stores the delivery state. After each change of the leader epoch, the state is loaded
-again.
+The delivery state is stored by the share coordinator, and is reloaded whenever the leader epoch changes.
 """
 
 import logging
@@ -56,14 +55,14 @@ _UNAVAILABLE: Final = frozenset(
 
 
 class PartitionFailure(NamedTuple):
-    """The error of a partition, for the client."""
+    """A partition-level error to report to the client."""
 
     error: ErrorCode
     message: str | None = None
 
 
 class SharePartitionLeader:
-    """Connects the delivery state with the log, the share coordinator, and the requests that wait."""
+    """Connects the delivery state to the log, the share coordinator and any waiting requests."""
 
     def __init__(
         self,
@@ -77,7 +76,7 @@ class SharePartitionLeader:
         workers: Workers,
         on_close: Callable[["SharePartitionLeader"], None],
     ) -> None:
-        """Load the state. `on_close` is called when this object must not be used any more."""
+        """Start loading the state. `on_close` is called once this object must no longer be used."""
         assert partition.leader is not None, "only the leader delivers records"
         self.key = key
         self.partition = partition
@@ -89,14 +88,16 @@ class SharePartitionLeader:
         self._clock = clock
         self._deadlines = deadlines
         self._workers = workers
+
         self.failure: PartitionFailure | None = None
-        """Why this object is closed, or None while it is in use."""
+        """The reason why this object was closed, or None while it is in use."""
         self._state: SharePartition | None = None
         """The delivery state, or None until it is loaded from the share coordinator."""
         self._state_epoch = UNKNOWN
         self._open_writes = 0
         self._watchers: dict[object, Callable[[], None]] = {}
         self._deadline: Deadline | None = None
+
         partition.watch(self, self._on_partition_change)
         data = read_share_group_state_request.PartitionData(
             partition=key.partition, leader_epoch=self._leader_epoch
@@ -105,18 +106,18 @@ class SharePartitionLeader:
 
     @property
     def is_idle(self) -> bool:
-        """Whether no change waits to be stored or copied to a dead-letter queue."""
+        """Whether no changes are waiting to be stored or copied to a dead-letter queue."""
         return self._state is not None and not self._open_writes
 
     def watch(self, key: object, watcher: Callable[[], None]) -> None:
-        """Call `watcher` when there may be more records to deliver, until `unwatch`."""
+        """Call `watcher` whenever there may be more records to deliver, until `unwatch` is called."""
         self._watchers[key] = watcher
 
     def unwatch(self, key: object) -> None:
         self._watchers.pop(key, None)
 
     def close(self, error: ErrorCode, message: str | None = None) -> None:
-        """Stop deliveries. The next request loads the state again."""
+        """Stop delivering records. The next request will reload the state."""
         if self.failure is None:
             self.failure = PartitionFailure(error, message)
             self.partition.unwatch(self)
@@ -128,22 +129,25 @@ class SharePartitionLeader:
     # Delivering
 
     def find(self, max_bytes: int, max_records: int) -> FoundRecords | None:
-        """Return records that a member can acquire, or None if there are none now."""
+        """Return records that a member can acquire, or None if there aren't any right now."""
         state = self._state
         settings = self._settings()
         if state is None or self.failure is not None:
             return None
+
         state.settings = settings.delivery
         log = self.partition.log
         if state.start_offset < log.log_start_offset:
             state.advance_to(log.log_start_offset)
         if not state.can_acquire:
             return None
+
         partition = self.partition
         offset = Offset(state.next_fetch_offset)
         end = partition.last_stable_offset if settings.read_committed else partition.high_watermark
         if offset >= end:
             return None
+
         try:
             with log.cache_only:
                 found = log.read(offset, max_bytes, end_offset=end, min_one_message=True)
@@ -172,7 +176,7 @@ class SharePartitionLeader:
             self.close(ErrorCode.CORRUPT_MESSAGE)
 
     def _run(self, computation: WithJobs[None]) -> None:
-        """Run a computation on records. A long computation continues in a worker thread."""
+        """Run a computation on records, moving it to a worker thread if it takes long."""
 
         def on_fault(fault: Exception) -> None:
             _log.error("Unexpected error in share partition %s", self.key, exc_info=fault)
@@ -186,7 +190,7 @@ class SharePartitionLeader:
         self, member_id: str, found: FoundRecords, max_records: int, batch_size: int, *, is_strict: bool
     ) -> FoundRecords:
         """Acquire records for a member, and return them."""
-        assert self._state is not None, "records are found after loading"
+        assert self._state is not None, "records are only found after the state is loaded"
         try:
             acquired = self._state.acquire(
                 member_id,
@@ -206,9 +210,10 @@ class SharePartitionLeader:
     def acknowledge(
         self, member_id: str, acknowledgements: Sequence[Acknowledgement]
     ) -> Deferred[PartitionFailure | None]:
-        """Accept the acknowledgements of a member. The result is available when they are stored."""
+        """Apply a member's acknowledgements. The result is available once they have been stored."""
         if self._state is None:
             return settled(PartitionFailure(ErrorCode.INVALID_RECORD_STATE))
+
         self._state.settings = self._settings().delivery
         try:
             write = self._state.acknowledge(member_id, acknowledgements, self._clock.mono_ms())
@@ -217,7 +222,7 @@ class SharePartitionLeader:
         return self._store(write)
 
     def release(self, member_id: str) -> Deferred[PartitionFailure | None]:
-        """Make the records of a member that has left available to the other members."""
+        """Release a departed member's records, so that the other members can acquire them."""
         return self._store(None if self._state is None else self._state.release(member_id))
 
     # The share coordinator
@@ -230,6 +235,7 @@ class SharePartitionLeader:
             _log.error("Failed to load share partition %s: %s", self.key, result.error_message)
             self.close(*_failure(error, result.error_message))
             return
+
         self._state_epoch = result.state_epoch
         self._run(self._load(result))
 
@@ -244,11 +250,12 @@ class SharePartitionLeader:
             self._close_unreadable(error)
         if self.failure is not None:
             return
+
         self._state = SharePartition(
             start_offset, decode_batches(result.state_batches), self._settings().delivery
         )
         if result.start_offset == UNKNOWN and self._settings().auto_offset_reset != "earliest":
-            self._store(StateWrite(NO_WRITE, start_offset, 0, []))  # or the next load would start later
+            self._store(StateWrite(NO_WRITE, start_offset, 0, []))  # or a reload would skip ahead
         self._copy_dead_letters()
         self._wake()
 
@@ -258,6 +265,7 @@ class SharePartitionLeader:
         policy = self._settings().auto_offset_reset
         if policy == "earliest":
             return log.log_start_offset
+
         if policy != "latest":
             timestamp = self._clock.now().wall_ms - duration_ms(policy.removeprefix("by_duration:"))
             found = yield from log.offset_for_timestamp(timestamp, WorkBudget())
@@ -266,7 +274,7 @@ class SharePartitionLeader:
         return self.partition.high_watermark
 
     def _store(self, write: StateWrite | None) -> Deferred[PartitionFailure | None]:
-        """Write a state change to the share coordinator. Without a change, the result is immediate."""
+        """Write a state change to the share coordinator, or succeed immediately if there is none."""
         self._schedule_expiry()
         if write is None:
             return settled(None)
@@ -291,11 +299,13 @@ class SharePartitionLeader:
     def _on_stored(self, write: StateWrite, error: ErrorCode, message: str | None) -> PartitionFailure | None:
         if self._state is not None and write.id != NO_WRITE:
             self._state.finish_write(write.id, is_stored=not error)
+
         failure = _failure(error, message) if error else None
         if failure is not None:
             _log.error("Failed to write the share group state for share partition: %s: %s", self.key, message)
             if error in _GONE:
                 self.close(*failure)
+
         if self.failure is None:
             self._copy_dead_letters()
             self._schedule_expiry()
@@ -305,7 +315,7 @@ class SharePartitionLeader:
     # The dead-letter queue
 
     def _copy_dead_letters(self) -> None:
-        """Copy records that were not processed, if the group has a dead-letter queue."""
+        """Copy unprocessed records to the group's dead-letter queue, if it has one."""
         assert self._state is not None, "the state is loaded"
         for letters in self._state.start_copies():
             self._open_writes += 1
@@ -318,6 +328,7 @@ class SharePartitionLeader:
         if settings.copies_dead_letters:
             offsets = range(letters.first, letters.last + 1)
             originals = yield from read_records(partition.log, offsets, partition.high_watermark)
+
         self._queues.write(
             self.key.group_id, settings.dead_letter_topic, letters, partition.topic_partition, originals
         ).on_result(partial(self._on_copied, letters.id))
@@ -345,7 +356,7 @@ class SharePartitionLeader:
             watcher()
 
     def _schedule_expiry(self) -> None:
-        """Set the timer for the first acquisition lock that expires."""
+        """Set the timer for the next acquisition lock to expire."""
         at_ms = None if self._state is None or self.failure is not None else self._state.next_deadline()
         if self._deadline is not None:
             if self._deadline.at_ms == at_ms:
@@ -362,7 +373,7 @@ class SharePartitionLeader:
 
 
 def _failure(error: ErrorCode, message: str | None) -> PartitionFailure:
-    """Return the error for clients after an error of the share coordinator."""
+    """Map a share coordinator error to the error that clients see."""
     if error in _UNAVAILABLE:
         return PartitionFailure(ErrorCode.COORDINATOR_NOT_AVAILABLE, message)
     if error in _FENCED:

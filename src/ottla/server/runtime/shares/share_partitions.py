@@ -1,4 +1,4 @@
-"""The partitions that this broker delivers to share groups (`SharePartitionManager`)."""
+"""Manages the partitions that this broker delivers to share groups (`SharePartitionManager`)."""
 
 from collections.abc import Callable
 from functools import partial
@@ -21,11 +21,11 @@ from ottla.server.runtime.peers.share_states import ShareStates
 from ottla.server.runtime.shares.share_partition_leader import PartitionFailure, SharePartitionLeader
 
 _WITH_DEAD_LETTERS: Final = 2
-"""The level of `share.version` that enables dead-letter queues."""
+"""The `share.version` level that enables dead-letter queues."""
 
 
 class SharePartitions:
-    """Loads a share group's state when a member reads a partition. Drops it when the last member leaves."""
+    """Loads a share group's state on its first read, and drops it when the last member leaves."""
 
     def __init__(
         self,
@@ -50,7 +50,7 @@ class SharePartitions:
         self._leaders: dict[SharePartitionKey, SharePartitionLeader] = {}
 
     def settings(self, group_id: str) -> ShareGroupSettings:
-        """Return the current settings of a group."""
+        """Return a group's current settings."""
         image = self._image()
         return ShareGroupSettings.of(
             self._config,
@@ -59,9 +59,9 @@ class SharePartitions:
         )
 
     def open(self, key: SharePartitionKey) -> SharePartitionLeader | ErrorCode:
-        """Find or create the `SharePartitionLeader`.
+        """Find or create the `SharePartitionLeader` for `key`.
 
-        Return an error unless this broker leads the partition.
+        Returns an error code if this broker doesn't lead the partition.
         """
         leader = self._leaders.get(key)
         if leader is None:
@@ -86,7 +86,7 @@ class SharePartitions:
         return self._leaders.get(key)
 
     def leave(self, session: ShareSession) -> Deferred[None]:
-        """Close the session of a member, and release its records. Does nothing if it was closed before."""
+        """Close a member's session and release its records, unless it is already closed."""
         if not self.sessions.close(session):
             return settled(None)
         leaders = [self._leaders[key] for key in session.partitions if key in self._leaders]
@@ -94,14 +94,14 @@ class SharePartitions:
         return released.then(partial(self._drop_unused, session.group_id))
 
     def disconnect(self, connection: object) -> None:
-        """Close the sessions of a connection that has ended."""
+        """Close the sessions that belong to a closed connection."""
         for session in self.sessions.of_connection(connection):
             self.leave(session)
 
     def _drop_unused(self, group_id: str, failures: list[PartitionFailure | None]) -> None:
-        """Forget the state of a group that has no member on this broker.
+        """Drop a group's in-memory state if it has no members left on this broker.
 
-        The share coordinator still stores the state.
+        The state itself remains stored by the share coordinator.
         """
         del failures
         if not self.sessions.has_members(group_id):

@@ -1,7 +1,8 @@
-"""Deletes the copies of topics that were deleted, or are no longer tiered.
+"""Deletes the remote segments of topics that have been deleted or are no longer tiered.
 
-The leader of a partition of `__remote_log_metadata` does this for all copies that it lists, even if
-all replicas of the topic were down. The topic's replicas help, because that leader may be Apache Kafka.
+The leader of each `__remote_log_metadata` partition does this for every segment listed in that partition,
+even if all of the topic's replicas were down. The topic's replicas help out, because that leader may be an
+Apache Kafka broker.
 """
 
 import asyncio
@@ -20,17 +21,17 @@ _LATE_UPLOAD_MS: Final = 3_600_000
 
 
 class AbandonedCopies:
-    """The cleaner of one broker."""
+    """A broker's background task for deleting abandoned remote segments."""
 
     def __init__(
         self, tier: Tier, image: Callable[[], MetadataImage], catch_up: Callable[[], Awaitable[bool]]
     ) -> None:
-        """`catch_up` returns True once `image` has all metadata that was committed before the call."""
+        """`catch_up` returns True once `image` includes everything committed before the call."""
         self._tier = tier
         self._image = image
         self._catch_up = catch_up
         self.ended: dict[PartitionId, None] = {}
-        """Partitions that were tiered on this broker, and may still have copies."""
+        """Partitions that used to be tiered on this broker, and may still have remote segments."""
 
     async def run(self) -> None:
         while True:
@@ -43,13 +44,13 @@ class AbandonedCopies:
                         del self.ended[partition]
 
     async def _clean(self, index: int) -> bool:
-        """Return whether this partition of the metadata topic lists no abandoned copies any more."""
+        """Delete the abandoned segments in one metadata partition, and return whether all are gone."""
         try:
             catalog = await self._tier.metadata.read(index)
             for partition in filter(self._is_abandoned, catalog.partitions):
                 copies = catalog.copies(partition)
                 for start in range(0, len(copies), DELETIONS_MAX):
-                    # An old image would also lack a topic that is new, or has just become tiered.
+                    # A stale image would make a new or newly tiered topic look abandoned too.
                     if not (await self._catch_up() and self._is_abandoned(partition)):
                         return False
                     await self._tier.delete(copies[start : start + DELETIONS_MAX])
@@ -62,9 +63,10 @@ class AbandonedCopies:
         return True
 
     async def _delete_late_uploads(self, catalog: Catalog) -> None:
-        """Delete interrupted copies a second time, because a replaced leader may have gone on uploading.
+        """Delete interrupted uploads a second time, in case a replaced leader kept uploading.
 
-        A listing of the store would be unsafe: a restored cluster has the same topic ids as its original.
+        Listing the store to find them would be unsafe, because a restored cluster has the same topic ids as
+        the original.
         """
         for copy, deleted_ms in list(catalog.interrupted.items()):
             if self._tier.clock.now().wall_ms - deleted_ms >= _LATE_UPLOAD_MS:

@@ -1,11 +1,11 @@
-"""Counters of tiered storage, for the metrics."""
+"""Counters for the tiered storage metrics."""
 
 from dataclasses import dataclass
 
 
 @dataclass(slots=True)
 class TierCounts:
-    """The operations of one broker on the copies of one topic. Errors are also counted as requests."""
+    """One broker's remote operations for one topic. Failed attempts count as requests too."""
 
     copies: int = 0
     copy_bytes: int = 0
@@ -16,5 +16,5 @@ class TierCounts:
     deletes: int = 0
     delete_errors: int = 0
     joins: int = 0
-    """Attempts of followers to continue after the remote records."""
+    """How many times followers have tried to resume replication after the remote records."""
     join_errors: int = 0

@@ -1,4 +1,4 @@
-"""Downloads what readers of history need, and keeps it in a bounded cache in memory."""
+"""Downloads the remote data that readers need, and keeps it in a bounded in-memory cache."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Hashable
@@ -24,13 +24,13 @@ _BLOCKS_PER_READER: Final = 2
 """A read usually spans two blocks."""
 _RECENT_ENTRIES: Final = 128
 _ENTRY_BYTES: Final = 2_000
-"""The memory of a cache entry apart from its content."""
+"""The memory overhead of a cache entry, excluding its content."""
 _PATIENCE_S: Final = 1
-"""A reader waits so long before it looks again, for example to notice its timeout."""
+"""How long a reader waits before checking again, for example to notice that it has timed out."""
 _DAMAGE_KEPT_MS: Final = 5_000
 _INDEXES: Final = -1
 _Key = tuple[bytes, int]
-"""The id of a copy, and the number of a block or `_INDEXES`."""
+"""A remote segment's id, and either a block number or `_INDEXES`."""
 
 
 class _Damage(NamedTuple):
@@ -39,31 +39,33 @@ class _Damage(NamedTuple):
 
 
 class Downloads:
-    """The `CopySource` of a broker. A download goes on when the request that has started it ends."""
+    """A broker's `CopySource`. Downloads continue even after the request that started them ends."""
 
     def __init__(self, objects: Objects, problems: Problems, clock: Clock, tasks: Tasks) -> None:
         self.wait_ms_max = 0
-        """`remote.fetch.max.wait.ms`"""
+        """The value of `remote.fetch.max.wait.ms`."""
         self.cached_bytes = 0
         self.refresh_history: Callable[[PartitionId], Awaitable[bool]] | None = None
-        """Finds the current history of a partition, and returns whether it has succeeded."""
+        """Reloads a partition's remote history, and returns whether that succeeded."""
+
         self._objects = objects
         self._problems = problems
         self._clock = clock
         self._tasks = tasks
         self._cache: dict[_Key, StoredCopy | bytes | _Damage] = {}
-        """The least recently used entry is first."""
+        """The cached entries, least recently used first."""
         self._running: dict[Hashable, asyncio.Task[object]] = {}
         self._slots = asyncio.Semaphore(_DOWNLOADS_MAX)
 
     def open(self, copy: RemoteSegmentMetadata) -> OpenCopy:
-        stored = self._need(copy, _INDEXES, ())
+        stored = self._get_or_raise(copy, _INDEXES, ())
         assert isinstance(stored, StoredCopy)
         return OpenCopy(stored.indexes, stored.manifest.block_bytes)
 
     def block(self, copy: RemoteSegmentMetadata, number: int, used: Collection[int]) -> bytes:
-        block = self._need(copy, number, used)
+        block = self._get_or_raise(copy, number, used)
         assert isinstance(block, bytes)
+
         stored = self._cache.get((copy.id, _INDEXES))
         if isinstance(stored, StoredCopy):
             self._read_ahead(copy, number, stored)
@@ -72,7 +74,7 @@ class Downloads:
     def pending(
         self, key: Hashable, name: str, work: Callable[[], Coroutine[Any, Any, object]]
     ) -> RemoteRead:
-        """Return the error that makes a reader wait for `work`. Readers with the same `key` share one run."""
+        """Return an error that makes a reader wait for `work`, which runs only once for each `key`."""
 
         async def wait(done: Done) -> None:
             task = self._start(key, work)
@@ -85,32 +87,36 @@ class Downloads:
         return RemoteRead(name, load, self.wait_ms_max)
 
     def _read_ahead(self, copy: RemoteSegmentMetadata, number: int, stored: StoredCopy) -> None:
-        """Download the blocks after `number`, unless they would evict blocks that other readers need."""
+        """Prefetch the blocks after `number`, unless they would evict blocks that other readers need."""
         readers = len({copy_id for copy_id, _ in islice(reversed(self._cache), _RECENT_ENTRIES)})
         block_bytes = stored.manifest.block_bytes
         room = CACHE_BYTES // readers - _size_of(stored) - _BLOCKS_PER_READER * block_bytes
         count = min(room, max(_AHEAD_BYTES, block_bytes)) // block_bytes
+
         for ahead in range(number + 1, number + 1 + count):
             is_missing = ahead * block_bytes < copy.size and (copy.id, ahead) not in self._cache
             if is_missing and len(self._running) < _DOWNLOADS_MAX:
                 self._start((copy.id, ahead), partial(self._download, copy, [ahead]))
 
-    def _need(self, copy: RemoteSegmentMetadata, number: int, used: Collection[int]) -> StoredCopy | bytes:
+    def _get_or_raise(
+        self, copy: RemoteSegmentMetadata, number: int, used: Collection[int]
+    ) -> StoredCopy | bytes:
         key = (copy.id, number)
-        if (found := self._cached(key)) is None:
+        if (entry := self._cached(key)) is None:
             blocks = [] if number == _INDEXES else [*used, number]
             raise self.pending(key, f"{uuid_text(copy.id)}/{number}", partial(self._download, copy, blocks))
-        return found
+        return entry
 
     def _cached(self, key: _Key) -> StoredCopy | bytes | None:
-        found = self._cache.get(key)
-        if isinstance(found, _Damage):
-            if self._clock.mono_ms() < found.until_ms:
-                raise CorruptRemoteSegment(found.text)
+        entry = self._cache.get(key)
+        if isinstance(entry, _Damage):
+            if self._clock.mono_ms() < entry.until_ms:
+                raise CorruptRemoteSegment(entry.text)
             return None
-        if found is not None:
+
+        if entry is not None:
             self._cache[key] = self._cache.pop(key)
-        return found
+        return entry
 
     def _start(
         self, key: Hashable, work: Callable[[], Coroutine[Any, Any, object]]
@@ -121,7 +127,7 @@ class Downloads:
         return self._running.get(key)
 
     async def _download(self, copy: RemoteSegmentMetadata, blocks: list[int]) -> None:
-        """Cache the indexes and `blocks` all at once, so that the reader finds everything that it needs."""
+        """Cache the indexes and `blocks` together, so that the reader finds everything it needs."""
         found: dict[_Key, StoredCopy | bytes | _Damage] = {}
         key = (copy.id, _INDEXES)
         try:
@@ -132,12 +138,14 @@ class Downloads:
                     key = (copy.id, number)
                     found[key] = self._cached(key) or await self._objects.block(copy, stored, number)
         except CorruptRemoteSegment as damage:
-            # Another broker may have deleted the copy. The reader then needs only the current history.
+            # Another broker may have deleted this segment, in which case the reader just needs the current
+            # history.
             if self.refresh_history is None or await self.refresh_history(copy.partition):
                 found[key] = _Damage(str(damage), self._clock.mono_ms() + _DAMAGE_KEPT_MS)
         except StoreUnavailable as error:
             self._problems.report("Consumers of tiered records wait.", error)
             await asyncio.sleep(_PATIENCE_S)
+
         self._add(found)
 
     def _add(self, found: dict[_Key, StoredCopy | bytes | _Damage]) -> None:
@@ -145,6 +153,7 @@ class Downloads:
             self._evict(key)
             self._cache[key] = entry
             self.cached_bytes += _size_of(entry)
+
         while self.cached_bytes > CACHE_BYTES and len(self._cache) > len(found):
             self._evict(next(iter(self._cache)))
 

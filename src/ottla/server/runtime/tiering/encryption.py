@@ -1,4 +1,4 @@
-"""Encrypts copies as Aiven's plug-in does: AES-256-GCM, with a key for each copy that RSA-OAEP wraps."""
+"""Encrypts remote segments like Aiven's plug-in: AES-256-GCM, with an RSA-OAEP-wrapped key for each."""
 
 import os
 from base64 import b64decode, b64encode
@@ -22,11 +22,11 @@ _RSA_BITS_MIN: Final = 2048
 
 
 class MissingKeyPair(ValueError):
-    """No key pair of a key ring decrypts the key of a copy."""
+    """None of the key ring's pairs can decrypt a remote segment's data key."""
 
 
 class Cipher:
-    """The cipher of a copy without encryption. An empty part is stored as it is by all ciphers."""
+    """The cipher for unencrypted segments. All ciphers store an empty part unchanged."""
 
     overhead = 0
     wrapped_key: WrappedKey | None = None
@@ -35,7 +35,7 @@ class Cipher:
         return part
 
     def decrypt(self, stored: Buffer) -> bytes:
-        """Raises ValueError if the bytes are damaged."""
+        """Return the plaintext. Raises ValueError if the bytes are corrupt."""
         return bytes(stored)
 
 
@@ -60,10 +60,10 @@ class _Gcm(Cipher):
 
 
 class KeyRing:
-    """The RSA key pairs of a broker. Old pairs must stay as long as copies use them."""
+    """A broker's RSA key pairs. Old pairs must be kept for as long as remote segments use them."""
 
     def __init__(self, files: Mapping[str, KeyFiles], current_id: str | None) -> None:
-        """Read the files. New copies use the pair `current_id`, if any. Raises ConfigException."""
+        """Read the key files. New segments use the pair `current_id`, if set. Raises ConfigException."""
         self._pairs = {key_id: _read_pair(pair) for key_id, pair in files.items()}
         self._current_id = current_id
 
@@ -75,9 +75,10 @@ class KeyRing:
         return _Gcm(key, WrappedKey(f"{self._current_id}:{wrapped}", os.urandom(_KEY_BYTES)))
 
     def cipher_of(self, wrapped_key: WrappedKey | None) -> Cipher:
-        """Return the cipher of an existing copy. Takes milliseconds. Raises MissingKeyPair."""
+        """Return an existing segment's cipher, which takes milliseconds. Raises MissingKeyPair."""
         if wrapped_key is None:
             return Cipher()
+
         key_id, _, wrapped = wrapped_key.data_key.rpartition(":")
         if key_id not in self._pairs:
             raise MissingKeyPair(f"rsm.config.encryption.key.pairs lacks its key pair {key_id!r}")
@@ -88,21 +89,24 @@ class KeyRing:
 
 
 def _read_pair(files: KeyFiles) -> Any:
-    """Return the pair's OAEP cipher. `cryptography` has none with SHA3-512."""
+    """Return the pair's OAEP cipher. This uses pycryptodome, as `cryptography` lacks OAEP with SHA3-512."""
     try:
-        from Crypto.Cipher import PKCS1_OAEP  # it is pycryptodome
+        from Crypto.Cipher import PKCS1_OAEP  # provided by pycryptodome
         from Crypto.Hash import SHA3_512
         from Crypto.PublicKey import RSA
     except ModuleNotFoundError:
         raise ConfigException(f"Encrypted tiers need pycryptodome. {install_advice('tiering')}") from None
+
     try:
         public, private = (RSA.import_key(Path(path).read_bytes()) for path in files)
     except OSError as error:
         raise ConfigException(f"Can't read the key {error.filename}: {error.strerror}.") from None
     except (ValueError, IndexError, TypeError):
         raise ConfigException(f"{' and '.join(files)} must be RSA keys in PEM, without a password.") from None
+
     if not private.has_private() or public.public_key() != private.public_key():
         raise ConfigException(f"{files.private} is not the private key of {files.public}.")
     if private.size_in_bits() < _RSA_BITS_MIN:
         raise ConfigException(f"{files.private} must have at least {_RSA_BITS_MIN} bits.")
+
     return PKCS1_OAEP.new(private, hashAlgo=SHA3_512)

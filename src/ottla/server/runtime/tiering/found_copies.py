@@ -1,6 +1,7 @@
-"""Checks that a broker can read a copy from its own store, before it deletes the local records.
+"""Checks that a broker can read a remote segment itself before it deletes the local records.
 
-Remote log metadata can't show this. The leader may have other keys, another bucket, or an unmounted share.
+Remote log metadata can't prove this, because the leader may be using different keys, another bucket or an
+unmounted share.
 """
 
 from typing import Final
@@ -11,23 +12,23 @@ from ottla.server.core.tiering.records import RemoteSegmentMetadata
 from ottla.server.runtime.tiering.tier import Tier
 
 _LOOKUPS_MAX: Final = 20
-"""After so many lookups, the other work of the partition goes on."""
+"""The maximum number of lookups per round, so that the partition's other work can continue."""
 
 
 class FoundCopies:
-    """The copies of one replica's local records that this broker has found in the store."""
+    """Tracks which of a replica's local segments this broker has found in the store."""
 
     def __init__(self, tier: Tier) -> None:
         self._tier = tier
         self._ids: set[bytes] = set()
 
     def end(self, history: History) -> int:
-        """Return the offset below which all local records are in copies that were found."""
+        """Return the offset below which all local records have been found in the store."""
         starts = (span.start for span in history.local_spans if span.copy and span.copy.id not in self._ids)
         return min(next(starts, history.copied_end), history.copied_end)
 
     async def find_more(self, history: History) -> bool:
-        """Look up new copies, and return whether there were any.
+        """Look up new remote segments, and return whether there were any.
 
         Raises PeerUnavailable, StoreUnavailable and CorruptRemoteSegment.
         """

@@ -1,4 +1,4 @@
-"""The tiered storage of one broker (`RemoteLogManager`)."""
+"""Manages tiered storage for one broker (`RemoteLogManager`)."""
 
 import asyncio
 import logging
@@ -38,7 +38,8 @@ class RemoteLogManager:
         self.tier = tier
         self.partitions: dict[Partition, TieredPartition] = {}
         self.prefers_longest_prefix = False
-        """`follower.fetch.last.tiered.offset.enable` (KIP-1023)"""
+        """The value of `follower.fetch.last.tiered.offset.enable` (KIP-1023)."""
+
         self._broker = broker
         self._abandoned = abandoned
         self._channels = channels
@@ -50,34 +51,37 @@ class RemoteLogManager:
         tier.downloads.refresh_history = self._refresh_history
 
     def start(self) -> None:
-        """Begin the periodic work, once this broker accepts connections."""
+        """Start the periodic work. Call this once the broker is accepting connections."""
         self._has_started.set()
         self._start(self._abandoned.run())
 
     async def stop(self) -> None:
-        """Cancel all work, before the logs are closed."""
+        """Cancel all work. Call this before closing the logs."""
         self._is_stopped = True
         await self._tasks.end(self._running)
 
     def update(self, partition: Partition) -> None:
-        """Follow a new log of the partition, or a new configuration."""
+        """React to the partition's log being replaced or reconfigured."""
         log = partition.log
         if not log.config.remote_storage_enable:
             log.readable = log.segments
             return
+
         if partition not in self.partitions:
             self.partitions[partition] = TieredPartition(partition, self.tier, self._entropy)
             self._start(self._run(self.partitions[partition]))
         self.partitions[partition].attach()
 
     async def skip_remote_prefix(self, partition: Partition, replica: FollowerReplica) -> bool:
-        """Let a follower's log continue after the remote records. Return whether that has succeeded."""
+        """Restart a follower's log after the remote records, and return whether that succeeded."""
         if partition not in self.partitions:
             return False  # the leader has newer metadata
+
         tiered = self.partitions[partition]
         counts = self.tier.objects.counts[tiered.id.topic]
         leader = LeaderRequests(self._channels, replica.leader, partition.topic_partition)
         search = PrefixSearch(self.tier, leader, self._broker, replica.epoch)
+
         counts.joins += 1
         try:
             prefix = await search.find(tiered.id, is_longest=self.prefers_longest_prefix)
@@ -88,6 +92,7 @@ class RemoteLogManager:
             return False
         except LogGone:
             return False
+
         _log.info("Partition %s continues at offset %d, after its remote records", tiered.id, prefix.end)
         return True
 
@@ -99,7 +104,7 @@ class RemoteLogManager:
 
     async def _run(self, tiered: TieredPartition) -> None:
         await self._has_started.wait()
-        while tiered.is_active:  # tiering may be turned on again while `run` ends
+        while tiered.is_active:  # tiering may be re-enabled while `run` is finishing
             await tiered.run()
         del self.partitions[tiered.partition]
         self._abandoned.ended[tiered.id] = None
@@ -108,6 +113,7 @@ class RemoteLogManager:
         if self._is_stopped:
             work.close()
             return
+
         task = self._tasks.start(work)
         self._running[task] = None
         task.add_done_callback(self._running.pop)

@@ -1,7 +1,7 @@
 """Reads and writes `__remote_log_metadata` (`TopicBasedRemoteLogMetadataManager`).
 
-A broker reads a partition of it only when it needs to, and then up to its end. So each decision rests on all
-records that were committed before it, and an idle cluster has no fetches.
+A broker only reads one of this topic's partitions when it needs to, and then reads it to the end. As a
+result, each decision is based on all previously committed records, and an idle cluster sends no fetches.
 """
 
 import asyncio
@@ -44,12 +44,12 @@ from ottla.server.runtime.peers.broker_channels import BrokerChannels
 from ottla.server.runtime.tiering.peer_requests import TIMEOUT_S, LeaderRequests, PeerUnavailable
 
 _FETCH_BYTES: Final = 64 * 1024
-"""The records of one fetch are applied without a pause."""
+"""Kept small, because the records from one fetch are applied without yielding to the event loop."""
 _ALL_IN_SYNC: Final = -1
 
 
 class MetadataTopic:
-    """The catalogs that this broker has read. The asynchronous methods raise PeerUnavailable."""
+    """Caches the catalogs that this broker has read. The async methods raise PeerUnavailable."""
 
     def __init__(
         self,
@@ -71,7 +71,7 @@ class MetadataTopic:
         self._reading: defaultdict[int, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     def index_of(self, partition: PartitionId) -> int:
-        """Return the partition of the topic that lists the copies of `partition`. Raises PeerUnavailable."""
+        """Return the metadata partition that lists the segments of `partition`. Raises PeerUnavailable."""
         return partition.metadata_partition(len(self._topic().partitions))
 
     def led_indexes(self) -> list[int]:
@@ -80,12 +80,12 @@ class MetadataTopic:
         return [index for index, state in partitions if state.leader == self._broker]
 
     async def read(self, index: int) -> Catalog:
-        """Return a catalog with all records that were committed before this call."""
+        """Return a catalog that includes every record committed before this call."""
         async with self._reading[index]:
             topic = self._topic()
             leader = self._leader(topic, index)
             catalog = self._catalogs[topic.id, index]
-            end = await leader.offset(OffsetSpec.LATEST)  # a new leader responds only when it knows the end
+            end = await leader.offset(OffsetSpec.LATEST)  # a new leader only responds once it knows the end
             while catalog.next_offset < end:
                 await self._fetch(leader, topic, catalog)
             return catalog
@@ -94,25 +94,27 @@ class MetadataTopic:
         await self._write(copy.partition, [start_record(copy, self._broker, self._clock.now().wall_ms)])
 
     async def update(self, copies: Sequence[RemoteSegmentMetadata], state: CopyState) -> None:
-        """Change the state of some copies of one partition. It is harmless to repeat this."""
+        """Change the state of some of one partition's remote segments. This is idempotent."""
         now_ms = self._clock.now().wall_ms
         updates = [update_record(copy, state, self._broker, now_ms) for copy in copies]
         await self._write(copies[0].partition, updates)
 
     async def _fetch(self, leader: LeaderRequests, topic: Topic, catalog: Catalog) -> None:
         start = catalog.next_offset
-        asked = FetchPartition(
+        requested = FetchPartition(
             partition=leader.partition.partition, fetch_offset=start, partition_max_bytes=_FETCH_BYTES
         )
-        topics = [FetchTopic(topic=topic.name, topic_id=topic.id, partitions=[asked])]
+        topics = [FetchTopic(topic=topic.name, topic_id=topic.id, partitions=[requested])]
         response = await leader.ask(FetchRequest(max_bytes=_FETCH_BYTES, topics=topics))
         leader.check(response.error_code)
+
         fetched = response.responses[0].partitions[0]
         if fetched.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
             catalog.next_offset = max(start, await leader.offset(OffsetSpec.EARLIEST))
         else:
             leader.check(fetched.error_code)
             apply_batches(memoryview(fetched.records or b""), catalog, leader.partition)
+
         if catalog.next_offset == start:
             raise PeerUnavailable(f"The leader of {leader.partition} has no record at offset {start}.")
 
@@ -123,11 +125,13 @@ class MetadataTopic:
         values = (encode_metadata_record(message, 0) for message in messages)
         batch = build_batch([Record(offset, now_ms, None, value) for offset, value in enumerate(values)])
         data = [PartitionProduceData(index=index, records=bytes(batch))]
+
         request = ProduceRequest(
             acks=_ALL_IN_SYNC,
             timeout_ms=TIMEOUT_S * 1000,
             topic_data=[TopicProduceData(name=topic.name, topic_id=topic.id, partition_data=data)],
         )
+
         leader = self._leader(topic, index)
         response = await leader.ask(request)
         leader.check(response.responses[0].partition_responses[0].error_code)
@@ -146,14 +150,14 @@ class MetadataTopic:
 
 
 def new_topic(settings: MetadataTopicSettings, broker_count: int) -> CreatableTopic:
-    """Describe the topic for a cluster that does not have it yet."""
+    """Return the definition of the metadata topic, for a cluster that doesn't have it yet."""
     replicas = settings.replication_factor or min(3, broker_count)
     configs = {
         "cleanup.policy": "delete",
         "retention.ms": -1,
         "retention.bytes": -1,
         "min.insync.replicas": settings.min_isr or (replicas + 1) // 2,
-        # Brokers delete segments because of these records, so a power cut must not remove any.
+        # Brokers delete segments based on these records, so none may be lost in a power failure.
         "flush.messages": 1,
         "unclean.leader.election.enable": "false",
     }
@@ -166,7 +170,7 @@ def new_topic(settings: MetadataTopicSettings, broker_count: int) -> CreatableTo
 
 
 def apply_batches(data: memoryview, catalog: Catalog, partition: TopicPartition) -> None:
-    """Apply whole batches. A record that can't be decoded stops the catalog, because it may list a copy."""
+    """Apply whole batches, stopping at an undecodable record because it might list a remote segment."""
     try:
         for position, header in batches(data):
             for record in () if header.is_control else records(data, position, header):

@@ -1,4 +1,4 @@
-"""Uploads, downloads and deletes the objects of copies (`RemoteStorageManager`)."""
+"""Uploads, downloads and deletes the objects that make up remote segments (`RemoteStorageManager`)."""
 
 import asyncio
 from collections import defaultdict
@@ -40,17 +40,20 @@ _THROTTLED_S: Final = 0.1
 
 
 class StoredCopy(NamedTuple):
-    """What a broker needs to read the blocks of a copy."""
+    """Everything that a broker needs in order to read a remote segment's blocks."""
 
     manifest: Manifest
     cipher: Cipher
     indexes: Indexes
     checksums: Sequence[int]
-    """Of each stored chunk. Copies that Apache Kafka has made have none."""
+    """The checksum of each stored chunk. Segments uploaded by Apache Kafka don't have any."""
 
 
 class Objects:
-    """The copies in a store. The methods raise StoreUnavailable, and downloads also CorruptRemoteSegment."""
+    """Provides access to the remote segments in an object store.
+
+    All methods can raise StoreUnavailable, and downloads can also raise CorruptRemoteSegment.
+    """
 
     def __init__(
         self,
@@ -66,7 +69,7 @@ class Objects:
         self._cluster_id = cluster_id
         self._owner_key = settings.key_prefix + layout.OWNER
         self.counts: defaultdict[str, TierCounts] = defaultdict(TierCounts)
-        """By topic."""
+        """The counters for each topic."""
         self._store = store
         self._keys = KeyRing(settings.key_pairs, settings.key_pair_id)
         self._chunk_bytes = settings.chunk_bytes
@@ -75,12 +78,12 @@ class Objects:
         self._upload_throttle = uploads
         self._download_throttle = downloads
         self.upload_slots = asyncio.Semaphore(_UPLOADS_MAX)
-        """Callers of `upload` hold one, which bounds the memory for indexes and chunks."""
+        """Callers of `upload` must hold a slot, which limits the memory used for indexes and chunks."""
 
     async def upload(
         self, copy: RemoteSegmentMetadata, indexes: Indexes, read: Callable[[int, int], Awaitable[bytes]]
     ) -> None:
-        """Write or replace the objects. `read` gets a position in the segment and a size."""
+        """Write or replace a segment's objects. `read` is called with a segment position and a size."""
         counts = self.counts[copy.partition.topic]
         cipher = self._keys.new_cipher()
         checksums: list[int] = []
@@ -99,6 +102,7 @@ class Objects:
 
         stored = await asyncio.to_thread(lambda: Indexes(*map(cipher.encrypt, indexes)))
         manifest = layout.new_manifest(copy, stored, self._chunk_bytes, cipher.overhead, cipher.wrapped_key)
+
         counts.copies += 1
         try:
             await self._check_owner()
@@ -127,8 +131,9 @@ class Objects:
         return await self._download(copy, INDEXES, None, read_indexes)
 
     async def prefix(self, copy: RemoteSegmentMetadata, start: int) -> RemotePrefix:
-        """Download what a replica needs to continue after a copy. Its log starts at the offset `start`."""
+        """Download what a replica needs to continue after `copy`. Its log starts at offset `start`."""
         indexes = (await self.open(copy)).indexes
+
         key = self._key(copy, INDEXES)
         try:
             producer_snapshots.decode(indexes.producer_snapshot)
@@ -138,24 +143,26 @@ class Objects:
         return RemotePrefix(Offset(start), Offset(copy.end_offset), epochs, indexes.producer_snapshot)
 
     async def mirror(self, copy: RemoteSegmentMetadata, target: ObjectStore) -> None:
-        """Check the objects of a copy, and write them unchanged to `target`, without the key prefix."""
+        """Verify a segment's objects, and write them unchanged to `target` without the key prefix."""
         stored = await self.open(copy)
         indexes = await self._download(copy, INDEXES, None, bytes)
         manifest = await self._download(copy, MANIFEST, None, bytes)
+
         key = partial(layout.object_key, "", copy)
         numbers = range(stored.manifest.block_count)
         await target.put(
             key(LOG), (await self.block(copy, stored, number, is_raw=True) for number in numbers)
         )
         await target.put(key(INDEXES), only_part(indexes))
-        # The manifest appears last and atomically, so a listing shows whether the copy is complete.
+
+        # Write the manifest last and atomically, so that a listing shows whether the segment is complete.
         if not await target.create(key(MANIFEST), manifest):
             await target.put(key(MANIFEST), only_part(manifest))
 
     async def block(
         self, copy: RemoteSegmentMetadata, stored: StoredCopy, number: int, *, is_raw: bool = False
     ) -> bytes:
-        """Download and check a block of the segment. With `is_raw`, return the block as it is stored."""
+        """Download and verify a block of the segment. If `is_raw` is true, return it as stored."""
         chunks = stored.manifest.chunks_of(number)
         positions = range(chunks[min(chunks)].start, chunks[max(chunks)].stop)
         block_bytes = stored.manifest.block_bytes
@@ -175,7 +182,7 @@ class Objects:
         return await self._download(copy, LOG, positions, unseal)
 
     async def delete(self, copies: Sequence[RemoteSegmentMetadata]) -> None:
-        """Delete the objects of some copies of one topic."""
+        """Delete the objects for some of one topic's remote segments."""
         counts = self.counts[copies[0].partition.topic]
         counts.deletes += len(copies)
         try:
@@ -188,11 +195,15 @@ class Objects:
             raise
 
     async def owner(self) -> str | None:
-        """Return who may change the store, or None if the store does not say."""
+        """Return the owner that is allowed to modify the store, or None if none is recorded."""
         return await read_owner(self._store, self._owner_key)
 
     async def _check_owner(self) -> None:
-        """A restored cluster has the topic ids of its original, and would expire the original's objects."""
+        """Raise StoreUnavailable unless this cluster may modify the store.
+
+        A restored cluster has the same topic ids as the original, and would otherwise expire the original's
+        objects.
+        """
         owner = await self.owner()
         if owner != self._cluster_id and (owner is not None or is_restored(self._cluster_id)):
             raise StoreUnavailable(
@@ -222,14 +233,14 @@ class Objects:
                 raise CorruptRemoteSegment(f"The object {key} is damaged or unreadable: {error}.") from None
 
     async def _throttle(self, throttle: Throttle, size: int) -> None:
-        while throttle.is_exceeded(self._clock.mono_ms()):  # noqa: ASYNC110  # a rate has no event
+        while throttle.is_exceeded(self._clock.mono_ms()):  # noqa: ASYNC110  # there is no event to wait for
             await asyncio.sleep(_THROTTLED_S)
         if throttle.bytes_per_s != UNLIMITED:
             throttle.record(size, self._clock.mono_ms())
 
 
 async def read_owner(store: ObjectStore, key: str = layout.OWNER) -> str | None:
-    """Return the content of the object that names the owner of a store. Raises StoreUnavailable."""
+    """Read the object that records a store's owner. Raises StoreUnavailable."""
     content = await store.get(key)
     return None if content is None else content.decode(errors="replace").strip()
 
@@ -245,5 +256,5 @@ def _counting_fetch(counts: TierCounts) -> Iterator[None]:
 
 
 async def only_part(content: bytes) -> AsyncIterator[bytes]:
-    """Return the argument of `ObjectStore.put` for a small object."""
+    """Yield `content` as a single part, for passing a small object to `ObjectStore.put`."""
     yield content

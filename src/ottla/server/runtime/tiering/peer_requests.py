@@ -1,4 +1,4 @@
-"""Requests of tiered storage to the leaders of partitions, one of which may be this broker."""
+"""Sends tiered storage's requests to partition leaders, which may include this broker."""
 
 from typing import Any, Final
 
@@ -20,11 +20,11 @@ TIMEOUT_S: Final = 30
 
 
 class PeerUnavailable(Exception):
-    """Another node did not respond, or has refused. A later attempt may succeed."""
+    """Another node didn't respond, or rejected the request. A later attempt may succeed."""
 
 
 class LeaderRequests:
-    """Requests about one partition to one broker. The methods raise PeerUnavailable."""
+    """Sends requests about one partition to one broker. The methods raise PeerUnavailable."""
 
     def __init__(self, channels: BrokerChannels, leader: int, partition: TopicPartition) -> None:
         self._channels = channels
@@ -51,9 +51,11 @@ class LeaderRequests:
 
     async def offset(self, spec: OffsetSpec, replica_id: int = -1, leader_epoch: int = -1) -> int:
         topic, index = self.partition
-        asked = ListOffsetsPartition(partition_index=index, current_leader_epoch=leader_epoch, timestamp=spec)
-        topics = [ListOffsetsTopic(name=topic, partitions=[asked])]
+        requested = ListOffsetsPartition(
+            partition_index=index, current_leader_epoch=leader_epoch, timestamp=spec
+        )
+        topics = [ListOffsetsTopic(name=topic, partitions=[requested])]
         response = await self.ask(ListOffsetsRequest(replica_id=replica_id, topics=topics))
-        found = response.topics[0].partitions[0]
-        self.check(found.error_code)
-        return int(found.offset)
+        result = response.topics[0].partitions[0]
+        self.check(result.error_code)
+        return int(result.offset)

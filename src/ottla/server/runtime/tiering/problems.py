@@ -1,4 +1,4 @@
-"""Logs the problems of tiered storage, which many partitions have at once, and again at each retry."""
+"""Logs tiered storage problems, which tend to hit many partitions at once and recur on every retry."""
 
 import logging
 from typing import Final

@@ -1,4 +1,4 @@
-"""Reads the copies of a partition in turn, so that lost history is noticed before a reader needs it."""
+"""Checks a partition's remote segments in turn, to detect lost data before a reader needs it."""
 
 from typing import Final
 
@@ -11,22 +11,22 @@ from ottla.server.core.tiering.tiered_segments import describe_gap
 from ottla.server.runtime.tiering.tier import Tier
 
 _BYTES_PER_ROUND: Final = 256 * 1024
-"""A larger check counts for several rounds. The indexes of one copy can have megabytes."""
+"""A check that reads more than this counts as several rounds. A segment's indexes alone can be megabytes."""
 
 
 class Scrubber:
-    """Checks the oldest copy first, and one more in each round. It stays at a copy that it can't read."""
+    """Checks one segment per round, oldest first, and doesn't move past one that it can't read."""
 
     def __init__(self, partition: TopicPartition, tier: Tier) -> None:
         self.has_failed = False
-        """Whether the last check has found history that is unreadable or not listed."""
+        """Whether the last check found remote data that is unreadable or missing from the metadata."""
         self._partition = partition
         self._tier = tier
         self._next_offset = 0
         self._idle_rounds = 0
 
     async def check_next(self, history: History) -> None:
-        """Raises PeerUnavailable, StoreUnavailable and CorruptRemoteSegment."""
+        """Check the next segment. Raises PeerUnavailable, StoreUnavailable, CorruptRemoteSegment."""
         try:
             await self._check_next(history)
         except (StoreUnavailable, CorruptRemoteSegment):
@@ -37,6 +37,7 @@ class Scrubber:
     async def _check_next(self, history: History) -> None:
         if gaps := history.spans.gaps:
             raise CorruptRemoteSegment(describe_gap(gaps[0], self._partition))
+
         if self._idle_rounds:
             self._idle_rounds -= 1
         elif spans := history.spans.all:

@@ -1,4 +1,4 @@
-"""What all tiered partitions of a broker share."""
+"""The resources that all of a broker's tiered partitions share."""
 
 import asyncio
 from collections.abc import Sequence
@@ -14,14 +14,14 @@ from ottla.server.runtime.tiering.objects import Objects
 from ottla.server.runtime.tiering.problems import Problems
 
 DELETIONS_MAX: Final = 100
-"""The copies that one call of `Tier.delete` takes."""
+"""The maximum number of remote segments that a single `Tier.delete` call accepts."""
 _CHECKS_MAX: Final = 4
-"""Bounds the memory when all partitions check a copy at the start."""
+"""Limits memory use at startup, when every partition checks a remote segment at the same time."""
 
 
 @dataclass(slots=True)
 class Tier:
-    """The store, and the topic that lists its copies."""
+    """The object store, together with the topic that lists its remote segments."""
 
     objects: Objects
     downloads: Downloads
@@ -29,13 +29,13 @@ class Tier:
     problems: Problems
     clock: Clock
     interval_s: float
-    """`remote.log.manager.task.interval.ms`"""
+    """The value of `remote.log.manager.task.interval.ms`, in seconds."""
     _check_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_CHECKS_MAX))
 
     async def check(self, copy: RemoteSegmentMetadata) -> int:
-        """Read the indexes and the last block of a copy with this broker's keys, and return their bytes.
+        """Read a segment's indexes and last block with this broker's keys, and return their size.
 
-        Returns 0 if the copy has just expired. Raises PeerUnavailable, StoreUnavailable and
+        Returns 0 if the segment has just expired. Raises PeerUnavailable, StoreUnavailable and
         CorruptRemoteSegment.
         """
         try:
@@ -51,9 +51,9 @@ class Tier:
         return sum(map(len, stored.indexes)) + len(block)
 
     async def delete(self, copies: Sequence[RemoteSegmentMetadata]) -> None:
-        """Delete copies of one partition. Raises PeerUnavailable and StoreUnavailable.
+        """Delete some of one partition's remote segments. Raises PeerUnavailable, StoreUnavailable.
 
-        No object is deleted while it is listed as readable, and none is forgotten while it exists.
+        An object is never deleted while it is listed as readable, and never unlisted while it still exists.
         """
         assert 0 < len(copies) <= DELETIONS_MAX, "the records fit into one batch"
         if readable := [copy for copy in copies if copy.state is not CopyState.DELETING]:

@@ -1,4 +1,4 @@
-"""The work on one tiered partition. Each replica frees its disk, and the leader also copies and expires."""
+"""Manages a tiered partition. Every replica frees disk space, and the leader uploads and expires."""
 
 import asyncio
 import logging
@@ -29,30 +29,30 @@ from ottla.server.runtime.tiering.uploader import Uploader
 _log = logging.getLogger("kafka.log.UnifiedLog")
 _BACKOFF_S: Final = 0.25
 _QUIET_S: Final = 15
-"""A topic that is being created, or an election, is no problem for so long."""
+"""How long to tolerate errors before logging them, to allow for topic creation or an election."""
 _CHECKPOINT_S: Final = 60
 
 
 class TieredPartition:
-    """One replica of a tiered partition."""
+    """Runs the tiering work for one replica of a partition, in periodic rounds."""
 
     def __init__(self, partition: Partition, tier: Tier, entropy: Entropy) -> None:
         topic, index = partition.topic_partition
         self.partition = partition
         self.id = PartitionId(topic, partition.topic_id, index)
         self.needless: list[RemoteSegmentMetadata] = []
-        """The copies that this replica has still to delete, if it leads."""
+        """The remote segments that this replica still has to delete, if it is the leader."""
         self._tier = tier
         self._uploader = Uploader(partition, self.id, tier, entropy)
         self._found = FoundCopies(tier)
         self._scrubber = Scrubber(partition.topic_partition, tier)
         self._history: History | None = None
         self._history_of: tuple[PartitionLog, int] | None = None
-        """The log for which the history was found, and the number of its truncations at that time."""
+        """The log that the history was loaded for, and its truncation count at that time."""
         self._failing_since_ms: int | None = None
-        """Since when each round has had a request that another node failed."""
+        """When the current streak of rounds with a failed request to another node started."""
         self._is_failing = False
-        """Whether the current round has had such a request."""
+        """Whether a request to another node has failed during the current round."""
 
     @property
     def history(self) -> History | None:
@@ -71,16 +71,17 @@ class TieredPartition:
         return log.config.remote_storage_enable and not (log.is_deleted or self.partition.is_offline)
 
     def attach(self) -> None:
-        """Let the readers of the partition's current log see its history."""
+        """Make the partition's remote history visible to readers of its current log."""
         log = self.partition.log
         log.readable = TieredSegments(log, self._known_history, self._tier.downloads)
 
     async def run(self) -> None:
-        """Work until the partition has left this broker, or is no longer tiered."""
+        """Run rounds of work until the partition leaves this broker or is no longer tiered."""
         backoff_s = _BACKOFF_S
         while self.is_active or self._uploader.current is not None:
             self._is_failing = False
             has_more = await self._attempt("Tiered topics stay on the disks.", self._work)
+
             is_failing = self._is_failing
             self._failing_since_ms = self._failing_since_ms if is_failing else None
             if not has_more:
@@ -90,24 +91,28 @@ class TieredPartition:
             backoff_s = min(2 * backoff_s, self._tier.interval_s) if is_failing else _BACKOFF_S
 
     async def _work(self) -> bool:
-        """Do one round, and return whether there is more to do at once."""
+        """Do one round of work, and return whether the next round should start immediately."""
         if not self.is_active:
             await self._release(await self._read_catalog())
             return True
+
         catalog, history = await self._refresh()
         self._free_disk(history)
+
         has_more = False
         if self.partition.leader is None:
             await self._release(catalog)
         else:
             has_more = await self._lead(catalog)
+
         has_found = await self._attempt(
             "Segments stay on this disk.", partial(self._found.find_more, history)
         )
         return has_more or has_found
 
     async def _lead(self, catalog: Catalog) -> bool:
-        # A store that is full still allows deletions, and one that forbids them still takes copies.
+        # Try both, since a full store still allows deletions, and one that forbids them still accepts
+        # uploads.
         has_deleted = await self._attempt("Expired copies stay in the store.", self._expire)
         has_copied = await self._attempt(
             "Segments are not copied, so the disks fill.", partial(self._copy, catalog)
@@ -121,7 +126,7 @@ class TieredPartition:
         return False
 
     async def _release(self, catalog: Catalog) -> None:
-        """Leave no objects of an interrupted copy that the catalog does not list."""
+        """Clean up after an interrupted upload, so that no unlisted objects are left behind."""
         await self._uploader.settle(catalog)
         await self._uploader.abandon()
 
@@ -147,7 +152,7 @@ class TieredPartition:
         return False
 
     async def _refresh(self) -> tuple[Catalog, History]:
-        """Find the current history. Raises PeerUnavailable, and LogGone if the partition has ended."""
+        """Load the current history. Raises PeerUnavailable, or LogGone if tiering has stopped."""
         await complete(self.partition.preload(lambda log: [segment.largest for segment in log.segments]))
         catalog = await self._read_catalog()
         while True:
@@ -165,6 +170,7 @@ class TieredPartition:
         if history is None or history.copies is not copies or self._history_of != (log, log.truncations):
             history = self._history = History(log, copies)
             self._history_of = log, log.truncations
+
         history.update()
         if (
             history.is_complete
@@ -175,10 +181,10 @@ class TieredPartition:
         return history
 
     async def refresh_for_reader(self) -> bool:
-        """Try to find the current history, and return whether that has succeeded."""
+        """Try to load the current history, and return whether that succeeded."""
         try:
             await self._refresh()
-        except (PeerUnavailable, LogGone):  # the rounds report it
+        except (PeerUnavailable, LogGone):  # the periodic rounds report these
             await asyncio.sleep(_BACKOFF_S)
             return False
         return True
@@ -206,13 +212,15 @@ class TieredPartition:
         history = self._history_as_leader()
         now_ms = self._tier.clock.now().wall_ms
         start = Offset(policy.start_after_retention(log, history, partition.high_watermark, now_ms))
+
         current = self._uploader.current
         self.needless = [
             copy for copy in policy.needless(history, start) if current is None or copy.id != current.id
         ]
         needless = self.needless[:DELETIONS_MAX]
+
         if start > log.log_start_offset or needless:
-            # A crash must not bring back a start whose objects are gone.
+            # Persist the new start offset first, so a crash can't restore one whose objects are gone.
             is_durable = asyncio.Event()
             partition.advance_log_start(start, is_durable.set)
             with suppress(TimeoutError):  # the directory has failed
@@ -229,6 +237,7 @@ class TieredPartition:
         history = self._history_as_leader()
         now_ms = self._tier.clock.now().wall_ms
         due = policy.due_for_copy(partition.log, history, partition.last_stable_offset, now_ms)
+
         if due:
             await self._uploader.copy(due[0])
         return bool(due)

@@ -1,4 +1,4 @@
-"""Copies the segments of one partition to the store (`RLMCopyTask`)."""
+"""Uploads one partition's segments to the object store (`RLMCopyTask`)."""
 
 import asyncio
 import logging
@@ -22,12 +22,13 @@ from ottla.server.runtime.tiering.tier import Tier
 
 _log = logging.getLogger("org.apache.kafka.server.log.remote.storage.RemoteLogManager")
 _VERIFIED_BYTES: Final = 128 * 1024
-"""So many bytes are verified without a pause."""
+"""How many bytes to verify before yielding to the event loop."""
 
 
 class Uploader:
-    """Makes one copy at a time. After a failure it continues that copy, so an outage leaves no trail of them.
+    """Uploads one segment at a time.
 
+    After a failure it retries the same remote segment, so an outage doesn't leave a trail of abandoned ones.
     Its methods raise PeerUnavailable and StoreUnavailable.
     """
 
@@ -37,10 +38,11 @@ class Uploader:
         self._tier = tier
         self._entropy = entropy
         self.current: RemoteSegmentMetadata | None = None
-        """The announced copy. It is FINISHED once its objects are complete, and may then have readers."""
+        """The segment being uploaded, once announced. It becomes FINISHED when its objects are complete, and
+        may then have readers."""
 
     async def settle(self, catalog: Catalog) -> None:
-        """Forget the current copy if the catalog has decided on it."""
+        """Stop tracking the current upload if the catalog has recorded its outcome."""
         copy = self.current
         if copy is not None and (state := catalog.state_of(copy)) is not CopyState.STARTED:
             if state is not CopyState.FINISHED:  # another leader may have deleted it before the upload
@@ -48,14 +50,14 @@ class Uploader:
             self.current = None
 
     async def abandon(self) -> None:
-        """Give up the current copy, after `settle`. Its record is removed once another copy replaces it."""
+        """Abandon the current upload, after `settle`. Its record is removed once it is replaced."""
         copy = self.current
         if copy is not None and copy.state is CopyState.STARTED:
             await self._tier.objects.delete([copy])
         self.current = None
 
     async def copy(self, closed: ClosedSegment) -> None:
-        """Copy a segment. Also raises LogGone if this broker stops leading, and the errors of the log."""
+        """Upload a segment. Also raises log errors, and LogGone if this broker stops leading."""
         log = self._partition.log
         metadata = self._tier.metadata
         async with self._tier.objects.upload_slots:
@@ -67,9 +69,11 @@ class Uploader:
                 current = copy._replace(id=self._entropy.uuid())
                 await metadata.announce(current)
                 self.current = current
+
             if current.state is CopyState.STARTED:
                 await self._tier.objects.upload(current, indexes, partial(self._read, log, closed))
                 self.current = current._replace(state=CopyState.FINISHED)
+
         await metadata.update([current], CopyState.FINISHED)
         _log.info("Copied %020d.log of %s to remote storage", current.base_offset, self._id)
 
@@ -84,7 +88,8 @@ class Uploader:
             leader_epoch=encode_epochs(prefix.epochs),
             transaction=b"" if segment.transactions.file is None else _content(segment.transactions.file),
         )
-        # Messages from before Kafka 0.11 have no epoch, but a copy needs one.
+
+        # Messages from before Kafka 0.11 have no epoch, but a remote segment needs one.
         epochs = log.epochs.between(segment.base_offset, end_offset) or [EpochStart(0, segment.base_offset)]
         copy = RemoteSegmentMetadata(
             partition=self._id,
@@ -99,7 +104,7 @@ class Uploader:
         return copy, indexes
 
     async def _verify(self, log: PartitionLog, closed: ClosedSegment) -> None:
-        """Raise CorruptBatch for a corrupt segment, whose copy would replace the followers' valid ones."""
+        """Raise CorruptBatch if the segment is corrupt, so it can't replace the followers' valid ones."""
         end = Offset(closed.end_offset)
 
         def verify_from(offset: int) -> int:
@@ -128,12 +133,12 @@ class Uploader:
 
         try:
             return await complete(log.when_cached(read))
-        except OSError as error:  # or it would pass for an error of the store
+        except OSError as error:  # or it would be mistaken for a store error
             self._partition.disk_failed("reading records of", error)
             raise LogGone from error
 
     def _check(self, log: PartitionLog, closed: ClosedSegment) -> None:
-        """Raise LogGone unless this broker leads a tiered log that has the segment as it was."""
+        """Raise LogGone unless this broker still leads the tiered log and the segment is unchanged."""
         following = log.segments.higher(closed.segment.base_offset)
         is_unchanged = (
             closed.segment in log.segments and following and following.base_offset == closed.end_offset
