@@ -15,7 +15,7 @@ ALICE = 'org.apache.kafka.common.security.plain.PlainLoginModule required userna
 @pytest.mark.parametrize("content", ["", "sasl.mechanism=PLAIN", f"sasl.jaas.config={ALICE}"])
 def test_the_password_of_the_administrator_is_never_replaced_by_another(content: str, tmp_path: Path) -> None:
     (tmp_path / CLIENT_FILE).write_text(content)
-    with pytest.raises(ConfigException, match="must have the name and the password of the user admin"):
+    with pytest.raises(ConfigException, match="must contain the username and password of admin"):
         secure_properties(str(tmp_path), PORTS, 0)
 
 

@@ -45,7 +45,7 @@ def test_a_hanging_disk_is_reported_until_it_works_again(caplog: pytest.LogCaptu
         assert not _raised_gauges(cluster)
 
     Case(1, story).judge(seed=1)
-    for text in ("The disk hangs", "closes all connections", "asks to be unfenced", "accepts clients again"):
+    for text in ("The disk hangs", "Closing all client", "asks to be unfenced", "accepts clients again"):
         assert caplog.text.count(text) == 1
 
 

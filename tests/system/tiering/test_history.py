@@ -55,7 +55,7 @@ def test_while_the_store_is_unavailable_nothing_leaves_the_disk_and_readers_wait
     tiered.write(3)
     consumer = consumer_of(tiered, 0)
     wait_until(
-        lambda: consumer.poll(0.1) is None and b"Consumers of tiered records wait" in node.output_since_start
+        lambda: consumer.poll(0.1) is None and b"tiered records are waiting" in node.output_since_start
     )
     wait_until(lambda: b"Segments are not copied" in node.output_since_start)
     assert tiered.local_segments(1)[0] == local

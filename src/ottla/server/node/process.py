@@ -151,8 +151,8 @@ async def _stop(node: Node, stop_requested: asyncio.Event) -> None:
 
     if not stopping.done():
         _log.warning(
-            "Still stopping: the node waits a few seconds for a controller to take over. Ctrl-C stops it "
-            "immediately; the next start then recovers its logs."
+            "Still stopping: waiting a few seconds for a controller to take over. Press Ctrl-C to stop "
+            "immediately; the node will then recover its logs at the next startup."
         )
         second_signal = asyncio.ensure_future(stop_requested.wait())
         await asyncio.wait((stopping, second_signal), return_when=asyncio.FIRST_COMPLETED)
@@ -176,7 +176,7 @@ async def _start(node: Node) -> None:
     except TimeoutError:
         raise StorageError(
             f"The node did not start within server.max.startup.time.ms={limit_ms}. Give it more time, or "
-            "find out what holds it up."
+            "find out what is delaying it."
         ) from None
 
     assert node.replica is not None, "the node has started"

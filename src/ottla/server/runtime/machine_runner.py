@@ -248,7 +248,7 @@ class MachineRunner(Generic[State, SoftState, Record]):
         try:
             return self._log.fits(records)
         except StringTooLong as error:
-            self._log_line(f"A command is refused, because its records can't be encoded. {error}")
+            self._log_line(f"Rejected a command because its records can't be encoded. {error}")
             return False
 
     def _discard(self, tickets: set[Ticket]) -> "_Batch[State, SoftState, Record] | None":

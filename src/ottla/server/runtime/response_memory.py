@@ -59,6 +59,6 @@ class ResponseMemory:
                 return
 
             peer = transport.get_extra_info("peername") or ("a client",)
-            _log.info("Closing connection from %s: it does not read its %d bytes of responses", peer[0], size)
+            _log.info("Closing connection from %s: it isn't reading its %d bytes of responses", peer[0], size)
             self.release(transport)
             transport.abort()

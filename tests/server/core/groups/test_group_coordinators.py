@@ -498,7 +498,7 @@ def test_an_internal_error_fails_one_command_and_reloads_the_partition(
         assert (await host.ask(fetches()))[0].offset == 5
 
     in_virtual_time(story)
-    assert "A rule of the coordinator was broken" in caplog.text
+    assert "A coordinator invariant was violated" in caplog.text
 
 
 def test_rebalances_are_logged(caplog: pytest.LogCaptureFixture) -> None:

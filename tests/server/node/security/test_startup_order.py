@@ -57,7 +57,7 @@ KEYTAB = (
         pytest.param({TRUST_STORE: "damaged.pem"}, "damaged.pem", id="intact trust store"),
         pytest.param({MECHANISMS: "PLAIN"}, "(?i)jaas", id="login module"),
         pytest.param(OAUTH | {KEYS_URL: KEYS_FILE}, "keys.json", id="signing keys"),
-        pytest.param(OAUTH, "Can't get the keys", id="identity provider"),
+        pytest.param(OAUTH, "Can't fetch the identity provider's keys", id="identity provider"),
         pytest.param(
             OAUTH | {"oauthbearer.sasl.jaas.config": PROVIDER_TLS.format(TRUST_STORE)},
             "missing.pem",

@@ -17,7 +17,7 @@ def test_a_port_with_a_listener_is_not_free() -> None:
         listener = Listener("PLAINTEXT", "broker", "127.0.0.1", port, SecurityProtocol.PLAINTEXT)
         expected = (
             f"Socket server failed to bind to 127.0.0.1:{port}: Address already in use. "
-            r"Stop what uses the port, or change listeners \(--port\)\."
+            r"Stop the program that is using the port, or change listeners \(--port\)\."
         )
         with pytest.raises(PortTaken, match=expected):
             check_ports((listener,))

@@ -63,5 +63,5 @@ def test_a_broker_stops_without_a_controller_and_immediately_on_a_second_signal(
         interrupted.stop()
         assert b"shut down completed" not in interrupted.output_since_start
         other.stop()
-        assert b"the broker stops without handing over" in other.output_since_start
+        assert b"so stopping without a handover" in other.output_since_start
         assert b"shut down completed" in other.output_since_start

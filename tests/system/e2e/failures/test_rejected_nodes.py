@@ -72,7 +72,7 @@ def test_a_directory_copied_from_another_broker_is_rejected(cluster: OurCluster,
     assert copied.properties is not None
     copied.properties.write_text(copied.properties.read_text().replace("node.id=2", "node.id=3"))
     copied.launch()
-    wait_for_log(copied, "error INVALID_REGISTRATION. The log of the active controller says why.")
+    wait_for_log(copied, "error INVALID_REGISTRATION. See the active controller's log for the reason.")
     _, active = cluster.active_controller()
     wait_for_log(cluster.nodes[active], "Broker 2 is already registered with directory")
 

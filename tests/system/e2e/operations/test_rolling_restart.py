@@ -45,4 +45,4 @@ def test_busy_brokers_hand_over_their_partitions_and_are_not_fenced_as_dead(tmp_
             sent += orders.produce([node_id])
         assert orders.consume(len(sent)) == sent
         lines = [line for node in cluster.nodes.values() for line in node.output.read_text().splitlines()]
-    assert not [line for line in lines if "Fencing broker" in line or "without handing over" in line]
+    assert not [line for line in lines if "Fencing broker" in line or "without a handover" in line]

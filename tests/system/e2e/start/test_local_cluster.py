@@ -37,7 +37,7 @@ def test_a_second_ctrl_c_kills_a_node_that_does_not_stop(tmp_path: Path) -> None
         process.send_signal(signal.SIGINT)
         wait_until(lambda: "Stopping" in (tmp_path / "out").read_text())
         assert stop(process, signal.SIGINT) == 0
-    assert "Node 1 is killed" in (tmp_path / "out").read_text()
+    assert "Killing node 1" in (tmp_path / "out").read_text()
 
 
 def test_closing_the_terminal_stops_all_nodes(tmp_path: Path) -> None:

@@ -58,7 +58,7 @@ def node_config(properties: Mapping[str, str]) -> NodeConfig:
     except ConfigException as error:
         # A required setting may be missing because it is misspelt.
         misspelt = {name: meant for name, meant in unknown_names(properties).items() if meant}
-        error.hint = " ".join(f"Did you mean {meant} by {name}?" for name, meant in misspelt.items())
+        error.hint = " ".join(f"Did you mean {meant} instead of {name}?" for name, meant in misspelt.items())
         raise
 
 

@@ -117,12 +117,12 @@ def _inter_broker(values: BrokerValues, brokers: Sequence[ConfiguredEndpoint]) -
 
 
 def _login_error(values: BrokerValues, listeners: Listeners, port: int) -> MissingControllerListener:
-    text = "A listener needs a login, so Ottla does not add the controller's listener, which would have none."
+    text = "A listener requires authentication, so Ottla won't add an unauthenticated controller listener."
     return _propose_controller(text, values, listeners, HostPort("localhost", port))
 
 
 def _quorum_error(values: BrokerValues, listeners: Listeners) -> MissingControllerListener:
-    text = "The node is given a quorum, so Ottla does not add the controller's listener."
+    text = "A quorum is configured for this node, so Ottla won't add a controller listener."
     if voter := quorum_voters(values.words(_VOTERS)).get(values.number("node.id")):
         return _propose_controller(text, values, listeners, voter)
 

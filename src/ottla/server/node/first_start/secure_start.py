@@ -60,7 +60,7 @@ def _admin_password(client_file: str) -> str:
     options = {} if module is None else parse_jaas(module).options
     if options.get("username") != _ADMIN or not options.get("password"):
         raise ConfigException(
-            f"{client_file} must have the name and the password of the user {_ADMIN} in sasl.jaas.config. "
+            f"{client_file} must contain the username and password of {_ADMIN} in sasl.jaas.config. "
             "Use another file for other users. To create a new password, delete the file."
         )
     return options["password"]

@@ -68,8 +68,8 @@ def local_nodes(
     taken = [old_port for old_port in previous_ports if old_port in clients or not is_free(old_port)]
     if taken and _has_dynamic_quorum(directory):
         raise ConfigException(
-            f"Port {taken[0]} is taken, but a controller of {directory} needs it: since the upgrade of "
-            "kraft.version the ports of the controllers can't change. Free the port, and start again."
+            f"Port {taken[0]} is taken, but a controller in {directory} needs it, because controller ports "
+            "can't change after kraft.version is upgraded. Free the port, and start again."
         )
 
     controllers = previous_ports if previous_ports and not taken else _free_ports(count)

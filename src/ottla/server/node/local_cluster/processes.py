@@ -81,7 +81,7 @@ async def _stop(
         await asyncio.wait((watcher, hurry), timeout=_STOP_TIMEOUT_S, return_when=asyncio.FIRST_COMPLETED)
 
     if process.returncode is None:
-        _print_line(f"Node {node.node_id} is killed; its next start recovers its logs: see {node.log}")
+        _print_line(f"Killing node {node.node_id}; it will recover its logs at startup: see {node.log}")
         process.kill()
     await watcher
 

@@ -14,7 +14,7 @@ def families(broker: Broker, acceptor: Acceptor) -> list[Family]:
         gauge("ottla_disk_low_space", "1 if the free space of a log directory is below its reserve.", short),
         gauge(
             "ottla_disk_hanging",
-            "1 if the broker has stepped down, because no fsync ends.",
+            "1 if the broker has stepped down because its fsyncs are hanging.",
             broker.is_disk_hanging(),
         ),
         gauge(

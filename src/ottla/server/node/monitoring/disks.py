@@ -20,8 +20,8 @@ def space(disk: Disk, paths: Iterable[str]) -> list[Family]:
                 usables.append(({"directory": path}, usable))
 
     return [
-        gauge("ottla_disk_total_bytes", "Size of the volume of a directory.", totals),
-        gauge("ottla_disk_usable_bytes", "Free space on the volume of a directory.", usables),
+        gauge("ottla_disk_total_bytes", "Size of the volume that holds a directory.", totals),
+        gauge("ottla_disk_usable_bytes", "Free space on the volume that holds a directory.", usables),
     ]
 
 
@@ -30,5 +30,5 @@ def failures(directories: Sequence[LogDirectory]) -> list[Family]:
     shortened = sum(len(directory.shortened) for directory in directories)
     return [
         gauge("kafka_log_logmanager_offlinelogdirectorycount", "Failed log directories.", offline),
-        gauge("ottla_log_shortened_replicas", "Logs that lacked flushed records at the start.", shortened),
+        gauge("ottla_log_shortened_replicas", "Logs that lacked flushed records at startup.", shortened),
     ]

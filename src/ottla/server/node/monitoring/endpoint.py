@@ -44,6 +44,6 @@ class MetricsEndpoint:
 
         body = await self._scrapes.next_body()
         if body is None:
-            text = "The metrics can't be collected. The log of the node has the reason."
+            text = "The metrics can't be collected. See the node's log for the reason."
             return text_response(HTTPStatus.INTERNAL_SERVER_ERROR, text)
         return Response(HTTPStatus.OK, body, CONTENT_TYPE)

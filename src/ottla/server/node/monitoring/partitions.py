@@ -39,12 +39,12 @@ async def families(broker: Broker, slices: Slices) -> list[Family]:
         gauge(f"{manager}leadercount", "Partitions that this broker leads.", leaders),
         gauge(
             f"{manager}underreplicatedpartitions",
-            "Partitions of this leader with a replica that is not in sync.",
+            "Partitions led by this broker that have an out-of-sync replica.",
             under_replicated,
         ),
         gauge(
             f"{manager}underminisrpartitioncount",
-            "Partitions of this leader that refuse writes with acks=all.",
+            "Partitions led by this broker that reject writes with acks=all.",
             under_min_isr,
         ),
         gauge("kafka_cluster_partition_replicascount", "The replication factor.", samples(replicas)),

@@ -29,7 +29,7 @@ class Readiness:
             return "The node is stopping."
         if metadata is not None and is_fenced:
             self._has_caught_up = False
-            return "The broker is fenced, or no controller confirms its heartbeats."
+            return "The broker is fenced, or no controller is acknowledging its heartbeats."
 
         reason = None if self._has_caught_up else self._reason_behind(metadata)
         self._has_caught_up = reason is None
@@ -37,7 +37,7 @@ class Readiness:
 
     def _reason_behind(self, metadata: NodeMetadata | None) -> str | None:
         if metadata is None or not metadata.caught_up.is_set():
-            return "The node is starting: it waits for the controllers, or loads its logs."
+            return "The node is starting: it is waiting for the controllers or loading its logs."
 
         self._behind = self._replicas_behind(metadata.image)
         return f"Replicas that are still catching up: {len(self._behind)}." if self._behind else None

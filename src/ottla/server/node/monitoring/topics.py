@@ -15,8 +15,8 @@ _METRICS: Final = (
     ("messagesin", "records_in", "Records that the broker has appended as leader."),
     ("totalproducerequests", "produces", "Writes. A request counts once for each partition."),
     ("totalfetchrequests", "fetches", "Reads of consumers and followers, once for each partition."),
-    ("failedproducerequests", "failed_produces", "Writes that the leader has refused."),
-    ("failedfetchrequests", "failed_fetches", "Reads that have met a damaged log."),
+    ("failedproducerequests", "failed_produces", "Writes that the leader has rejected."),
+    ("failedfetchrequests", "failed_fetches", "Reads that failed because the log is corrupt."),
 )
 
 

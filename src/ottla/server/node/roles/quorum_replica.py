@@ -98,7 +98,7 @@ def build_replica(resources: Resources, meta: MetaProperties) -> QuorumReplica:
     except (CheckpointDamaged, InvalidBatch, InconsistentSnapshots, *UNREADABLE) as damage:
         raise StorageError(
             f"The metadata in {directory} is damaged: {damage}. Restore the directory. If all other "
-            "controllers run, you can remove it instead: the node then copies the metadata from them."
+            "controllers are running, you can remove it instead, and the node will copy their metadata."
         ) from damage
 
     def on_outcome(event: ResponseReceived | RequestFailed) -> None:

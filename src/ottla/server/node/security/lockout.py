@@ -88,7 +88,7 @@ def _principal_of_certificate(settings: TlsSettings, rules: str) -> Principal:
 
 def _lockout(principal: Principal, listener: str) -> ConfigException:
     return ConfigException(
-        f"This node would lock out the other nodes: at the listener {listener}, it is {principal}, which is "
-        "not in super.users. Add the principals of all nodes there, separated by semicolons, or correct the "
-        "listener's authentication."
+        f"This node would lock out the other nodes: on the listener {listener}, it is {principal}, which is "
+        "not in super.users. Add every node's principal to that setting, separated by semicolons, or correct "
+        "the listener's authentication."
     )

@@ -106,7 +106,7 @@ class MechanismFactory:
         try:
             await keys.start()
         except (OSError, ValueError) as error:
-            raise ConfigException(f"Can't get the keys of the identity provider at {url}: {error}") from None
+            raise ConfigException(f"Can't fetch the identity provider's keys from {url}: {error}") from None
 
         tokens = AccessTokens(rules, keys.find, lambda: clock.now().wall_ms)
         return lambda: OauthBearerServer(tokens.validate)

@@ -53,9 +53,9 @@ def _security(
         authenticate = sasl_client_factory(name, listener, values, entropy)
         if is_controller and "controller" in config.roles and name.startswith("SCRAM"):
             _log.warning(
-                "Controllers that authenticate with %s can't elect a leader, because the log has "
-                "the users. Unless this is the only controller, set sasl.mechanism.controller.protocol to "
-                "another mechanism.",
+                "Controllers that authenticate with %s can't elect a leader, because the credentials are "
+                "stored in the metadata log. Unless this is the only controller, set "
+                "sasl.mechanism.controller.protocol to another mechanism.",
                 name,
             )
 

@@ -93,7 +93,7 @@ def _read_records(path: str, content: bytes) -> list[Message]:
         reader.finish()
     except (InvalidBatch, ProtocolError, UnsupportedVersion) as error:
         raise StorageError(
-            f"Unable to read {path}: {error}. Restore it, or remove it to begin with the default features."
+            f"Unable to read {path}: {error}. Restore it, or remove it to start with the default features."
         ) from error
     return records
 

@@ -56,7 +56,7 @@ def free_port() -> int:
 
 def _advice(error: OSError) -> str:
     if error.errno == errno.EADDRINUSE:
-        return "Stop what uses the port, or change listeners (--port)."
+        return "Stop the program that is using the port, or change listeners (--port)."
     return "Change listeners (--port)."
 
 

@@ -237,5 +237,5 @@ class Coordinator(Generic[State, SoftState, Record]):
 
     def _on_fault(self, command: object) -> None:
         """Reload the partition after a bug, because the in-memory state may be wrong."""
-        _log.exception("A rule of the coordinator was broken by %r", command)
+        _log.exception("A coordinator invariant was violated by %r", command)
         self._reload_soon()

@@ -69,7 +69,7 @@ class KernelSyncs:
 
             self._kernel = AsyncFsync(_RUNNING_MAX)
         except (ImportError, OSError) as error:
-            _log.debug("Threads sync the logs, because asynchronous I/O is unavailable: %s", error)
+            _log.debug("Syncing the logs in threads, because asynchronous I/O is unavailable: %s", error)
         else:
             loop.add_reader(self._kernel.eventfd, self._collect, self._kernel, loop)
 

@@ -29,7 +29,7 @@ class Tasks:
             if not isinstance(error, Exception):
                 self._on_failure(error)
             elif on_fault is None:
-                _log.error("Unexpected error in the work for a client", exc_info=error)
+                _log.error("Unexpected error while serving a client", exc_info=error)
             else:
                 on_fault(error)
 

@@ -140,7 +140,7 @@ class Cleaner:
             return False
         except NoRoomToClean:
             _log.warning(
-                "Compaction skips %s for now: its copy needs more than %d bytes, half of the free space.",
+                "Not compacting %s for now: its copy needs more than %d bytes, half of the free space.",
                 log.partition,
                 self._room_bytes,
             )

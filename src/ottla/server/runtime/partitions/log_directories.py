@@ -227,7 +227,7 @@ class LogDirectories:
             try:
                 directory.read_last_shutdown()
             except OSError as error:
-                directory.fail("Error while reading how the last stop was", error)
+                directory.fail("Error while checking for a clean shutdown", error)
 
     def previous_broker_epoch(self) -> int:
         """Return the broker epoch at the last shutdown, or -1 unless every directory closed cleanly."""

@@ -140,7 +140,7 @@ class BrokerLifecycle:
             if self._is_refused or self.channel.absent_s >= _ABSENT_MAX_S:
                 break
 
-        _log.warning("No active controller confirms the shutdown: the broker stops without handing over.")
+        _log.warning("No active controller confirmed the shutdown, so stopping without a handover.")
         return False
 
     def send_heartbeat_soon(self) -> None:

@@ -37,7 +37,7 @@ _TIMEOUT_S = 30.0
 _BACKOFF = Backoff(initial_ms=100, max_ms=10_000)
 _WITHHOLDING = (
     "Withholding the replica of %s from elections, because it has lost records that other replicas may have. "
-    "If the partition gets no leader, `ottla status` says how to elect one."
+    "If the partition remains leaderless, `ottla status` explains how to elect a leader."
 )
 Replica = tuple[Uuid, int]
 """A partition's topic id and index."""

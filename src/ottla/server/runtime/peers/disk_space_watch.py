@@ -92,8 +92,8 @@ class DiskSpaceWatch:
         response = await self._channels.probe(broker, request, _TIMEOUT_S)
         if response is not None and response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
             _log.warning(
-                "Broker %d does not report its free space, so producers can fill its disk. Allow the brokers "
-                "the operation Describe on the cluster, or add them to super.users.",
+                "Broker %d does not report its free space, so producers can fill its disk. Grant the brokers "
+                "the Describe operation on the cluster, or add them to super.users.",
                 broker,
             )
             self._space.update(broker, [])
@@ -125,7 +125,7 @@ class DiskSpaceWatch:
             if path in after and path not in before:
                 _log.error(
                     "Log directory %s of broker %d is short of space: %d bytes are free, and its reserve is "
-                    "%d. Producers of its partitions are refused, unless the cluster can spare that broker. "
+                    "%d. Writes to its partitions are rejected, unless the cluster can spare that broker. "
                     "Lower the retention of large topics, or enlarge the volume.",
                     path,
                     broker,

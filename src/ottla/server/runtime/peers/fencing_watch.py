@@ -50,8 +50,8 @@ class FencingWatch:
             witnesses = await self._find_witnesses()
             if witnesses and self._is_in_doubt:
                 _log.error(
-                    "The session of broker %d has ended, and the brokers %s no longer list it. It closes all "
-                    "connections of clients until a controller unfences it.",
+                    "The session of broker %d has ended, and the brokers %s no longer list it. Closing all "
+                    "client connections until a controller unfences it.",
                     lifecycle.broker_id,
                     witnesses,
                 )

@@ -50,7 +50,7 @@ async def _step_down(partition: Partition, lifecycle: BrokerLifecycle) -> None:
     directory = log.directory
     _log.error(
         "The disk hangs: no fsync has completed for %d ms, and the followers already have the records that "
-        "wait in %s. The broker asks to be fenced, so that other brokers lead.",
+        "are waiting in %s. Asking to be fenced, so that other brokers can take over.",
         lifecycle.session_timeout_ms,
         directory,
     )

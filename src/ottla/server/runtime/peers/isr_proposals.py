@@ -121,7 +121,7 @@ def _log_result(partition: Partition, response: IsrResponse) -> None:
         _log.info("[Partition %s] ISR updated to %s", partition.topic_partition, isr)
     else:
         _log.info(
-            "[Partition %s] The controller refused the proposed ISR: %s",
+            "[Partition %s] The controller rejected the proposed ISR: %s",
             partition.topic_partition,
             response.error.name,
         )

@@ -6,22 +6,22 @@ from ottla.protocol.errors import ErrorCode
 
 REGISTRATION: Final = {
     ErrorCode.CLUSTER_AUTHORIZATION_FAILED: (
-        "The user of this broker must be in super.users of the controllers. Semicolons separate the users."
+        "This broker's user must be in super.users on the controllers. Separate users with semicolons."
     ),
     ErrorCode.DUPLICATE_BROKER_REGISTRATION: (
         "Another broker with this node.id is alive, or was until less than broker.session.timeout.ms ago."
     ),
     ErrorCode.INCONSISTENT_CLUSTER_ID: (
-        "The log directories were formatted for another cluster than the one that controller.quorum.voters "
-        "(or bootstrap.servers) leads to."
+        "The log directories were formatted for a different cluster than the one that "
+        "controller.quorum.voters (or bootstrap.servers) points to."
     ),
     ErrorCode.INVALID_REGISTRATION: (
-        "The log of the active controller says why. A directory that was copied from another broker can't be "
-        "used beside it: format a new one."
+        "See the active controller's log for the reason. A directory that was copied from another broker "
+        "can't be used alongside it: format a new one."
     ),
     ErrorCode.UNSUPPORTED_VERSION: (
-        "The cluster has finalized a feature that this broker does not support; the log of the active "
-        "controller names it."
+        "The cluster has finalized a feature that this broker does not support; see the active controller's "
+        "log for its name."
     ),
 }
 HEARTBEAT: Final = {

@@ -58,7 +58,7 @@ class AbandonedCopies:
         except PeerUnavailable:
             return False
         except StoreUnavailable as error:
-            self._tier.problems.report("Abandoned copies stay in the store.", error)
+            self._tier.problems.report("Abandoned copies remain in the store.", error)
             return False
         return True
 

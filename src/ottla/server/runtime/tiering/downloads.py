@@ -143,7 +143,7 @@ class Downloads:
             if self.refresh_history is None or await self.refresh_history(copy.partition):
                 found[key] = _Damage(str(damage), self._clock.mono_ms() + _DAMAGE_KEPT_MS)
         except StoreUnavailable as error:
-            self._problems.report("Consumers of tiered records wait.", error)
+            self._problems.report("Consumers of tiered records are waiting.", error)
             await asyncio.sleep(_PATIENCE_S)
 
         self._add(found)

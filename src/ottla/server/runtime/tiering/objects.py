@@ -208,7 +208,7 @@ class Objects:
         if owner != self._cluster_id and (owner is not None or is_restored(self._cluster_id)):
             raise StoreUnavailable(
                 f"The cluster {self._cluster_id} may only read its store, whose owner is "
-                f"{owner or 'not named'}. After a restore that is no drill, run `ottla backup hand-over`."
+                f"{owner or 'not named'}. If the restore was not a drill, run `ottla backup hand-over`."
             )
 
     async def _download(

@@ -113,9 +113,9 @@ class TieredPartition:
     async def _lead(self, catalog: Catalog) -> bool:
         # Try both, since a full store still allows deletions, and one that forbids them still accepts
         # uploads.
-        has_deleted = await self._attempt("Expired copies stay in the store.", self._expire)
+        has_deleted = await self._attempt("Expired copies remain in the store.", self._expire)
         has_copied = await self._attempt(
-            "Segments are not copied, so the disks fill.", partial(self._copy, catalog)
+            "Segments are not copied, so the disks will fill up.", partial(self._copy, catalog)
         )
         if has_deleted or has_copied:
             return True
