@@ -89,7 +89,8 @@ def metrics_line(configs: Iterable[NodeConfig]) -> str:
     """Return a line of output that lists the nodes' metrics URLs, or "" if there are none."""
     urls = []
     for host, port in filter(None, (metrics_listener(config.values) for config in configs)):
-        urls.append(f"http://{f'[{host}]' if ':' in host else host or 'localhost'}:{port}/metrics")
+        url_host = f"[{host}]" if ":" in host else host or "localhost"
+        urls.append(f"http://{url_host}:{port}/metrics")
     return f"  metrics  {' '.join(urls)}\n" if urls else ""
 
 
