@@ -16,5 +16,5 @@ def families(contexts: Mapping[str, "CurrentContext"]) -> list[Family]:
         for listener, context in contexts.items()
         for subject, expiry_s in context.expiries().items()
     ]
-    text = "When a listener's certificate, or the CA certificate that signed it, expires."
+    text = "When a listener's certificate, or a CA certificate in its chain, expires."
     return [gauge("ottla_certificate_expiry_timestamp_seconds", text, expiries)] if expiries else []

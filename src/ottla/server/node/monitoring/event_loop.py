@@ -39,7 +39,7 @@ class EventLoopMeter:
     def families(self) -> list[Family]:
         """Return the metrics. Must be called from the event loop's thread."""
         (busy,) = self._rates.per_second(self._mono_s(), thread_time())
-        idle_text = "Fraction of the last 30 to 60 seconds in which the event loop was idle, 0 to 1."
+        idle_text = "Fraction of the last 30 to 60 seconds in which the event loop used no CPU, 0 to 1."
         lags = Histogram(_BOUNDS_S, list(self._lags), self._lag_sum_s)
         return [
             *(gauge(name, idle_text, max(1 - busy, 0.0)) for name in _IDLE_NAMES),

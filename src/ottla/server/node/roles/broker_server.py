@@ -134,7 +134,7 @@ class BrokerServer:
         return is_confirmed
 
     def _report_progress(self, image: MetadataImage, delta: MetadataDelta) -> None:
-        """While the broker is fenced, report its metadata offset without waiting for a heartbeat."""
+        """While the broker is fenced, send a heartbeat early to report its metadata offset."""
         if not self.lifecycle.unfenced.is_set():
             self.lifecycle.send_heartbeat_soon()
 

@@ -2,7 +2,7 @@
 
 A late import fails if the node has run out of file descriptors, or if an upgrade has replaced its files. A
 leader that can no longer change its ISR, or a voter that can't vote, would then block other nodes. A
-standalone node can't block anyone, so it skips preloading and starts faster.
+single node can't block anyone, so it skips preloading and starts faster.
 """
 
 import logging

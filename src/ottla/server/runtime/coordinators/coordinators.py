@@ -62,7 +62,7 @@ class Coordinators(Generic[Config]):
         if self._is_closed or (current is not None and current.partition is partition):
             return
 
-        # Lazy, as it may never be needed.
+        # Imported lazily, because not every broker runs a coordinator.
         from ottla.server.runtime.coordinators.coordinator import Coordinator
 
         self.resign(index)

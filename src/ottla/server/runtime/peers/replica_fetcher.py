@@ -107,7 +107,7 @@ class ReplicaFetcher:
             try:
                 response = await self._ask(request)
             except (Disconnected, UnsupportedVersion) as error:
-                # The dialer logs this once, rather than on every attempt.
+                # The dialer logs an unreachable leader once, so don't repeat that on every attempt.
                 if not isinstance(error, Unreachable):
                     _log.info("Error sending fetch request to the leader: %s", error)
                 self._core.disconnected(self._clock.now())

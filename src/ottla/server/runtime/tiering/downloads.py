@@ -74,7 +74,7 @@ class Downloads:
     def pending(
         self, key: Hashable, name: str, work: Callable[[], Coroutine[Any, Any, object]]
     ) -> RemoteRead:
-        """Return an error that makes a reader wait for `work`, which runs only once for each `key`."""
+        """Return an error that makes a reader wait for `work`. Readers with the same `key` share one run."""
 
         async def wait(done: Done) -> None:
             task = self._start(key, work)

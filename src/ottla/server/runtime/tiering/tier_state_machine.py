@@ -42,7 +42,7 @@ class PrefixSearch:
             if await self._belongs_to_leader(copy):
                 try:
                     return await self._tier.objects.prefix(copy, start)
-                except CorruptRemoteSegment as error:  # a later segment will work just as well
+                except CorruptRemoteSegment as error:  # another segment will work just as well
                     damage = error
         raise damage or PeerUnavailable(f"No copy of {partition} reaches the offset {local_start} yet.")
 

@@ -1,4 +1,4 @@
-"""Manages a tiered partition. Every replica frees disk space, and the leader uploads and expires."""
+"""Manages a tiered partition. Every replica frees disk space; the leader uploads and expires segments."""
 
 import asyncio
 import logging
@@ -29,7 +29,7 @@ from ottla.server.runtime.tiering.uploader import Uploader
 _log = logging.getLogger("kafka.log.UnifiedLog")
 _BACKOFF_S: Final = 0.25
 _QUIET_S: Final = 15
-"""How long to tolerate errors before logging them, to allow for topic creation or an election."""
+"""How long to wait before logging failed peer requests, to allow for topic creation or an election."""
 _CHECKPOINT_S: Final = 60
 
 
