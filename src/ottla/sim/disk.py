@@ -1,10 +1,11 @@
 """A simulated disk with a page cache. Only synced data is certain to survive a power loss.
 
-A power loss keeps, drops or tears (at 512-byte sectors) each write since the file's last sync. In the same
-way it may undo files that were created, renamed or removed since the directory's last sync. A killed process
-loses nothing.
+A power loss keeps, drops or tears (at 512-byte sector boundaries) each write made since the file's last sync.
+Likewise, it may undo any file creation, rename or removal since the directory's last sync. Killing the
+process loses nothing.
 
-The page cache drops each file every few seconds, so that all code that reads meets cold files.
+Every file is evicted from the page cache every few seconds, so that all read paths are exercised with cold
+files.
 """
 
 import errno
@@ -29,12 +30,12 @@ _VOLUME_BYTES = 1 << 40
 
 @dataclass(slots=True)
 class Inode:
-    """Contents of one file: current, as of the last sync, and the changes since then."""
+    """One file's current contents, its contents as of the last sync, and the changes in between."""
 
     content: bytearray = field(default_factory=bytearray)
     durable: bytes = b""
     changes: list[tuple[int, bytes | None]] = field(default_factory=list)
-    """(position, bytes written), or (size, None) for a truncation, since the last sync."""
+    """The changes since the last sync: (position, data) for a write, or (size, None) for a truncation."""
     cold_end: int = 0
     """The bytes below this position are not in the page cache."""
     cached_until_s: float = 0.0
@@ -58,7 +59,7 @@ class Inode:
         self.changes.clear()
 
     def flip(self, position: int, bit: int) -> None:
-        """Flip a bit in the cache, and on the medium if the byte was synced."""
+        """Flip a bit in the cache, and also on disk if that byte has been synced."""
         self.content[position] ^= 1 << bit
         if position < len(self.durable):
             durable = bytearray(self.durable)
@@ -67,16 +68,16 @@ class Inode:
 
     def write_torn(self, position: int, data: bytes, random: Random) -> None:
         """Write a random subset of the sectors."""
-        at = position
+        start = position
         end = position + len(data)
-        while at < end:
-            behind = min(end, (at // _SECTOR + 1) * _SECTOR)
+        while start < end:
+            sector_end = min(end, (start // _SECTOR + 1) * _SECTOR)
             if random.random() < 0.5:
-                self.write(at, data[at - position : behind - position])
-            at = behind
+                self.write(start, data[start - position : sector_end - position])
+            start = sector_end
 
     def lose_power(self, random: Random) -> None:
-        """Replace the contents by what a power loss leaves."""
+        """Replace the contents with what survives a power loss."""
         survivor = Inode(bytearray(self.durable))
         for position, data in self.changes:
             fate = random.random()
@@ -88,12 +89,13 @@ class Inode:
                 survivor.write_torn(position, data, random)
             else:
                 survivor.write(position, data)
+
         self.content = survivor.content
         self.sync()
 
 
 class SimDisk:
-    """The disk of one machine. It outlives the node processes that use it."""
+    """One machine's disk, which outlives the node processes that use it."""
 
     def __init__(self, loop: SimLoop, random: Random, trace: Trace) -> None:
         self._loop = loop
@@ -104,27 +106,30 @@ class SimDisk:
         self._durable_names: dict[str, Inode] = {}
         self._durable_dirs: dict[str, None] = {"/": None}
         self._renamed_dirs: list[tuple[str, str]] = []
-        """Directories whose new names are not synced yet, as (old, new), oldest rename first."""
+        """Directory renames that haven't been synced yet, as (old, new) pairs, oldest first."""
         self.mean_sync_s = 0.002
         self.free_bytes: int | None = None
-        """Bytes that can still be written before ENOSPC; None for no limit."""
+        """How many more bytes can be written before ENOSPC, or None for no limit."""
         self.capacity_bytes: int | None = None
-        """Size of the volume; None for no limit. In contrast to `free_bytes`, removing files makes room."""
+        """The volume's size, or None for no limit. Unlike with `free_bytes`, removing files frees up
+        space."""
         self.foreign_bytes = 0
-        """The part of the volume that the files of other programs fill."""
+        """The space on the volume that is taken up by other programs' files."""
         self.usable_bytes_max = _VOLUME_BYTES
-        """Limits only what `usage` reports, like the blocks that a file system keeps for root."""
+        """A cap on the free space that `usage` reports, like the blocks that a file system reserves for root.
+        It doesn't affect writes."""
         self._hangs = 0
-        """Number of faults that make the disk hang now."""
+        """The number of active faults that are making the disk hang."""
         self._held: list[tuple[Callable[[], None], Context]] = []
-        """Background work that waits for the end of a hang, oldest first."""
+        """Background work that is waiting for a hang to end, oldest first."""
         self.failing: dict[str, int] = {}
-        """The errno with which each operation ("read", "write", "sync") fails, until its entry is removed."""
+        """Maps an operation ("read", "write" or "sync") to the errno that it fails with until its entry is
+        removed."""
         self.failing_below = "/"
-        """Operations fail only below this path, as if it were a separate volume."""
+        """Failures only apply below this path, as if it were a separate volume."""
         self.life = 0
         self.is_corrupted = False
-        """Whether the disk has a flipped bit that was not repaired yet."""
+        """Whether the disk has a flipped bit that hasn't been repaired yet."""
         self._replacing: list[tuple[str, bytes, Done]] = []
 
     # --- methods of the `Disk` port ---------------------------------------------------------------
@@ -160,7 +165,7 @@ class SimDisk:
         return bytes(self.inode(path).content)
 
     def replace(self, path: str, data: bytes) -> None:
-        """Replace a file immediately, after pending replacements of the same file."""
+        """Replace a file synchronously, after completing any pending replacements of it."""
         for pending in [replacement for replacement in self._replacing if replacement[0] == path]:
             self._replacing.remove(pending)
             self._replace_pending(*pending)
@@ -202,12 +207,14 @@ class SimDisk:
     def sync_dir(self, path: str) -> None:
         """Make the current entries of the directory survive a power loss."""
         self.may_fail("sync", path)
+
         for name in [name for name in self._durable_names if _parent(name) == path]:
             if name not in self._files:
                 del self._durable_names[name]
         for name in [name for name in self._durable_dirs if _parent(name) == path and name != "/"]:
             if name not in self._dirs:
                 del self._durable_dirs[name]
+
         self._durable_names.update(
             (name, inode) for name, inode in self._files.items() if _parent(name) == path
         )
@@ -237,9 +244,10 @@ class SimDisk:
         self._run_later(self._sync_duration_s(), work, done)
 
     def is_cached(self, inode: Inode, position: int) -> bool:
-        """Return whether the page cache has the file from `position` on."""
+        """Return whether the file is in the page cache from `position` onwards."""
         if self._loop.time() >= inode.cached_until_s:
-            # A dirty page leaves the cache only after it was written, which a hanging disk does not do.
+            # A dirty page can't be evicted until it is written back, which doesn't happen while the disk
+            # hangs.
             inode.cold_end = len(inode.durable if self._hangs else inode.content)
             inode.cached_until_s = self._loop.time() + _CACHED_S
         return position >= inode.cold_end
@@ -255,7 +263,7 @@ class SimDisk:
         self._run_later(min(_READ_MAX_S, self._sync_duration_s()), load, done)
 
     def _run_later(self, duration_s: float, work: Callable[[], None], done: Done) -> None:
-        """Do `work` halfway through the duration, because a worker acts before the event loop knows it."""
+        """Run `work` halfway through the duration, since workers act before the event loop hears back."""
         life = self.life
 
         def run() -> None:
@@ -279,7 +287,7 @@ class SimDisk:
             work()
 
     def _sync_duration_s(self) -> float:
-        """Draw the duration of a sync.
+        """Pick a random duration for a sync.
 
         Several faults may slow the disk at once, so the duration is capped.
         """
@@ -289,7 +297,7 @@ class SimDisk:
         self._schedule(0.01, partial(self._remove_all, self.life, list(paths)))
 
     def finish(self) -> None:
-        """End the process that uses the disk, after its pending file replacements complete."""
+        """Simulate a clean process exit, which lets pending file replacements complete."""
         while self._replacing:
             self._replace_pending(*self._replacing.pop(0))
         self.kill()
@@ -309,34 +317,37 @@ class SimDisk:
         self._held = []
 
     def kill(self) -> None:
-        """End the process that uses the disk. Its pending operations never complete."""
+        """Simulate killing the process that uses the disk. Its pending operations never complete."""
         self.life += 1
         self._replacing.clear()
 
     def cut_power(self) -> None:
-        """Simulate a power loss: lose a random part of what was not synced."""
+        """Simulate a power loss, which discards a random part of whatever wasn't synced."""
         self.kill()
         self._lose_renames()
+
         for name in sorted(set(self._files) | set(self._durable_names)):
             if self._files.get(name) is not self._durable_names.get(name) and self._random.random() < 0.5:
                 self._restore_durable(name)
         for name in sorted(self._files):
             self._files[name].lose_power(self._random)
+
         self._drop_orphans()
         for name in list(self._files):  # if a file survives its removal, so does its directory
             self.make_dir(_parent(name))
+
         self._durable_names = dict(self._files)
         self._durable_dirs = dict(self._dirs)
         self.trace.note("power cut", len(self._files))
 
     def flip(self, path: str, position: int, bit: int) -> None:
-        """Simulate bit rot: flip one bit of a file without an error."""
+        """Simulate bit rot by silently flipping one bit in a file."""
         self.trace.note("flip", path, position, bit)
         self.inode(path).flip(position, bit)
         self.is_corrupted = True
 
     def wipe(self) -> None:
-        """Simulate a replaced disk: remove everything."""
+        """Simulate replacing the disk with an empty one."""
         self._files = {}
         self._dirs = {"/": None}
         self._durable_names = {}
@@ -350,18 +361,18 @@ class SimDisk:
             raise OSError(number, f"simulated {errno.errorcode[number]}", path)
 
     def copied(self) -> "SimDisk":
-        """Return an independent copy, to try a recovery on it."""
+        """Return an independent copy of the disk, for trying out a recovery."""
         copy = SimDisk(self._loop, self._random, Trace())
         copy._files = {path: Inode(bytearray(inode.content)) for path, inode in self._files.items()}
         copy._dirs = dict(self._dirs)
         return copy
 
     def contents(self, directory: str) -> dict[str, bytes]:
-        """Return the contents of all files below `directory`, by path."""
+        """Return the contents of every file below `directory`, keyed by path."""
         prefix = directory.rstrip("/") + "/"
         return {path: bytes(inode.content) for path, inode in self._files.items() if path.startswith(prefix)}
 
-    # --- inside ---------------------------------------------------------------------------------
+    # --- internals ------------------------------------------------------------------------------
 
     def inode(self, path: str) -> Inode:
         found = self._files.get(path)
@@ -377,12 +388,14 @@ class SimDisk:
     def write(self, path: str, position: int, data: bytes) -> None:
         self.may_fail("write", path)
         self.trace.note_bytes(f"{path}@{position}", data)
+
         if self.capacity_bytes is not None and self.used_bytes + len(data) > self.capacity_bytes:
             raise OSError(errno.ENOSPC, "simulated: no space left", path)
         if self.free_bytes is not None and len(data) > self.free_bytes:
             self.inode(path).write(position, data[: self.free_bytes])
             self.free_bytes = 0
             raise OSError(errno.ENOSPC, "simulated: no space left", path)
+
         if self.free_bytes is not None:
             self.free_bytes -= len(data)
         self.inode(path).write(position, data)
@@ -401,13 +414,15 @@ class SimDisk:
     ) -> None:
         if life != self.life:
             return
+
         failure: OSError | None = None
         for path in paths:
             try:
-                if path in self._files:  # removed meanwhile: the real disk syncs a file without a name
+                if path in self._files:  # skip removed files, which a real disk would sync harmlessly
                     self.sync(path)
             except OSError as error:
                 failure = failure or error
+
         if failure is None:
             failure = self._sync_dirs(directories)
         done(failure)
@@ -441,15 +456,15 @@ class SimDisk:
     def _remove_all(self, life: int, paths: Sequence[str]) -> None:
         if life == self.life:
             for path in paths:
-                with suppress(OSError):  # on a failing disk the files stay
+                with suppress(OSError):  # if the disk is failing, the files are left behind
                     self.sync_dir(_parent(path))
                     self.remove_tree(path)
 
     def _lose_renames(self) -> None:
-        """Undo some directory renames, latest first, as file systems with a journal do."""
+        """Undo some directory renames, newest first, as a journalling file system would."""
         kept = self._random.randint(0, len(self._renamed_dirs)) if self._renamed_dirs else 0
         for old, new in reversed(self._renamed_dirs[kept:]):
-            self.remove_tree(old)  # created after the rename, under the old name
+            self.remove_tree(old)  # anything with the old name was created after the rename
             self._move_tree(new, old)
         self._renamed_dirs = []
 
@@ -461,7 +476,7 @@ class SimDisk:
             self._files[name] = durable
 
     def _drop_orphans(self) -> None:
-        """Lose some directories that were created but not synced, with their files."""
+        """Randomly lose directories that were created but never synced, along with their files."""
         for name in sorted(set(self._dirs) - set(self._durable_dirs)):
             if name in self._dirs and self._random.random() < 0.5:
                 self.remove_tree(name)

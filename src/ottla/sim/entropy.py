@@ -6,7 +6,7 @@ from ottla.protocol.uuid import Uuid, is_reserved, uuid_text
 
 
 class SimEntropy:
-    """The `Entropy` port. The same seed gives the same ids."""
+    """A simulated `Entropy` port, which always produces the same ids for the same seed."""
 
     def __init__(self, random: Random) -> None:
         self._random = random
@@ -23,6 +23,7 @@ class SimEntropy:
     def jitter(self) -> float:
         """Return 0.
 
-        The network already varies all delays, and jitter would change the runs of recorded seeds.
+        The simulated network already varies every delay, and adding jitter would change how recorded seeds
+        play out.
         """
         return 0

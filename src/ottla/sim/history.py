@@ -1,4 +1,4 @@
-"""Everything that the clients of one node have seen: the checkers compare the node with it."""
+"""Records everything that a node's clients have seen, for the checkers to compare against."""
 
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -8,7 +8,7 @@ from ottla.sim.invariants import Invariant, Violation
 
 
 class Acknowledged(NamedTuple):
-    """An acknowledged record. `value` is None for a tombstone, `at_s` is the virtual time."""
+    """An acknowledged record. `value` is None for a tombstone, and `at_s` is in virtual time."""
 
     key: bytes
     value: bytes | None
@@ -17,17 +17,19 @@ class Acknowledged(NamedTuple):
 
 @dataclass(slots=True)
 class PartitionHistory:
-    """The records of one partition that clients know, by offset."""
+    """The records that clients have seen in one partition, keyed by offset."""
 
     acknowledged: dict[int, Acknowledged] = field(default_factory=dict)
     read: dict[int, bytes | None] = field(default_factory=dict)
     high_watermarks: dict[str, int] = field(default_factory=dict)
-    """The last high watermark that each client got."""
+    """The last high watermark that each client received."""
 
     def forget(self, lost: range) -> None:
-        """Remove the records at these offsets, which a power loss may have removed."""
-        self.acknowledged = {at: record for at, record in self.acknowledged.items() if at not in lost}
-        self.read = {at: value for at, value in self.read.items() if at not in lost}
+        """Forget the records at these offsets, which may have been lost in a power cut."""
+        self.acknowledged = {
+            offset: record for offset, record in self.acknowledged.items() if offset not in lost
+        }
+        self.read = {offset: value for offset, value in self.read.items() if offset not in lost}
         self.high_watermarks.clear()
 
 
@@ -37,15 +39,15 @@ class History:
 
     partitions: dict[TopicPartition, PartitionHistory] = field(default_factory=dict)
     committed: dict[tuple[str, TopicPartition], list[int]] = field(default_factory=dict)
-    """Acknowledged commits in order, by group and partition."""
+    """The acknowledged offset commits, in order, keyed by group and partition."""
     owners: dict[tuple[str, int, TopicPartition], str] = field(default_factory=dict)
-    """The member that owns a partition, by group, generation and partition."""
+    """The member that owns each partition, keyed by group, generation and partition."""
     attempted: dict[tuple[str, TopicPartition], int] = field(default_factory=dict)
-    """The highest offset that a member has tried to commit, by group and partition."""
+    """The highest offset that any member has tried to commit, keyed by group and partition."""
     decided: dict[int, tuple[bool, int]] = field(default_factory=dict)
-    """Whether a producer's transaction was committed, and the offset of its marker, by producer id."""
+    """For each producer id, whether its transaction committed and the offset of its marker."""
     topics: dict[str, int] = field(default_factory=dict)
-    """Number of partitions by topic, for topics whose creation was acknowledged."""
+    """The partition count of each topic whose creation was acknowledged."""
     deleted: dict[str, None] = field(default_factory=dict)
     """Topics whose deletion was acknowledged."""
     power_cuts: int = 0
@@ -57,7 +59,7 @@ class History:
         return self.partitions.setdefault(partition, PartitionHistory())
 
     def acknowledge(self, partition: TopicPartition, offset: int, record: Acknowledged) -> None:
-        """Record that a produce response gave `offset` to this record."""
+        """Record that a produce response assigned `offset` to this record."""
         self.operations += 1
         known = self.of(partition).acknowledged.setdefault(offset, record)
         if known.value != record.value:
@@ -69,7 +71,7 @@ class History:
     def note_read(
         self, topic_partition: TopicPartition, offset: int, value: bytes | None, high_watermark: int
     ) -> None:
-        """Record a value that a fetch response had at `offset`."""
+        """Record the value that a fetch response returned for `offset`."""
         self.operations += 1
         partition = self.of(topic_partition)
         if offset >= high_watermark:
@@ -77,12 +79,14 @@ class History:
                 Invariant.ISOLATION,
                 f"{topic_partition}@{offset} was read above the high watermark {high_watermark}",
             )
+
         known = partition.read.setdefault(offset, value)
         if known != value:
             raise Violation(
                 Invariant.CONSISTENT_READS,
                 f"{topic_partition}@{offset} was read as {short(known)} and then as {short(value)}",
             )
+
         acknowledged = partition.acknowledged.get(offset)
         if acknowledged is not None and acknowledged.value != value:
             raise Violation(
@@ -92,9 +96,9 @@ class History:
             )
 
     def note_high_watermark(self, client: str, partition: TopicPartition, high_watermark: int) -> None:
-        """Record the high watermark of a fetch response.
+        """Record the high watermark from a fetch response.
 
-        The high watermark that one client sees may decrease only after a power loss.
+        A client must never see the high watermark decrease, except after a power loss.
         """
         known = self.of(partition).high_watermarks
         if high_watermark < known.get(client, 0):
@@ -118,7 +122,7 @@ class History:
             )
 
     def note_owner(self, group: str, generation: int, partition: TopicPartition, member: str) -> None:
-        """Record that a member got the partition in this generation."""
+        """Record that the partition was assigned to `member` in this generation."""
         self.operations += 1
         owner = self.owners.setdefault((group, generation, partition), member)
         if owner != member:
@@ -128,7 +132,7 @@ class History:
             )
 
     def lose_power(self) -> None:
-        """Forget commits and owners: a power loss may have removed them.
+        """Forget commits and owners, since they may have been lost in a power cut.
 
         `forget` does the same for records.
         """
@@ -137,7 +141,7 @@ class History:
         self.owners.clear()
 
     def forget_decisions(self, lost: range) -> None:
-        """Forget the transaction markers in `lost`: their transactions are open again."""
+        """Forget the transaction markers in `lost`, which reopens their transactions."""
         self.decided = {
             producer: (committed, marker)
             for producer, (committed, marker) in self.decided.items()
@@ -146,5 +150,5 @@ class History:
 
 
 def short(value: bytes | None) -> str:
-    """Return the beginning of a value, for messages."""
+    """Abbreviate a value for use in a message."""
     return "a tombstone" if value is None else repr(value[:16])

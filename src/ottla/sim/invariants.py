@@ -1,10 +1,10 @@
-"""What must always hold in a simulated cluster. Messages, planted bugs and tests use these names."""
+"""The invariants of a simulated cluster. Messages, planted bugs and tests refer to them by name."""
 
 from enum import Enum
 
 
 class Invariant(Enum):
-    """A rule that the checkers verify, with its definition in one sentence."""
+    """A rule that the checkers verify. Each member's value is its one-sentence definition."""
 
     # Logs and replication
     DURABILITY = (
@@ -81,7 +81,7 @@ class Invariant(Enum):
 
 
 class Violation(Exception):
-    """Reports a violated invariant. The message has its name, what was observed, and its definition."""
+    """An invariant was violated. The message gives its name, what was observed, and its definition."""
 
     def __init__(self, invariant: Invariant, observation: str) -> None:
         super().__init__(invariant, observation)

@@ -1,10 +1,11 @@
-"""An asyncio event loop in virtual time: when no callback is ready, the clock jumps to the next timer.
+"""An asyncio event loop that runs in virtual time, jumping to the next timer whenever it is idle.
 
-asyncio's own scheduling is unchanged, and first-in first-out at equal times. All randomness comes from
-latencies and faults, which are drawn from one seed. There are no threads: the simulated disk uses timers.
+asyncio's own scheduling is unchanged, so callbacks that are due at the same time run in FIFO order. All
+randomness comes from latencies and faults, which are drawn from a single seed. There are no threads: the
+simulated disk uses timers instead.
 
-Every callback belongs to the host whose code scheduled it. A host can be frozen, like a process by SIGSTOP.
-Its callbacks then run when it is thawed.
+Every callback belongs to the host whose code scheduled it. A host can be frozen, like a process that receives
+SIGSTOP, and its callbacks are then held until it is thawed.
 """
 
 import asyncio
@@ -16,16 +17,17 @@ from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
 _ITERATIONS_MAX = 1_000_000
-"""Limit for the event-loop iterations of one simulation: a hundred times the usual number."""
+"""The most event loop iterations allowed in one simulation, which is about a hundred times the usual
+number."""
 _OUTSIDE = ""
 _host: ContextVar[str] = ContextVar("host", default=_OUTSIDE)
 Result = TypeVar("Result")
 
 
 def context_of(host: str) -> Context:
-    """Return a context for callbacks of `host`. Everything that they schedule belongs to the host too.
+    """Return a context for `host`'s callbacks. Anything that they schedule also belongs to that host.
 
-    It is a copy of the caller's context, so that clients keep the simulated clock and random numbers.
+    The context is a copy of the caller's, so that clients keep using the simulated clock and random numbers.
     """
     context = copy_context()
     context.run(_host.set, host)
@@ -38,11 +40,11 @@ def current_host() -> str:
 
 
 class Deadlock(Exception):
-    """No callback is ready and no timer is set, or the loop runs without end."""
+    """The simulation is stuck: either nothing is left to run, or the loop never finishes."""
 
 
 class _IdleJump(selectors.BaseSelector):
-    """A selector that advances the virtual clock instead of waiting for files."""
+    """A selector that advances the virtual clock instead of waiting for I/O."""
 
     def __init__(self, loop: "SimLoop") -> None:
         self.now = 0.0
@@ -67,13 +69,14 @@ class _IdleJump(selectors.BaseSelector):
             raise Deadlock("the simulation does not end")
         if timeout is None:
             raise Deadlock("no timer and no callback is left")
+
         self.now += max(timeout, self._loop.iteration_s)
         self._loop.hold_frozen_callbacks()
         return []
 
 
 class SimLoop(asyncio.SelectorEventLoop):
-    """Event loop with virtual time and a simulated network."""
+    """An event loop with virtual time and a simulated network."""
 
     _ready: Any
     _scheduled: list[Any]
@@ -81,14 +84,14 @@ class SimLoop(asyncio.SelectorEventLoop):
     def __init__(self, iterations_max: int = _ITERATIONS_MAX) -> None:
         self.iterations_max = iterations_max
         self.iteration_s = 0.0
-        """Duration of an iteration.
+        """How much virtual time each iteration takes.
 
-        If it is 0, no timer expires between iterations that have ready callbacks.
+        If this is 0, time stands still, and no timers expire, for as long as there are ready callbacks.
         """
         self._idle = _IdleJump(self)
         self._frozen: dict[str, list[asyncio.Handle]] = {}
         self._tasks: WeakKeyDictionary[asyncio.Task[Any], None] = WeakKeyDictionary()
-        """All tasks that the garbage collector has not freed, oldest first."""
+        """All tasks that haven't been garbage collected yet, oldest first."""
         super().__init__(self._idle)
         self._clock_resolution = 1e-9
         self.network: Any = None
@@ -97,11 +100,11 @@ class SimLoop(asyncio.SelectorEventLoop):
         return self._idle.now
 
     def block(self, duration_s: float) -> None:
-        """Let time pass without running any callback, as code does that blocks the event loop."""
+        """Advance the clock without running any callbacks, to simulate code that blocks the loop."""
         self._idle.now += duration_s
 
     async def on(self, host: str, work: Coroutine[Any, Any, Result]) -> Result:
-        """Run a coroutine as code of `host`."""
+        """Run a coroutine on `host`."""
         task: asyncio.Task[Result] = self.create_task(work, context=context_of(host))
         return await task
 
@@ -111,9 +114,9 @@ class SimLoop(asyncio.SelectorEventLoop):
         return task
 
     def report_unretrieved_exceptions(self) -> None:
-        """Pass these to the exception handler now. asyncio does so only when it frees their tasks."""
+        """Report unretrieved task exceptions now. asyncio would wait until the tasks are freed."""
         for task in list(self._tasks):
-            if task._log_traceback:  # noqa: SLF001  there is no other way to learn it
+            if task._log_traceback:  # noqa: SLF001  # asyncio has no public API for this
                 message = "Task exception was never retrieved"
                 self.call_exception_handler({"message": message, "exception": task.exception()})
 
@@ -136,18 +139,18 @@ class SimLoop(asyncio.SelectorEventLoop):
     def run_in_executor(  # type: ignore[override]  # asyncio's own types are stricter
         self, executor: Any, func: Any, *args: Any
     ) -> "asyncio.Future[Any]":
-        """Call `func` at once, as there are no threads."""
+        """Call `func` immediately, because the simulation has no threads."""
         result = self.create_future()
         try:
             result.set_result(func(*args))
-        except Exception as error:  # noqa: BLE001  the caller gets it
+        except Exception as error:  # noqa: BLE001  # passed on to the caller
             result.set_exception(error)
         return result
 
     # --- frozen hosts -----------------------------------------------------------------------------
 
     def freeze(self, host: str) -> None:
-        """Stop running callbacks of `host`, from the next iteration on."""
+        """Stop running `host`'s callbacks, starting with the next iteration."""
         self._frozen.setdefault(host, [])
 
     def thaw(self, host: str) -> None:
@@ -160,27 +163,29 @@ class SimLoop(asyncio.SelectorEventLoop):
             self.thaw(host)
 
     def hold_frozen_callbacks(self) -> None:
-        """Move ready callbacks of frozen hosts aside. Called between two iterations."""
+        """Set aside any ready callbacks that belong to frozen hosts. Called between iterations."""
         if not self._frozen:
             return
+
         ready = list(self._ready)
         self._ready.clear()
         for handle in ready:
             self._frozen.get(host_of(handle), self._ready).append(handle)
-        living = []
+
+        due_timers = []
         while self._scheduled and self._scheduled[0].when() <= self.time():
             timer = heapq.heappop(self._scheduled)
-            aside = self._frozen.get(host_of(timer))
-            if aside is None:
-                living.append(timer)
+            held = self._frozen.get(host_of(timer))
+            if held is None:
+                due_timers.append(timer)
             else:
-                timer._scheduled = False  # noqa: SLF001  as asyncio does itself
-                aside.append(timer)
-        for timer in living:
+                timer._scheduled = False  # noqa: SLF001  # mirrors what asyncio does when it pops a timer
+                held.append(timer)
+        for timer in due_timers:
             heapq.heappush(self._scheduled, timer)
 
 
 def host_of(handle: Any) -> str:
     """Return the host that a callback belongs to."""
-    host: str = handle._context.get(_host, _OUTSIDE)  # noqa: SLF001  there is no other way to learn it
+    host: str = handle._context.get(_host, _OUTSIDE)  # noqa: SLF001  # asyncio has no public API for this
     return host

@@ -1,6 +1,7 @@
-"""A simulated machine that runs a node, and can kill it, cut its power and start it again.
+"""A simulated machine that runs a node, and can kill it, cut its power and restart it.
 
-The node is the real one. Only its event loop, network, disk, clocks and random numbers are simulated.
+The node runs the real server code. Only its event loop, network, disk, clocks and random numbers are
+simulated.
 """
 
 import asyncio
@@ -22,11 +23,11 @@ if TYPE_CHECKING:
 
 
 class NodeHalted(Exception):
-    """The node stopped itself while it started."""
+    """The node halted during startup."""
 
 
 class SimMachine:
-    """A disk, a clock and at most one running node."""
+    """A machine with its own disk and clock, which runs at most one node at a time."""
 
     def __init__(self, world: "SimWorld", host: str, config: NodeConfig) -> None:
         self._world = world
@@ -35,20 +36,20 @@ class SimMachine:
         self.entropy = world.entropy
         self.disk = SimDisk(world.loop, world.random, world.trace)
         self.clock_error_s = 0.0
-        """Error of the wall clock."""
+        """How far this machine's wall clock is from the true time."""
         self.clock = Clock(world.loop.time, self._wall_s)
         self.mount = Mount(self.disk)
-        """The disk of the current or last node process."""
+        """The disk as seen by the current node process, or the most recent one."""
         self.object_store: ObjectStore | None = None
         self.node: Node | None = None
         self.was_killed = False
-        """Whether the last node was killed, and no new one was started."""
+        """Whether the last node was killed and a new one hasn't been started yet."""
         self._starting: asyncio.Task[None] | None = None
         self.halted: list[str] = []
-        """Reasons that nodes gave when they stopped themselves."""
+        """The reasons that nodes gave for halting."""
 
     def _is_serving(self) -> bool:
-        """Return whether the running code belongs to a node that has started and is not stopping."""
+        """Return whether the current code is running on a node that has started and isn't stopping."""
         node = self.node
         return node is not None and node.has_started and not node.is_stopping and current_host() == self.host
 
@@ -68,6 +69,7 @@ class SimMachine:
             self.disk.make_dir(directory)
         is_controller = "controller" in config.roles
         listener = config.controller_listener if is_controller else None
+
         format_storage(
             NodeToFormat(
                 config.node_id,
@@ -89,19 +91,22 @@ class SimMachine:
             self.clock.now().wall_ms,
             lambda line: None,
         )
+
         self.disk.sync_dir("/")
         for directory in config.log_dirs:
             self.disk.sync_dir(directory)
 
     async def start(self) -> Node:
-        """Start a node. Raises NodeHalted if it stops itself."""
+        """Start a node. Raises NodeHalted if it halts during startup."""
         assert self.node is None, "one node at a time"
+
         self.was_killed = False
         self._world.network.power_on(self.host)
         self.mount = Mount(self.disk, self._is_serving, self._world.blocking_calls.append)
         platform = Platform(self.mount, self.entropy, self.clock, self._halt, object_store=self.object_store)
         node = Node(self.config, platform)
         self.node = node
+
         self._starting = self._world.loop.create_task(node.start(), context=context_of(self.host))
         await asyncio.wait([self._starting])
         if self._starting.cancelled():
@@ -112,7 +117,7 @@ class SimMachine:
     async def stop(self) -> None:
         """Stop the node with a controlled shutdown."""
         node = self.running
-        with suppress(ProcessKilled):  # killed, or halted, while it stopped
+        with suppress(ProcessKilled):  # it was killed or halted during the shutdown
             await self._world.loop.on(self.host, node.stop())
         if self.node is node:
             self.node = None
@@ -120,7 +125,7 @@ class SimMachine:
             self._world.network.break_all(self.host)
 
     def kill(self) -> None:
-        """Kill the process, like `kill -9`. The disk keeps all writes."""
+        """Kill the process, like `kill -9`. Everything that it wrote stays on the disk."""
         self._world.network.break_all(self.host)
         self._end_process()
         self.disk.kill()
@@ -142,6 +147,6 @@ class SimMachine:
             node.kill()
 
     def _halt(self, reason: str) -> None:
-        """Called by a node that cannot continue. A real process would exit here."""
+        """Called by a node that can't continue, at the point where a real process would exit."""
         self.halted.append(reason)
         self.kill()

@@ -1,4 +1,4 @@
-"""The `Disk` port of one node process. After the process is killed, it can no longer change the disk."""
+"""The `Disk` port for one node process, which can no longer change the disk once it is killed."""
 
 import traceback
 from collections.abc import Callable, Iterator, Sequence
@@ -12,15 +12,16 @@ from ottla.server.runtime.disk.descriptors import Descriptors
 from ottla.sim.disk import Inode, SimDisk
 
 OPEN_FILES_MAX: Final = 40
-"""Limit for open files. A node has more files than this, so it must close and reopen them."""
+"""The open file limit. It is deliberately lower than a node's file count, which forces the node to close and
+reopen files."""
 
 
 class ProcessKilled(BaseException):
-    """Raised in callbacks of a killed process that use the disk. The event loop ignores it."""
+    """Raised when a killed process's callback tries to use the disk. The event loop ignores it."""
 
 
 class Mount:
-    """The simulated disk, for one node process."""
+    """One node process's view of the simulated disk."""
 
     def __init__(
         self,
@@ -28,15 +29,19 @@ class Mount:
         is_serving: Callable[[], bool] = lambda: False,
         on_blocking: Callable[[str], None] = lambda call: None,
     ) -> None:
-        """While `is_serving` returns true, `on_blocking` gets a description of each call that would block."""
+        """Mount `disk` for a new process.
+
+        While `is_serving` returns true, each call that would block is described to `on_blocking`.
+        """
         self._is_serving = is_serving
         self._on_blocking = on_blocking
         self.cache_only = CacheOnly()
         self._disk = disk
         self._life = disk.life
         self.open_files: dict[int, str] = {}
-        """Paths by file descriptor."""
-        open_file = partial(_open_file, self.open_files, count(3))  # a method would be a reference cycle
+        """The open files' paths, keyed by file descriptor."""
+        # A bound method would create a reference cycle.
+        open_file = partial(_open_file, self.open_files, count(3))
         self.descriptors = Descriptors(OPEN_FILES_MAX, open_file, self.open_files.__delitem__)
 
     @property
@@ -47,7 +52,7 @@ class Mount:
         return self._disk
 
     def blocks(self, verb: str, path: str) -> None:
-        """Report a call that waits for the disk, if a serving node makes it."""
+        """Report a blocking disk call, if it was made by a node that is serving requests."""
         if self._is_serving():
             callers = " > ".join(frame.name for frame in traceback.extract_stack(limit=8)[:-1])
             self._on_blocking(f"the event loop {verb} {path} in {callers}")
@@ -113,7 +118,7 @@ class Mount:
         self.alive.sync_later(files, done, directories)
 
     def change_later(self, directory: str, work: Callable[[Disk], None], done: Done) -> None:
-        """Schedule `work`. Does nothing after a kill, when cancelled tasks may still try to clean up."""
+        """Schedule `work`. After a kill this does nothing, as cancelled tasks may still try to clean up."""
         if self._disk.life == self._life:
             self._disk.change_later(partial(work, Mount(self._disk)), done)
 
@@ -137,7 +142,7 @@ def _open_file(open_files: dict[int, str], numbers: Iterator[int], path: str) ->
 
 
 class MountedFile:
-    """An open file."""
+    """An open file on the simulated disk."""
 
     def __init__(self, mount: Mount, path: str, pinned: Inode | None = None) -> None:
         self._pinned = pinned
@@ -185,7 +190,7 @@ class MountedFile:
         return len(data)
 
     def send(self, position: int, size: int, socket: int) -> int:
-        return 0  # the caller copies what is not sent
+        return 0  # makes the caller fall back to copying the bytes
 
     def truncate(self, size: int) -> None:
         self._disk.truncate(self.path, size)

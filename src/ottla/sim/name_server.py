@@ -1,4 +1,4 @@
-"""The simulated name server. The address of a host is its name."""
+"""A simulated name server, in which each host's address is simply its name."""
 
 import socket
 from collections import defaultdict
@@ -11,20 +11,20 @@ from ottla.sim.loop import SimLoop
 
 
 class NameServer:
-    """Completes the lookups of the hosts' real resolvers, in virtual time."""
+    """Answers lookups from the hosts' real resolvers, in virtual time."""
 
     def __init__(self, loop: SimLoop, is_running: Callable[[str], bool]) -> None:
         self._loop = loop
         self._is_running = is_running
         self.lookup_s = 0.0
-        """Duration of a successful lookup."""
+        """How long a successful lookup takes."""
         self.stopped_host_s: float | None = None
-        """If set, the lookup of a stopped host fails after this time, as that of a stopped container does."""
+        """If set, looking up a stopped host fails after this long, as it does for a stopped container."""
         self.resolvers = defaultdict[str, Resolver](lambda: Resolver(self._start, loop.time))
-        """The resolver of each host."""
+        """Each host's resolver, created on first use."""
 
     def _start(self, host: str, result: Future[list[str]]) -> None:
-        # The timers have an empty context, so that they belong to no host and outlast its crash.
+        # Give the timers an empty context, so that they don't belong to any host and survive its crash.
         if self.stopped_host_s is not None and not self._is_running(host):
             error = socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
             self._loop.call_later(self.stopped_host_s, result.set_exception, error, context=Context())

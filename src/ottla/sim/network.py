@@ -1,8 +1,8 @@
 """The simulated network: listening sockets, connections, and routes between hosts.
 
-A route leads from one host to another and can be cut in only this direction. Data that is sent meanwhile
-arrives when the route is restored, if the connection still exists. If a host loses power, its peers notice
-only when it is back and resets their connections.
+A route goes from one host to another, and can be cut independently of the opposite direction. Data that is
+sent over a cut route arrives once the route is restored, provided that the connection still exists. If a host
+loses power, its peers don't notice until it comes back and resets their connections.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from ottla.sim.pipe import SimPipe
 from ottla.sim.trace import Trace
 
 Route = tuple[str, str]
-"""Sending and receiving host."""
+"""A (sending host, receiving host) pair."""
 
 
 class SimServer(asyncio.AbstractServer):
@@ -48,7 +48,7 @@ class SimServer(asyncio.AbstractServer):
 
 
 class SimNetwork:
-    """All listening sockets and connections of a simulation."""
+    """Manages all of a simulation's listening sockets and connections."""
 
     def __init__(self, loop: SimLoop, random: Random, trace: Trace) -> None:
         self.loop = loop
@@ -56,28 +56,28 @@ class SimNetwork:
         self.trace = trace
         self.mean_latency_s = 0.001
         self.slow_routes: dict[Route, float] = {}
-        """The mean latency of each route that does not use the default latency."""
+        """The mean latency of any routes that don't use the default."""
         self.split_share = 0.1
-        """Probability that received data is split in two."""
+        """The probability that a piece of received data is split in two."""
         self.on_write: Callable[[SimPipe, bytes], None] = lambda pipe, data: None
-        """Called with all data that is written to a connection."""
+        """A hook that is called for every write to a connection."""
         self._listening: dict[tuple[str, int], tuple[Callable[[], Any], Context]] = {}
         self._pipes: dict[SimPipe, None] = {}
         self.refused_ports: set[int] = set()
-        """Ports that refuse connections although a server listens."""
+        """Ports that refuse connections even if a server is listening."""
         self._cuts: Counter[Route] = Counter()
-        """Number of faults that cut each route now."""
+        """The number of active faults that are cutting each route."""
         self._without_power: set[str] = set()
         self._connections = 0
         self.names = NameServer(loop, lambda host: any(address[0] == host for address in self._listening))
         loop.network = self
 
     def accepted(self, host: str) -> int:
-        """Return the number of open connections to servers of `host`."""
+        """Return the number of open connections to servers on `host`."""
         return sum(1 for pipe in self._pipes if pipe.is_accepted and pipe.host == host)
 
     def connections(self, from_host: str, to_host: str) -> int:
-        """Return the number of open connections from `from_host` to servers of `to_host`."""
+        """Return the number of open connections from `from_host` to servers on `to_host`."""
         return sum(
             1
             for pipe in self._pipes
@@ -102,6 +102,7 @@ class SimNetwork:
         listening = self._listening.get((host, port))
         if listening is None or port in self.refused_ports:
             raise ConnectionRefusedError(111, f"no server listens on {host}:{port}")
+
         _, server_context = listening
         self._connections += 1
         ours = SimPipe(self, factory(), ("client", self._connections), copy_context())
@@ -109,21 +110,23 @@ class SimNetwork:
         ours.peer = theirs
         theirs.peer = ours
         self._pipes[ours] = self._pipes[theirs] = None
+
         self.loop.call_soon(self._accept, theirs, (host, port), context=theirs.context)
         ours.protocol.connection_made(ours)
         return ours, ours.protocol
 
     def _accept(self, pipe: SimPipe, address: tuple[str, int]) -> None:
-        """Accept the connection if the server still listens, otherwise reset it."""
+        """Accept the connection if the server is still listening, or else reset it."""
         listening = self._listening.get(address)
         if pipe.closing or listening is None:
             pipe.reset()
             return
+
         pipe.protocol = listening[0]()
         pipe.protocol.connection_made(pipe)
 
     async def _wait_until_reachable(self, host: str) -> None:
-        """Wait until both directions are open, retrying with backoff like TCP. Has no timeout of its own."""
+        """Wait until both directions are open, retrying with backoff like TCP. This never times out."""
         pause_s = 1.0
         await asyncio.sleep(self.latency((current_host(), host)))
         while self.is_cut(current_host(), host) or self.is_cut(host, current_host()):
@@ -134,10 +137,12 @@ class SimNetwork:
         self._pipes.pop(pipe, None)
 
     def break_all(self, host: str) -> None:
-        """Reset all connections of `host` and close its listening sockets, as after a process ended."""
+        """Reset `host`'s connections and close its listening sockets, as if its process had exited."""
         for pipe in self._pipes_of(host):
             pipe.reset()
-        self._listening = {address: at for address, at in self._listening.items() if address[0] != host}
+        self._listening = {
+            address: listener for address, listener in self._listening.items() if address[0] != host
+        }
 
     # --- routes and hosts -------------------------------------------------------------------------
 
@@ -149,30 +154,32 @@ class SimNetwork:
         )
 
     def cut(self, routes: Iterable[Route]) -> None:
-        """Deliver nothing on these routes until `restore`."""
+        """Stop delivering data on these routes until `restore` is called."""
         self._cuts.update(routes)
 
     def restore(self, routes: Iterable[Route]) -> None:
-        """Undo one `cut` of these routes, and deliver what was delayed."""
+        """Undo one `cut` of these routes, and deliver any data that it delayed."""
         self._cuts -= Counter(routes)
         for pipe in list(self._pipes):
             pipe.resume_receiving()
 
     def break_some(self, host: str, share: float) -> None:
-        """Break each connection of `host` with this probability."""
+        """Break each of `host`'s connections with probability `share`."""
         for pipe in self._pipes_of(host):
             if self.random.random() < share:
                 pipe.reset()
 
     def power_off(self, host: str) -> None:
-        """Simulate a power loss: drop all connections of `host` without notifying the peers."""
+        """Simulate a power loss by dropping all of `host`'s connections without notifying the peers."""
         self._without_power.add(host)
         for pipe in self._pipes_of(host):
             pipe.drop()
-        self._listening = {address: at for address, at in self._listening.items() if address[0] != host}
+        self._listening = {
+            address: listener for address, listener in self._listening.items() if address[0] != host
+        }
 
     def power_on(self, host: str) -> None:
-        """Reset the connections that peers still have from before the power loss."""
+        """Restore power, and reset any connections that peers still hold from before the power loss."""
         if host in self._without_power:
             self._without_power.remove(host)
             for pipe in list(self._pipes):

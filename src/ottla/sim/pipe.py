@@ -1,7 +1,7 @@
-"""Connections of the simulated network. Each consists of two pipes, which are asyncio transports.
+"""Simulated connections, each made of two pipes that act as asyncio transports.
 
-As with TCP, data arrives once and in order, but late and in pieces of any size. A connection can break at any
-time, which loses the data in flight.
+As with TCP, data arrives exactly once and in order, but it may be delayed and split into pieces of any size.
+A connection can break at any time, losing the data in flight.
 """
 
 import asyncio
@@ -39,7 +39,7 @@ class SimPipe(asyncio.Transport):
 
     @property
     def is_accepted(self) -> bool:
-        """Whether this end is the server's."""
+        """Whether this is the server's end of the connection."""
         return self._name[0] == "server"
 
     # --- methods of asyncio.Transport -----------------------------------------------------------
@@ -47,9 +47,11 @@ class SimPipe(asyncio.Transport):
     def write(self, data: bytes | bytearray | memoryview) -> None:
         if self.closing or not data:
             return
+
         copy = bytes(data)
         self._network.trace.note_bytes(f"{self._name}>", copy)
         self._network.on_write(self, copy)
+
         self._bytes_in_flight += len(copy)
         if self._bytes_in_flight > _HIGH_WATER and not self._writing_paused:
             self._writing_paused = True
@@ -92,7 +94,7 @@ class SimPipe(asyncio.Transport):
     # --- delivery -------------------------------------------------------------------------------
 
     def receive(self, data: bytes) -> None:
-        """Pass data to the protocol, or keep it while reading is paused."""
+        """Pass data to the protocol, or buffer it while reading is paused."""
         if self.lost:
             return
         if self._reading_paused or self._unread:
@@ -111,9 +113,9 @@ class SimPipe(asyncio.Transport):
             self.protocol.data_received(data)
 
     def reset(self) -> None:
-        """Reset the connection and lose the data in flight.
+        """Reset the connection, discarding any data in flight.
 
-        An end that cannot be reached notices the reset only when the route is restored.
+        An end that is unreachable doesn't notice the reset until the route is restored.
         """
         for end in (self, self.peer):
             if end is None:
@@ -125,21 +127,23 @@ class SimPipe(asyncio.Transport):
                 self._network.loop.call_soon(end.finish, error, context=end.context)
 
     def _fill(self, data: bytes) -> None:
-        at = 0
-        while at < len(data) and not self.lost:
+        position = 0
+        while position < len(data) and not self.lost:
             if self._reading_paused:
-                self._unread.appendleft(data[at:])
+                self._unread.appendleft(data[position:])
                 return
+
             target = self.protocol.get_buffer(-1)
-            size = min(len(target), len(data) - at)
+            size = min(len(target), len(data) - position)
             if size > 1 and self._network.random.random() < self._network.split_share:
                 size = 1 + self._network.random.randrange(size)
-            target[:size] = data[at : at + size]
-            at += size
+
+            target[:size] = data[position : position + size]
+            position += size
             self.protocol.buffer_updated(size)
 
     def _schedule(self, data: bytes | None) -> None:
-        """Schedule the arrival of data, or of the end of the connection (None)."""
+        """Schedule the arrival of `data`, or of the end of the stream if it is None."""
         self._arrives_at = max(self._arrives_at, self._network.loop.time() + self._latency())
         self.in_flight.append((self._arrives_at, data))
         self._network.loop.call_at(
@@ -151,17 +155,18 @@ class SimPipe(asyncio.Transport):
 
     @property
     def _peer_context(self) -> Context:
-        """Context of the receiving host."""
+        """The receiving host's context."""
         return self.context if self.peer is None else self.peer.context
 
     def arrive(self, at: float) -> None:
         """Deliver all data that was scheduled up to `at`, in order.
 
-        Timers may fire in any order, and slightly early (by the clock's resolution). So the current time
-        does not show which data has arrived.
+        Timers may fire in any order, and up to one clock tick early, so we can't use the current time to
+        decide which data has arrived.
         """
         if self.peer is not None and self._network.is_cut(self.host, self.peer.host):
             return
+
         pieces: list[bytes] = []
         while self.in_flight and self.in_flight[0][0] <= at:
             data = self.in_flight.popleft()[1]
@@ -176,6 +181,7 @@ class SimPipe(asyncio.Transport):
     def _deliver(self, data: bytes) -> None:
         if not data:
             return
+
         self._bytes_in_flight -= len(data)
         if self._writing_paused and self._bytes_in_flight < _HIGH_WATER // 4 and not self.lost:
             self._writing_paused = False
@@ -193,7 +199,7 @@ class SimPipe(asyncio.Transport):
             self.peer.finish(None)
 
     def resume_receiving(self) -> None:
-        """Continue receiving after the route from the peer was restored."""
+        """Resume receiving after the route from the peer has been restored."""
         if self.peer is None or self._network.is_cut(self.peer.host, self.host):
             return
         if self.peer.in_flight:
@@ -202,13 +208,13 @@ class SimPipe(asyncio.Transport):
             self.reset()
 
     def reschedule(self) -> None:
-        """Schedule the delayed data in flight again."""
+        """Reschedule the delivery of any data that was held up in flight."""
         if self.in_flight:
             at = self._network.loop.time() + self._latency()
             self._network.loop.call_at(at, self.arrive, at, context=self._peer_context)
 
     def drop(self) -> None:
-        """Close after a power loss of this end's host, without notifying the peer."""
+        """Close this end without notifying the peer, because its host has lost power."""
         self.closing = self.lost = True
         self._network.forget(self)
 
@@ -216,5 +222,5 @@ class SimPipe(asyncio.Transport):
         if not self.lost:
             self.lost = True
             self._network.forget(self)
-            if self.protocol is not None:  # else it was never accepted
+            if self.protocol is not None:  # it is None if the connection was never accepted
                 self.protocol.connection_lost(error)

@@ -1,10 +1,10 @@
-"""A hash of everything that happens in a simulation, to check that simulations are deterministic."""
+"""Hashes everything that happens in a simulation, so that we can check that it is deterministic."""
 
 from hashlib import blake2b
 
 
 class Trace:
-    """Hash of all events, all data on the network and all writes to disks."""
+    """A running hash of all events, network traffic and disk writes."""
 
     def __init__(self) -> None:
         self._hash = blake2b(digest_size=16)

@@ -1,4 +1,4 @@
-"""A simulation: an event loop, a network, a random generator and machines."""
+"""The simulated world, which ties together an event loop, a network, machines and a random seed."""
 
 import asyncio
 from collections.abc import Coroutine
@@ -19,7 +19,7 @@ _EPOCH_S = 1_700_000_000.0
 
 
 class SimWorld:
-    """A deterministic simulation: the same seed gives the same history."""
+    """A deterministic simulation, in which the same seed always produces the same history."""
 
     def __init__(self, seed: int) -> None:
         self.seed = seed
@@ -29,11 +29,11 @@ class SimWorld:
         self.network = SimNetwork(self.loop, self.random, self.trace)
         self.entropy = SimEntropy(self.random)
         self.machines: dict[str, SimMachine] = {}
-        """The machines by host name."""
+        """The machines, keyed by host name."""
         self.uncaught_errors: list[str] = []
-        """Uncaught exceptions, which are bugs."""
+        """Uncaught exceptions. Each of these indicates a bug."""
         self.blocking_calls: list[str] = []
-        """What serving nodes have done on their event loops that waits for the disk."""
+        """Blocking disk calls that nodes made on their event loops while serving requests."""
         self.loop.set_exception_handler(self._uncaught)
 
     def add(self, host: str, config: NodeConfig) -> SimMachine:
@@ -42,19 +42,20 @@ class SimWorld:
         return machine
 
     def wall_s(self) -> float:
-        """Return the correct wall-clock time in seconds since 1970."""
+        """Return the true wall-clock time, in seconds since 1970."""
         return _EPOCH_S + self.loop.time()
 
     def run(self, work: Coroutine[Any, Any, None]) -> str:
-        """Run `work` to its end in virtual time, and return the hash of all events.
+        """Run `work` to completion in virtual time, and return the hash of all events.
 
-        Raises Violation if a callback has raised an exception, or if that of a task was never retrieved.
+        Raises Violation if a callback raised an exception, or if a task's exception was never retrieved.
         """
         try:
             self.run_until_complete(work)
             digest = self.trace.digest()
         finally:
             self.close()
+
         if self.uncaught_errors:
             raise Violation(Invariant.NO_UNEXPECTED_ERRORS, f"uncaught exception: {self.uncaught_errors[0]}")
         return digest
@@ -66,11 +67,12 @@ class SimWorld:
             self.loop.run_until_complete(work)
         finally:
             PORTS.reset(token)
+
         if self.blocking_calls:
             raise Violation(Invariant.NON_BLOCKING, self.blocking_calls[0])
 
     def close(self) -> None:
-        """End the simulation, unless it has ended already."""
+        """End the simulation. This does nothing if it has already ended."""
         if not self.loop.is_closed():
             self._drop_tasks()
             self.loop.report_unretrieved_exceptions()
@@ -85,7 +87,7 @@ class SimWorld:
             self.uncaught_errors.append(f"{context['message']}: {error!r}")
 
     def _drop_tasks(self) -> None:
-        """Cancel all tasks, also those of frozen hosts."""
+        """Cancel all tasks, including those on frozen hosts."""
         self.loop.thaw_all()
         while tasks := asyncio.all_tasks(self.loop):
             for task in tasks:

@@ -1,19 +1,19 @@
-"""Regular expressions from clients, in the syntax of RE2. Time and memory for compiling them are bounded.
+"""Compiles clients' regular expressions (RE2 syntax) within bounded time and memory.
 
-Matching takes linear time, unlike with `re`.
+Unlike Python's `re` module, RE2 always matches in linear time.
 """
 
 import re
 from typing import Final, Protocol
 
 _PROGRAM_BYTES_MAX: Final = 1024 * 1024
-"""Memory limit of a compiled expression.
+"""The memory limit for a compiled expression.
 
-It is enough for an alternation `name1|name2|...` that is as long as the protocol allows.
+This is enough for the longest `name1|name2|...` alternation that the protocol allows.
 """
 _WIDE_CLASSES_MAX: Final = 32
 _WIDE_CLASS: Final = re.compile(r"\\[pP]|-\\x\{|-[^\x00-\xff]")
-"""Unicode classes, and ranges that end beyond Latin-1. RE2 expands them before it checks its limit."""
+"""Matches Unicode classes and ranges beyond Latin-1, which RE2 expands before checking its limit."""
 _CLASSES_MAX: Final = 1_000
 _CLASS: Final = re.compile(r"\[|\\[dswDSW]")
 """Matches any character class. RE2 needs several microseconds to compile a case-insensitive class."""
@@ -30,10 +30,10 @@ class Pattern(Protocol):
 
     @property
     def programsize(self) -> int:
-        """Number of instructions. At worst, a match runs each of them for each byte of the string."""
+        """The number of instructions. In the worst case, matching runs all of them for every byte."""
 
     def fullmatch(self, text: str, /) -> object:
-        """Return None unless the whole string matches. Other threads run meanwhile."""
+        """Return None unless the whole string matches. Other threads can run during the match."""
 
 
 def compile_expression(expression: str) -> Pattern:
@@ -46,9 +46,11 @@ def compile_expression(expression: str) -> Pattern:
         raise ValueError(f"more than {_CLASSES_MAX} character classes")
     if sum(int(count or 0) for count in _REPETITION.findall(expression)) > _REPETITIONS_MAX:
         raise ValueError(f"more than {_REPETITIONS_MAX} counted repetitions")
+
     options = re2.Options()
     options.max_mem = _PROGRAM_BYTES_MAX
     options.log_errors = False  # clients must not be able to fill the log with invalid expressions
+
     try:
         pattern: Pattern = re2.compile(expression, options)
     except re2.error as error:

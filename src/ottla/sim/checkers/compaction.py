@@ -7,24 +7,27 @@ from ottla.sim.history import PartitionHistory, short
 from ottla.sim.invariants import Invariant, Violation
 
 _SLACK_S = 60
-"""Time tolerance, because a producer may get the acknowledgement long after the broker wrote the record."""
+"""A margin of error, since a producer may receive its acknowledgement long after the broker wrote the
+record."""
 
 
 def check_compacted(
     partition: TopicPartition, history: PartitionHistory, log: PartitionLog, now_s: float
 ) -> None:
-    """Check that a compacted log has the newest acknowledged record of each key. Raises Violation."""
-    held = records_of(log)
-    latest: dict[bytes, int] = {record.key or b"": offset for offset, record in sorted(held.items())}
+    """Check that a compacted log still has each key's newest acknowledged record. Raises Violation."""
+    stored = records_of(log)
+    latest: dict[bytes, int] = {record.key or b"": offset for offset, record in sorted(stored.items())}
+
     newest: dict[bytes, int] = {}
     for offset, acknowledged in sorted(history.acknowledged.items()):
         newest[acknowledged.key] = offset
-        if offset in held and held[offset].value != acknowledged.value:
+        if offset in stored and stored[offset].value != acknowledged.value:
             raise Violation(
                 Invariant.COMPACTION,
                 f"{partition}@{offset} was acknowledged as {short(acknowledged.value)}, "
-                f"the log has {short(held[offset].value)}",
+                f"the log has {short(stored[offset].value)}",
             )
+
     retention_s = log.config.delete_retention_ms / 1000
     for key, offset in newest.items():
         record = history.acknowledged[offset]

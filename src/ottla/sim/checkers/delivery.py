@@ -1,7 +1,7 @@
-"""Compares what producers sent with what consumers read, and reports anomalies by Jepsen's names.
+"""Compares what producers sent with what consumers read, naming anomalies as Jepsen does.
 
-Every value is unique and names its producer, sequence number and partition, which also shows misrouted
-records. A record whose send failed with an unclear result may be read once or never.
+Every value is unique and encodes its producer, sequence number and partition, which also lets us detect
+misrouted records. If a send's outcome is unknown, the record may be read either once or not at all.
 """
 
 from collections.abc import Callable
@@ -19,7 +19,7 @@ def _nothing_deleted(partition: TopicPartition) -> int:
 
 
 class Sent(NamedTuple):
-    """A record that was sent. `number` increases for each producer and partition."""
+    """A record that was sent. `number` increases within each producer and partition."""
 
     partition: TopicPartition
     producer: str
@@ -28,24 +28,24 @@ class Sent(NamedTuple):
 
 @dataclass(slots=True)
 class DeliveryChecker:
-    """Records of all producers and consumers. Uses only what clients can see."""
+    """Tracks the records that all clients send and receive, using only what clients can see."""
 
     sent: dict[bytes, Sent] = field(default_factory=dict)
     acknowledged: dict[bytes, int] = field(default_factory=dict)
-    """The offset of each acknowledged value, or -1 if the response had no offset."""
+    """Each acknowledged value's offset, or -1 if the response didn't include one."""
     failed: set[bytes] = field(default_factory=set)
-    """Values that the broker refused: they must never be read."""
+    """Values that the broker rejected, which must never be read."""
     read: dict[TopicPartition, dict[int, bytes]] = field(default_factory=dict)
     positions: dict[tuple[str, TopicPartition], int] = field(default_factory=dict)
-    """The next offset by consumer and partition; ANYTHING after a seek or rebalance."""
+    """The next expected offset for each consumer and partition, or ANYTHING after a seek or rebalance."""
     deleted_below: Callable[[TopicPartition], int] = _nothing_deleted
-    """Returns the offset below which records may have been deleted."""
+    """A function that returns the offset below which a partition's records may have been deleted."""
     has_corruption: bool = False
-    """Whether a replica was corrupted on purpose, so that consumers may get invalid batches."""
+    """Whether a replica was deliberately corrupted, in which case consumers may receive invalid batches."""
     operations: int = 0
 
     def send(self, value: bytes, sent: Sent) -> None:
-        """Record a value before it is given to the producer."""
+        """Record a value before it is passed to the producer."""
         assert value not in self.sent, "values are unique"
         self.sent[value] = sent
 
@@ -55,14 +55,14 @@ class DeliveryChecker:
         self.acknowledged[value] = offset
 
     def fail(self, value: bytes) -> None:
-        """Record a send that certainly failed."""
+        """Record a send that definitely failed."""
         self.operations += 1
         self.failed.add(value)
 
     def readable_values(self) -> set[bytes]:
         """Return the acknowledged values that consumers must still be able to read.
 
-        A value with an unknown offset counts only while nothing was deleted from its partition.
+        A value with an unknown offset is only included if nothing has been deleted from its partition.
         """
         deleted_below = {
             partition: self.deleted_below(partition)
@@ -75,11 +75,11 @@ class DeliveryChecker:
         }
 
     def reset_position(self, reader: str, partition: TopicPartition) -> None:
-        """Accept any offset as the next one of this consumer, after a seek or rebalance."""
+        """Let this consumer continue from any offset, after a seek or rebalance."""
         self.positions[reader, partition] = ANYTHING
 
     def consume(self, reader: str, partition: TopicPartition, offset: int, value: bytes) -> None:
-        """Record that a consumer got a record, and check that it is the next one. Raises Violation."""
+        """Note that a consumer received a record, and check that it is in order. Raises Violation."""
         self.operations += 1
         due = self.positions.get((reader, partition), 0)
         if due not in (offset, ANYTHING) and not due < offset <= self.deleted_below(partition):
@@ -87,6 +87,7 @@ class DeliveryChecker:
             raise Violation(
                 Invariant.CONSISTENT_READS, f"{kind}: {reader} got {partition}@{offset} instead of {due}"
             )
+
         self.positions[reader, partition] = offset + 1
         known = self.read.setdefault(partition, {}).setdefault(offset, value)
         if known != value:
@@ -96,7 +97,7 @@ class DeliveryChecker:
             )
 
     def check(self) -> None:
-        """Check all records, after consumers have read all partitions to the end. Raises Violation."""
+        """Check all records, once consumers have read every partition to the end. Raises Violation."""
         places: dict[bytes, tuple[TopicPartition, int]] = {}
         for partition, values in sorted(self.read.items()):
             last: dict[str, int] = {}
@@ -114,6 +115,7 @@ class DeliveryChecker:
                         f"nonmonotonic-send: {value!r} comes after a newer record in {partition}",
                     )
                 last[sent.producer] = sent.number
+
         readable_values = self.readable_values()
         for value, offset in self.acknowledged.items():
             if value in places or value in readable_values:

@@ -1,4 +1,4 @@
-"""Durability on one node: every acknowledged or read record is in the log at its offset."""
+"""Checks durability on one node: every acknowledged or read record must still be at its offset."""
 
 from ottla.protocol.ids import TopicPartition
 from ottla.protocol.records.batch import batches
@@ -10,7 +10,7 @@ from ottla.sim.invariants import Invariant, Violation
 
 
 def records_of(log: PartitionLog) -> dict[int, Record]:
-    """Return all data records of the log by offset."""
+    """Return the log's data records, keyed by offset."""
     data = log_bytes(log)
     return {
         record.offset: record
@@ -22,15 +22,16 @@ def records_of(log: PartitionLog) -> dict[int, Record]:
 
 def check_survival(partition: TopicPartition, history: PartitionHistory, log: PartitionLog) -> None:
     """Check that acknowledged and read records are in the log, unchanged. Raises Violation."""
-    held = records_of(log)
+    stored = records_of(log)
     acknowledged = {offset: record.value for offset, record in history.acknowledged.items()}
+
     for kind, seen in (("acknowledged", acknowledged), ("read", history.read)):
         for offset, value in sorted(seen.items()):
             if offset < log.log_start_offset:
                 continue
-            if offset not in held or held[offset].value != value:
-                has = short(held[offset].value) if offset in held else "nothing"
+            if offset not in stored or stored[offset].value != value:
+                actual = short(stored[offset].value) if offset in stored else "nothing"
                 raise Violation(
                     Invariant.DURABILITY,
-                    f"{partition}@{offset} was {kind} as {short(value)}, the log has {has}",
+                    f"{partition}@{offset} was {kind} as {short(value)}, the log has {actual}",
                 )

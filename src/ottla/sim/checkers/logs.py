@@ -1,4 +1,4 @@
-"""Checks of a whole log: contiguous offsets, valid checksums, producer sequences without gap or repeat."""
+"""Checks a whole log for contiguous offsets, valid checksums and unbroken producer sequences."""
 
 from collections.abc import Iterator
 
@@ -16,18 +16,20 @@ def log_bytes(log: PartitionLog) -> bytes:
 
 
 def check_log(log: PartitionLog, *, lost_power: bool = False) -> None:
-    """Check all batches of a log. Raises Violation.
+    """Check every batch in a log. Raises Violation.
 
-    After a power loss the ends of segments may be missing, also with Apache Kafka.
+    After a power loss, the ends of segments may be missing. The same is true of Apache Kafka.
     """
     end = log.segments.first.base_offset
     epoch = -1
     beginnings = log.segments.base_offsets if lost_power else []
     next_sequences: dict[tuple[int, int], int] = {}
-    for header in _sound(log):
+
+    for header in _validated_headers(log):
         if end < header.base_offset and header.base_offset in beginnings:
             end = header.base_offset
             next_sequences.clear()
+
         if header.base_offset < end or (header.base_offset != end and not log.config.compacts):
             raise Violation(
                 Invariant.CONTIGUOUS_OFFSETS,
@@ -43,10 +45,12 @@ def check_log(log: PartitionLog, *, lost_power: bool = False) -> None:
                 Invariant.CONTIGUOUS_OFFSETS,
                 f"{log.partition}@{header.base_offset} returns to the older epoch {header.leader_epoch}",
             )
+
         end = header.last_offset + 1
         epoch = header.leader_epoch
         if not log.config.compacts:
             _check_sequence(log, header, next_sequences)
+
     may_have_gaps = lost_power or log.config.compacts
     if end != log.log_end_offset and (
         end > log.log_end_offset or log.segments.active.size or not may_have_gaps
@@ -57,7 +61,7 @@ def check_log(log: PartitionLog, *, lost_power: bool = False) -> None:
         )
 
 
-def _sound(log: PartitionLog) -> Iterator[BatchHeader]:
+def _validated_headers(log: PartitionLog) -> Iterator[BatchHeader]:
     data = log_bytes(log)
     try:
         for position, header in batches(data):
@@ -72,6 +76,7 @@ def _check_sequence(
 ) -> None:
     if header.producer_id < 0 or header.is_control:
         return
+
     key = (header.producer_id, header.producer_epoch)
     due = next_sequences.get(key)
     if due is not None and header.base_sequence != due:
@@ -80,4 +85,5 @@ def _check_sequence(
             f"{log.partition}@{header.base_offset}: producer {key} has sequence "
             f"{header.base_sequence}, expected {due}",
         )
+
     next_sequences[key] = (header.base_sequence + header.record_count) % _SEQUENCES

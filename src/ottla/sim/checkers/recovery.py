@@ -1,4 +1,4 @@
-"""Log recovery is idempotent: a second recovery leaves the disk as the first one did."""
+"""Checks that log recovery is idempotent: running it a second time must not change the disk."""
 
 from collections.abc import Generator
 from typing import Any
@@ -28,6 +28,7 @@ def check_recovery(machine: SimMachine) -> None:
     once = copy.contents("/")
     _recover_all(machine, copy)
     twice = copy.contents("/")
+
     for path in sorted(once.keys() | twice.keys()):
         if once.get(path) != twice.get(path) and not path.endswith(DELETED):
             raise Violation(Invariant.IDEMPOTENT_RECOVERY, f"a second recovery changes {path}")
@@ -42,6 +43,7 @@ def _recover_all(machine: SimMachine, disk: SimDisk) -> None:
             parsed = parse_directory_name(name)
             if parsed is None or parsed.suffix:
                 continue
+
             where = f"{directory}/{name}"
             partition = parsed.partition
             try:
@@ -58,7 +60,7 @@ def _recover_all(machine: SimMachine, disk: SimDisk) -> None:
 
 
 def _recover_metadata(machine: SimMachine, mount: Mount, where: str, partition: TopicPartition) -> None:
-    """Recover the metadata log, then its snapshots, in the order of a starting node."""
+    """Recover the metadata log and then its snapshots, in the same order as at startup."""
     log = _recover(machine, mount, where, partition, metadata_log_config(machine.config.values), 0, 0)
     MetadataLog(mount, where, log, machine.clock.now).recover()
 

@@ -1,4 +1,4 @@
-"""A register with concurrent writers and readers, and the values that a linearizable read may return."""
+"""Models a register with concurrent writers, to decide what a linearizable read may return."""
 
 from dataclasses import dataclass, field
 from math import inf
@@ -6,7 +6,7 @@ from math import inf
 
 @dataclass(slots=True, eq=False)
 class Write:
-    """One write. Until it is acknowledged, it may take effect at any time or never."""
+    """A write to the register. Until it is acknowledged, it may take effect at any time, or never."""
 
     value: int
     began_s: float
@@ -15,7 +15,7 @@ class Write:
 
 @dataclass(slots=True)
 class Register:
-    """All writes to the register."""
+    """The history of all writes to one register."""
 
     writes: list[Write] = field(default_factory=list)
 
@@ -25,7 +25,7 @@ class Register:
         return write
 
     def may_be_read(self, value: int | None, asked_s: float) -> bool:
-        """Return whether a read that started at `asked_s` may return `value` (None: nothing written yet)."""
+        """Return whether a read that started at `asked_s` may return `value` (None means unwritten)."""
         settled = [write for write in self.writes if write.acknowledged_s < asked_s]
         if value is None:
             return not settled

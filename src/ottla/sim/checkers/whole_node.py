@@ -1,4 +1,4 @@
-"""Checks of a whole running node: its topics and all its logs."""
+"""Checks a running node as a whole, including its topics and all of its logs."""
 
 from ottla.server.node.node import Node
 from ottla.server.requests.broker import Broker
@@ -11,14 +11,14 @@ from ottla.sim.invariants import Invariant, Violation
 
 
 def broker_of(node: Node) -> Broker:
-    """Return the broker of a started node."""
+    """Return a started node's broker."""
     assert node.services is not None, "the node is started"
     assert node.services.broker is not None, "the node is a broker"
     return node.services.broker
 
 
 def partitions_of(node: Node) -> Partitions:
-    """Return all partitions of a started node."""
+    """Return the partitions that a started node hosts."""
     return broker_of(node).partitions
 
 
@@ -26,6 +26,7 @@ def check_node(node: Node, history: History, now_s: float) -> None:
     """Check topics and logs against what clients have seen. Raises Violation."""
     partitions = partitions_of(node)
     _check_topics(partitions, history)
+
     for partition in partitions:
         check_log(partition.log, lost_power=history.power_cuts > 0)
         if partition.high_watermark > partition.log.log_end_offset:
@@ -34,6 +35,7 @@ def check_node(node: Node, history: History, now_s: float) -> None:
                 f"{partition.topic_partition} ends at {partition.log.log_end_offset}, "
                 f"its high watermark is {partition.high_watermark}",
             )
+
         known = history.partitions.get(partition.topic_partition)
         if known is None:
             continue
@@ -51,6 +53,7 @@ def _check_topics(partitions: Partitions, history: History) -> None:
                 Invariant.METADATA_CONSISTENCY,
                 f"topic {topic} was created with {count} partitions, but has {led.count(topic)}",
             )
+
     for topic in history.deleted:
         if topic in led:
             raise Violation(Invariant.METADATA_CONSISTENCY, f"topic {topic} was deleted, but still exists")

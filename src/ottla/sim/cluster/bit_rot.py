@@ -1,7 +1,7 @@
-"""Simulates bit rot: flips a bit of a committed batch, and later repairs the replica like an operator.
+"""Simulates bit rot by flipping a bit in a committed batch, then repairs it as an operator would.
 
-Only bytes that Kafka's formats protect by a checksum are corrupted: the records of a batch and most of its
-header. Indexes and checkpoints have no checksum.
+We only corrupt bytes that Kafka's formats protect with a checksum: a batch's records and most of its header.
+Indexes and checkpoints aren't checksummed.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ _LEFT_WITHIN_S = 10
 
 
 class _Batch(NamedTuple):
-    """File position of a committed batch."""
+    """Where a committed batch is stored on disk."""
 
     partition: TopicPartition
     path: str
@@ -34,7 +34,7 @@ class _Batch(NamedTuple):
 
 
 class BitRot:
-    """Corrupts one replica at a time, while all other replicas are intact and in sync."""
+    """Corrupts one replica at a time, and only while all the others are intact and in sync."""
 
     def __init__(
         self, world: SimWorld, members: Members, start: Callable[[SimMachine], Awaitable[None]]
@@ -44,35 +44,37 @@ class BitRot:
         self._start = start
 
     def corruptible_batches(self, machine: SimMachine) -> list[_Batch]:
-        """Return the batches of the machine that all brokers have."""
-        everybody = len(self._members.brokers)
+        """Return the machine's batches that are replicated on every broker."""
+        broker_count = len(self._members.brokers)
         return [
             batch
             for partition in partitions_of(machine.running)
             if partition.topic_partition.topic == ORDERS
-            and len(self._isr(partition.topic_partition)) == everybody
+            and len(self._isr(partition.topic_partition)) == broker_count
             for batch in _committed(partition)
         ]
 
     async def corrupt(self, machine: SimMachine) -> TopicPartition:
         """Corrupt a random batch, and return its partition.
 
-        The node continues, or is stopped or killed first.
+        Afterwards, the node either keeps running, or is stopped or killed and then restarted.
         """
         topic_partition, path, position, size = self._random.choice(self.corruptible_batches(machine))
-        at = position + self._random.randrange(HEADER_SIZE, size)
-        machine.disk.flip(path, at, self._random.randrange(8))
+        byte_position = position + self._random.randrange(HEADER_SIZE, size)
+        machine.disk.flip(path, byte_position, self._random.randrange(8))
+
         what_next = self._random.randrange(3)
         if what_next == 1:
             await machine.stop()
         elif what_next == 2:
             machine.kill()
+
         if machine.node is None:
             await self._start(machine)
         return topic_partition
 
     async def repair(self, machine: SimMachine, topic_partition: TopicPartition) -> None:
-        """Stop the node, remove the corrupted replica and start the node again, which copies the replica."""
+        """Stop the node, delete the corrupt replica, and restart so that it is replicated again."""
         directory = machine.config.log_dirs[0]
         while not _has_valid_log(machine, topic_partition):
             if len(self._isr(topic_partition)) > 1 and await self._stop(machine, topic_partition):
@@ -81,10 +83,11 @@ class BitRot:
             await asyncio.sleep(_CHECK_INTERVAL_S)
             if machine.node is None:
                 await self._start(machine)
+
         machine.disk.is_corrupted = False
 
     async def _stop(self, machine: SimMachine, topic_partition: TopicPartition) -> bool:
-        """Stop the node, and return whether the ISR continues without it."""
+        """Stop the node, and return whether the ISR carries on without it."""
         await machine.stop()
         for _ in range(_LEFT_WITHIN_S):
             isr = self._isr(topic_partition)
@@ -94,7 +97,7 @@ class BitRot:
         return False
 
     def _isr(self, topic_partition: TopicPartition) -> tuple[int, ...]:
-        """Return the ISR that the active controller knows, or () if no controller is active."""
+        """Return the ISR according to the active controller, or () if there is no active controller."""
         image = newest_image(self._members.controllers)
         topic = None if image is None else image.topics.by_name(topic_partition.topic)
         return () if topic is None else topic.partitions[topic_partition.partition].isr

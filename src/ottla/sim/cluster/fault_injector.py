@@ -1,4 +1,4 @@
-"""Injects the planned faults into a cluster, and restarts the nodes that the faults have stopped."""
+"""Injects planned faults into a cluster, and restarts any nodes that those faults stop."""
 
 import asyncio
 import errno
@@ -21,17 +21,17 @@ from ottla.sim.world import SimWorld
 
 _STOPPING = (Kind.KILL, Kind.POWER, Kind.RESTART, Kind.DISK, Kind.WIPE)
 _HARMLESS = (Kind.DELETE, Kind.EXPIRE)
-"""Faults that neither stop a node nor damage a replica."""
+"""Faults that neither stop a node nor corrupt a replica."""
 _WRONG_S = 3_600.0
 _BROKEN_S = 1.0
 _ROOM_MAX_BYTES = 2_000
 
 
 class FaultInjector:
-    """Injects faults one by one. Skips faults for nodes that are down.
+    """Injects each planned fault in turn, skipping any whose target node is down.
 
-    While a replica is corrupted, no broker gets another fault, because that could destroy the last valid
-    copy.
+    While a replica is corrupt, no further faults are injected into brokers, because they could destroy the
+    last valid copy.
     """
 
     def __init__(
@@ -46,7 +46,7 @@ class FaultInjector:
         self._bit_rot = BitRot(world, members, self.start_again)
         self._down: set[str] = set()
         self._current_faults: Counter[str] = Counter()
-        """Number of current faults by host."""
+        """The number of active faults on each host."""
         self.injected: list[InjectedFault] = []
 
     async def inject_all(
@@ -60,6 +60,7 @@ class FaultInjector:
         """
         began = self._world.loop.time()
         under_way: list[asyncio.Future[None]] = []
+
         for fault in faults:
             await asyncio.sleep(max(0.0, began + fault.at_s - self._world.loop.time()))
             target = fault.target
@@ -86,6 +87,7 @@ class FaultInjector:
         if fault.kind in _HARMLESS:
             await self._delete_records(fault, machine)
             return
+
         self._current_faults[machine.host] += 1
         await self._run_fault(fault, machine)
         self._current_faults[machine.host] -= 1
@@ -98,9 +100,9 @@ class FaultInjector:
         elif fault.kind is Kind.FULL:
             await self._fill_disk(fault, machine)
         else:
-            self._begin(fault, machine)
+            self._start_fault(fault, machine)
             await asyncio.sleep(fault.lasts_s)
-            self._end(fault, machine)
+            self._end_fault(fault, machine)
 
     async def _delete_records(self, fault: Fault, machine: SimMachine) -> None:
         if fault.kind is Kind.EXPIRE:
@@ -138,19 +140,21 @@ class FaultInjector:
                 machine.format(self._members.cluster_id, standalone=False)
             case _:
                 await machine.stop()
+
         check_recovery(machine)
         await asyncio.sleep(fault.lasts_s)
         await self.start_again(machine)
         self._down.remove(machine.host)
 
     async def _break_disk(self, machine: SimMachine) -> None:
-        """Break the disk for a while, and kill the node if it has not stopped itself."""
+        """Break the disk for a while, and then kill the node if it hasn't halted by itself."""
         disk = machine.disk
         if self._random.random() < 0.5:
             disk.failing = dict.fromkeys(("write", "sync"), errno.EIO)
         else:
             disk.free_bytes = self._random.randrange(_ROOM_MAX_BYTES)
         await asyncio.sleep(_BROKEN_S)
+
         disk.failing = {}
         disk.free_bytes = None
         machine.halted.clear()
@@ -162,7 +166,7 @@ class FaultInjector:
         return machine.host in self._down
 
     async def start_again(self, machine: SimMachine) -> None:
-        """Start the node again. Raises Violation if it stops itself."""
+        """Restart the node. Raises Violation if it halts during startup."""
         try:
             await machine.start()
         except NodeHalted as halted:
@@ -170,7 +174,7 @@ class FaultInjector:
                 Invariant.NO_UNEXPECTED_ERRORS, f"{machine.host} stopped itself: {halted}"
             ) from halted
 
-    def _begin(self, fault: Fault, machine: SimMachine) -> None:
+    def _start_fault(self, fault: Fault, machine: SimMachine) -> None:
         network = self._world.network
         host = machine.host
         match fault.kind:
@@ -187,7 +191,7 @@ class FaultInjector:
             case _:
                 network.cut(self._routes(fault.kind, host))
 
-    def _end(self, fault: Fault, machine: SimMachine) -> None:
+    def _end_fault(self, fault: Fault, machine: SimMachine) -> None:
         match fault.kind:
             case Kind.FREEZE:
                 self._world.loop.thaw(machine.host)

@@ -1,7 +1,7 @@
-"""Checks the assignments and committed offsets of one consumer group, as its members see them.
+"""Checks one consumer group's assignments and committed offsets, as its members see them.
 
-A coordinator that clients can reach, but controllers and brokers cannot, does not learn that it was replaced.
-It still returns old offsets, as Apache Kafka's does. Such responses are not checked.
+If clients can reach a coordinator but controllers and brokers can't, it never learns that it has been
+replaced. It keeps returning stale offsets, just as it would in Apache Kafka, so we don't check its responses.
 """
 
 from collections.abc import Callable, Iterable
@@ -17,10 +17,10 @@ GROUP = "team"
 
 
 class GroupChecker:
-    """Records and checks what the members of the group see."""
+    """Records and checks what the group's members see."""
 
     def __init__(self, partitions: Iterable[TopicPartition], coordinator: Callable[[], str | None]) -> None:
-        """`coordinator` returns the host of the group's newest coordinator."""
+        """Create the checker. `coordinator` returns the host of the group's newest coordinator."""
         self._coordinator = coordinator
         self.committed = {partition: Register() for partition in partitions}
         self.values: set[bytes] = set()
@@ -45,7 +45,7 @@ class GroupChecker:
             return False
 
     def check_commit(self, partition: TopicPartition, offset: int | None, asked_s: float) -> None:
-        """Check the committed offset that a client got after `asked_s`. Raises Violation."""
+        """Check a committed offset that a client requested at `asked_s`. Raises Violation."""
         register = self.committed[partition]
         if not register.may_be_read(offset, asked_s):
             acknowledged = [write.value for write in register.writes if write.acknowledged_s < asked_s]

@@ -13,7 +13,7 @@ from ottla.sim.machine import SimMachine
 
 
 class _LeaderState(NamedTuple):
-    """State of a leader at the last check."""
+    """A leader's state as of the last check."""
 
     partition_epoch: int
     is_short: bool
@@ -22,7 +22,7 @@ class _LeaderState(NamedTuple):
 
 
 class IsrChecker:
-    """Checks all partition leaders, and compares each with its state at the last check."""
+    """Checks every partition leader, comparing it with its state at the previous check."""
 
     def __init__(self) -> None:
         self._last: dict[LeaderReplica, _LeaderState] = {}
@@ -32,6 +32,7 @@ class IsrChecker:
         image = newest_image(controllers)
         last = self._last
         self._last = {}
+
         for machine in brokers:
             if machine.node is None or machine.node.services is None:
                 continue
@@ -46,7 +47,7 @@ class IsrChecker:
 
 
 def newest_image(controllers: Sequence[SimMachine]) -> MetadataImage | None:
-    """Return the metadata that the active controller has committed, or None if none is active."""
+    """Return the active controller's committed metadata, or None if there is no active controller."""
     replicas = [controller.node.replica for controller in controllers if controller.node is not None]
     leading = [
         replica for replica in replicas if replica and isinstance(replica.driver.core.replica.state, Leader)
@@ -68,6 +69,7 @@ def _check_high_watermark(host: str, partition: Partition, last: _LeaderState, s
             f"{host} decreased the high watermark of {topic_partition} "
             f"from {last.high_watermark} to {seen.high_watermark}",
         )
+
     unchanged = seen.partition_epoch == last.partition_epoch and seen.is_short and last.is_short
     if unchanged and seen.high_watermark > last.high_watermark:
         raise Violation(
@@ -78,16 +80,17 @@ def _check_high_watermark(host: str, partition: Partition, last: _LeaderState, s
 
 
 def _check_isr(host: str, partition: Partition, leader: LeaderReplica, image: MetadataImage) -> None:
-    """Check that the leader's ISR, with its proposed change, includes the controller's ISR."""
+    """Check that the leader's ISR, together with any proposed change, covers the controller's ISR."""
     topic = image.topics.by_id(partition.topic_id)
     state = None if topic is None else topic.partitions.get(partition.topic_partition.partition)
     if state is None or state.leader_epoch != leader.epoch or state.partition_epoch < leader.partition_epoch:
         return
+
     proposal = leader._proposal  # noqa: SLF001  only this checker needs it
-    known = leader.isr | (frozenset() if proposal is None else proposal.isr)
-    if not known.issuperset(state.isr):
+    maximal_isr = leader.isr | (frozenset() if proposal is None else proposal.isr)
+    if not maximal_isr.issuperset(state.isr):
         raise Violation(
             Invariant.MAXIMAL_ISR,
-            f"{host} waits for {sorted(known)} of {partition.topic_partition}, "
+            f"{host} waits for {sorted(maximal_isr)} of {partition.topic_partition}, "
             f"but {sorted(state.isr)} can be elected",
         )

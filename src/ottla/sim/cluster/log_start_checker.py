@@ -1,4 +1,4 @@
-"""Checks that log start offsets advance only by DeleteRecords or retention, up to the high watermark."""
+"""Checks that log starts only advance by DeleteRecords or retention, and not past the high watermark."""
 
 from collections.abc import Iterator, Sequence
 
@@ -10,7 +10,7 @@ from ottla.sim.machine import SimMachine
 
 
 class LogStartChecker:
-    """Checks log start offsets, which determine the records that consumers may miss."""
+    """Checks log start offsets, and tracks which records consumers are allowed to miss."""
 
     def __init__(self, brokers: Sequence[SimMachine], partitions: Sequence[TopicPartition]) -> None:
         self._brokers = brokers
@@ -20,7 +20,7 @@ class LogStartChecker:
         self.watch(partitions)
 
     def watch(self, partitions: Sequence[TopicPartition]) -> None:
-        """Check these partitions too. They are still empty."""
+        """Start checking these partitions too. They must still be empty."""
         self._allowed |= dict.fromkeys(partitions, 0)
         self._deleted_below |= dict.fromkeys(partitions, 0)
 
@@ -57,7 +57,7 @@ class LogStartChecker:
                 self._deleted_below[topic_partition] = max(start, self._deleted_below[topic_partition])
 
     def replicas(self, topic_partition: TopicPartition) -> Iterator[tuple[str, Partition]]:
-        """Yield host and partition for each replica that is online."""
+        """Yield a (host, partition) pair for each online replica."""
         for machine in self._brokers:
             if machine.node is None or machine.node.services is None or machine.node.services.broker is None:
                 continue

@@ -1,4 +1,4 @@
-"""The machines of a simulated cluster."""
+"""The machines that make up a simulated cluster."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -15,18 +15,18 @@ CLIENT_PORT = 9092
 CONTROLLER_PORT = 9093
 OFFSETS_PARTITIONS = 3
 REQUEST_TIMEOUT_S = 5.0
-"""Time after which a client retries a request."""
+"""How long a client waits for a response before it retries."""
 
 
 @dataclass(frozen=True, slots=True)
 class Members:
-    """Controllers, which form a static quorum, and brokers."""
+    """A cluster's brokers and its controllers, which form a static quorum."""
 
     cluster_id: str
     controllers: tuple[SimMachine, ...]
     brokers: tuple[SimMachine, ...]
     login: Mapping[str, Any] = field(default_factory=dict)
-    """Arguments with which clients authenticate."""
+    """The arguments that clients use to authenticate."""
 
     @property
     def machines(self) -> tuple[SimMachine, ...]:
@@ -48,7 +48,7 @@ class Members:
 
 
 def create_cluster(world: SimWorld, controllers: int, brokers: int, settings: dict[str, str]) -> Members:
-    """Create and format all machines. `settings` are Kafka configurations for every node."""
+    """Create and format a cluster's machines. `settings` are Kafka settings to apply to every node."""
     members = add_machines(world, controllers, brokers, settings)
     for machine in members.machines:
         machine.format(members.cluster_id, standalone=False)
@@ -56,7 +56,7 @@ def create_cluster(world: SimWorld, controllers: int, brokers: int, settings: di
 
 
 def add_machines(world: SimWorld, controllers: int, brokers: int, settings: dict[str, str]) -> Members:
-    """Create the machines of a cluster, with empty disks."""
+    """Create a cluster's machines, with empty disks."""
     voters = {number: f"controller-{number}" for number in range(1, controllers + 1)}
     quorum = ",".join(f"{number}@{host}:{CONTROLLER_PORT}" for number, host in voters.items())
     cluster_id = uuid_text(world.entropy.uuid())
@@ -78,6 +78,7 @@ def _config(host: str, number: int, role: str, quorum: str, settings: dict[str, 
         "controller": f"CONTROLLER://{host}:{CONTROLLER_PORT}",
         "broker": f"PLAINTEXT://{host}:{CLIENT_PORT}",
     }[role]
+
     return node_config(
         {
             "node.id": str(number),

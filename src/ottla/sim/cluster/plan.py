@@ -1,6 +1,6 @@
-"""The faults of a cluster simulation, drawn from the seed before it begins.
+"""A cluster simulation's fault plan, which is generated from the seed before the run starts.
 
-Single faults can be left out without changing the others. `minimise.py` uses this to find the faults that
+Any single fault can be removed without affecting the others, which is how `minimise.py` finds the faults that
 cause a violation.
 """
 
@@ -13,14 +13,14 @@ from ottla.sim.cluster.roles import Role
 
 
 class Kind(Enum):
-    """A kind of fault. The value is its text in the printed plan."""
+    """A kind of fault. The value is how it is described in the printed plan."""
 
     KILL = "kill"
-    """Kill the process. The disk keeps all writes."""
+    """Kill the process. Everything that it wrote stays on the disk."""
     POWER = "cut the power of"
-    """Lose unsynced writes, and leave the peers' connections open."""
+    """Cut the power, which loses unsynced writes and leaves the peers' connections open."""
     DISK = "break the disk of"
-    """Make all writes and syncs fail. The node stops, and is restarted when the disk works again."""
+    """Make all writes and syncs fail. The node halts, and is restarted once the disk works again."""
     WIPE = "put an empty disk into"
     """Remove all data. The node restarts with its old id."""
     RESTART = "restart"
@@ -34,34 +34,35 @@ class Kind(Enum):
     DEAFEN = "deafen"
     """Cut the network from all others to the node."""
     SPLIT = "cut the controllers off from"
-    """Cut the network between a broker and all controllers."""
+    """Cut the network between a broker and all the controllers."""
     BREAK = "break connections of"
-    """Reset half of the connections, at the start and at the end of the fault."""
+    """Reset half of the node's connections, once when the fault starts and again when it ends."""
     SLOW = "slow the disk of"
     """Make syncs 200 times slower."""
     CLOCK = "turn the clock of"
-    """Change the wall clock by up to an hour."""
+    """Skew the wall clock by up to an hour."""
     ROT = "let a bit rot on"
-    """Flip a bit of a committed batch.
+    """Flip a bit in a committed batch.
 
-    Later an operator removes the replica, and the broker copies it again.
+    Later, an operator deletes the replica and the broker replicates it again.
     """
     DELETE = "delete records of"
-    """Send DeleteRecords for a part of the first partition."""
+    """Send a DeleteRecords request for part of the first partition."""
     EXPIRE = "shorten the retention of"
     """Set a very low `retention.bytes` for a while."""
     HANG = "hang the disk of"
-    """Hold all syncs and other background work."""
+    """Stall all syncs and other background disk work."""
     FULL = "fill the disk of"
-    """Leave less free space than a broker's reserve. DISK also fills the last byte."""
+    """Leave less free space than the broker's reserve. Unlike DISK, this doesn't fill the disk completely."""
 
 
 _GENERAL_KINDS = [kind for kind in Kind if kind not in (Kind.HANG, Kind.FULL)]
-"""The others must last long to have an effect, so `draw_disk_faults` draws them."""
+"""HANG and FULL only have an effect if they last a long time, so `draw_disk_faults` generates them
+separately."""
 
 
 class Fault(NamedTuple):
-    """A planned fault. `target` is a host, or the role of the node to choose when the fault begins."""
+    """A planned fault. `target` is a host, or a role that is resolved when the fault starts."""
 
     at_s: float
     kind: Kind
@@ -76,17 +77,18 @@ class Fault(NamedTuple):
 def draw_plan(
     random: Random, controllers: Sequence[str], brokers: Sequence[str], *, flushes: bool, seconds: float
 ) -> tuple[Fault, ...]:
-    """Draw the plan. Each seed has its own kinds, frequency and duration of faults (swarm testing).
+    """Generate a plan. Each seed picks its own fault kinds, frequency and duration (swarm testing).
 
-    These faults may hit all brokers at once. So WIPE is not drawn, and brokers that do not flush before they
-    acknowledge never lose power: as with Apache Kafka, all replicas could lose the same record.
-    `lost_disk_scenario.py` draws both faults, for one broker at a time.
+    These faults may hit all brokers at once, so WIPE is never chosen, and brokers that acknowledge before
+    flushing never lose power. Otherwise, as with Apache Kafka, every replica could lose the same record.
+    `lost_disk_scenario.py` covers both of these faults, one broker at a time.
     """
     kinds = [kind for kind in _GENERAL_KINDS if random.random() < 0.5 and kind is not Kind.WIPE] or [
         Kind.KILL
     ]
     every_s = random.choice([1.0, 3.0, 6.0])
     lasts_s = random.choice([0.3, 2.0, 8.0])
+
     faults = []
     at_s = random.expovariate(1 / every_s)
     while at_s < seconds:
@@ -99,7 +101,7 @@ def draw_plan(
 
 
 def draw_disk_faults(random: Random, hosts: Sequence[str], seconds: float) -> list[Fault]:
-    """Draw hanging and full disks. Several may begin at about the same time, as with shared storage."""
+    """Generate hanging and full disks. Several may start almost together, as with shared storage."""
     faults = []
     for kind, share in ((Kind.HANG, 0.3), (Kind.FULL, 0.7)):
         if random.random() < 0.5:
@@ -119,6 +121,7 @@ def _victims(
         return brokers
     if kind in (Kind.DELETE, Kind.EXPIRE):
         return [Role.LEADER]
+
     spared = kind is Kind.POWER and not flushes
-    able: list[str | Role] = [*brokers, Role.LEADER, Role.COORDINATOR, Role.TRANSACTIONS]
-    return [*controllers, Role.ACTIVE, Role.ACTIVE, *([] if spared else able)]
+    broker_targets: list[str | Role] = [*brokers, Role.LEADER, Role.COORDINATOR, Role.TRANSACTIONS]
+    return [*controllers, Role.ACTIVE, Role.ACTIVE, *([] if spared else broker_targets)]

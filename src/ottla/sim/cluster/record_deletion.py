@@ -1,4 +1,4 @@
-"""Deletes the oldest records of a topic while consumers still read them."""
+"""Deletes a topic's oldest records while consumers are still reading them."""
 
 import asyncio
 from typing import NamedTuple, TypeVar
@@ -22,18 +22,18 @@ from ottla.sim.world import SimWorld
 _NAME = TopicPartition(ORDERS, 0)
 _TOPIC = ConfigResource(ConfigResourceType.TOPIC, ORDERS)
 Result = TypeVar("Result")
-_LITTLE = {"retention.bytes": "3000"}
+_LOW_RETENTION = {"retention.bytes": "3000"}
 
 
 class _InSync(NamedTuple):
-    """The ISR of the partition. `lives` has the number of restarts by host."""
+    """The partition's ISR. `lives` maps each member's host to its number of restarts."""
 
     partition_epoch: int
     lives: dict[str, int]
 
 
 class RecordDeletion:
-    """Deletes records by DeleteRecords or retention, after allowing it in `LogStartChecker`."""
+    """Deletes records with DeleteRecords or retention, after telling `LogStartChecker` to expect it."""
 
     def __init__(self, world: SimWorld, members: Members, starts: LogStartChecker) -> None:
         self._random = world.random
@@ -43,21 +43,23 @@ class RecordDeletion:
     async def expire(self, lasts_s: float) -> None:
         """Set a low `retention.bytes` for `lasts_s` seconds."""
         self._starts.allow_retention()
-        await self._call(alter_configs(_TOPIC, _LITTLE, []))
+        await self._call(alter_configs(_TOPIC, _LOW_RETENTION, []))
         await asyncio.sleep(lasts_s)
-        await self._call(alter_configs(_TOPIC, {}, list(_LITTLE)))
+        await self._call(alter_configs(_TOPIC, {}, list(_LOW_RETENTION)))
 
     async def delete(self, leader: SimMachine) -> None:
         """Delete some records, and check that all in-sync replicas have deleted them. Raises Violation."""
         partition = partitions_of(leader.running).find(*_NAME)
         if partition is None:
             return
+
         offset = self._random.randint(partition.log.log_start_offset, partition.high_watermark)
         self._starts.allow(_NAME, offset)
         before = self._in_sync()
         deleted = await self._call(delete_records(leader.config.node_id, {_NAME: offset}))
         if deleted is None or deleted[_NAME].error is not ErrorCode.NONE:
             return
+
         if before != self._in_sync():
             return  # a replica that was out of sync or restarted may not know the new start offset yet
         for host, replica in self._starts.replicas(_NAME):
@@ -69,11 +71,12 @@ class RecordDeletion:
                 )
 
     def _in_sync(self) -> _InSync:
-        """Return the ISR that the active controller knows, or an empty ISR if no controller is active."""
+        """Return the ISR according to the active controller, or an empty one if none is active."""
         image = newest_image(self._members.controllers)
         topic = None if image is None else image.topics.by_name(ORDERS)
         if topic is None:
             return _InSync(0, {})
+
         state = topic.partitions[_NAME.partition]
         brokers = [broker for broker in self._members.brokers if broker.config.node_id in state.isr]
         return _InSync(state.partition_epoch, {broker.host: broker.disk.life for broker in brokers})

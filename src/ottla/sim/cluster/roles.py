@@ -1,4 +1,4 @@
-"""Finds the node with a role, such as the active controller. Fault plans name roles instead of nodes."""
+"""Finds the node that holds a role, such as active controller, so that fault plans can target roles."""
 
 from enum import Enum
 
@@ -12,24 +12,24 @@ from ottla.sim.cluster.members import OFFSETS_PARTITIONS, Members
 from ottla.sim.machine import SimMachine
 
 ORDERS = "orders"
-"""The topic that clients write to and read."""
+"""The topic that clients produce to and consume from."""
 
 
 class Role(Enum):
-    """A role that a fault can be planned for."""
+    """A role that a planned fault can target."""
 
     ACTIVE = "the active controller"
     LEADER = "the leader"
-    """Leader of the first partition."""
+    """The first partition's leader."""
     FOLLOWER = "a follower"
     OTHER_FOLLOWER = "the other follower"
     COORDINATOR = "the coordinator"
-    """Coordinator of the group."""
+    """The consumer group's coordinator."""
     TRANSACTIONS = "the transaction coordinator"
 
 
 def find_holder(role: Role, members: Members) -> SimMachine | None:
-    """Return the node that has the role now, or None."""
+    """Return the node that currently holds the role, if any."""
     match role:
         case Role.ACTIVE:
             return _active_controller(members)
@@ -46,7 +46,7 @@ def find_holder(role: Role, members: Members) -> SimMachine | None:
 
 
 def group_coordinator(group: str, members: Members) -> SimMachine | None:
-    """Return the newest coordinator of the group, if there is any."""
+    """Return the group's newest coordinator, if it has one."""
     partition = partition_for_key(group, OFFSETS_PARTITIONS)
     return _leader(members, TopicPartition(GROUP_METADATA_TOPIC, partition))
 
@@ -62,7 +62,7 @@ def _active_controller(members: Members) -> SimMachine | None:
 
 
 def _leader(members: Members, topic_partition: TopicPartition) -> SimMachine | None:
-    """Return the leader in the newest epoch that a running broker knows."""
+    """Return the running broker that leads the partition in the highest epoch."""
     leading = [
         (partition.replica.epoch, machine)
         for machine in members.brokers

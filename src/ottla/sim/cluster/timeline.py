@@ -1,4 +1,4 @@
-"""Records the roles of all nodes over time, to draw them."""
+"""Records every node's roles over time, so that they can be drawn as a timeline."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -21,7 +21,7 @@ class InjectedFault(NamedTuple):
 
 @dataclass(slots=True)
 class Span:
-    """A period in which one state of a node did not change."""
+    """A period during which one aspect of a node's state stayed the same."""
 
     what: str
     began_s: float
@@ -30,12 +30,12 @@ class Span:
 
 @dataclass(slots=True)
 class Timeline:
-    """States of all nodes and the progress of producers, sampled regularly."""
+    """Regular samples of every node's state and of the producers' progress."""
 
     lanes: dict[str, dict[str, list[Span]]] = field(default_factory=dict)
-    """Spans by host and role."""
+    """The spans, keyed by host and then by role."""
     acknowledged: list[tuple[float, int]] = field(default_factory=list)
-    """Time and number of acknowledged records, for each sample."""
+    """A (time, number of acknowledged records) pair for each sample."""
     injected: list[InjectedFault] = field(default_factory=list)
 
     def sample(self, now_s: float, machines: Sequence[SimMachine], acknowledged: int) -> None:
@@ -51,10 +51,11 @@ class Timeline:
 
 
 def _state(machine: SimMachine) -> dict[str, str]:
-    """Return the node's state by role. Roles that the node cannot have are left out."""
+    """Return the node's state in each role, omitting roles that it can't have."""
     node = machine.node
     if node is None or node.replica is None:
         return {"life": "down"}
+
     core = node.replica.driver.core
     states = {"life": "up", "quorum": f"epoch {core.epoch}" if isinstance(core.replica.state, Leader) else ""}
     if node.services is not None and node.services.broker is not None:

@@ -1,1 +1,1 @@
-"""Simulation of applications of `ottla.streams`, whose processes and brokers fail."""
+"""Runs `ottla.streams` applications in a simulation, while their processes and brokers fail."""

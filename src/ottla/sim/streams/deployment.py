@@ -1,4 +1,4 @@
-"""Runs an application on a simulated cluster, and injects faults while it processes the records of a test."""
+"""Runs an application on a simulated cluster, injecting faults while it processes a test's records."""
 
 import asyncio
 import logging
@@ -32,7 +32,7 @@ _SETTINGS: Final = BROKER_SETTINGS | {
     "offsets.topic.num.partitions": "1",
     "transaction.state.log.num.partitions": "1",
     "log.flush.interval.messages": "1",
-    # Tests use any timestamps, such as 0. Brokers must neither refuse these records nor delete them.
+    # Tests can use arbitrary timestamps, such as 0, and brokers must neither reject nor delete those records.
     "log.message.timestamp.after.max.ms": _FOREVER_MS,
     "log.retention.check.interval.ms": _FOREVER_MS,
     "log.cleaner.enable": "false",
@@ -48,31 +48,35 @@ _BROKER_FAULTS: Final = (
 )
 _BROKER_FAULT_PROBABILITY: Final = 0.4
 _FAULTY_ROUNDS: Final = 8
-"""How many rounds have faults in one call of `process`, at most. This limits the duration of long tests."""
+"""The most rounds that can have faults in one `process` call. This keeps long tests from taking too long."""
 _ROUND_S: Final = 0.2
-"""A round takes about this long without faults. Its faults begin at random times in this period."""
+"""Roughly how long a round takes without faults. A round's faults start at random times within this
+period."""
 _TIMEOUT_S: Final = 120
 _CHECK_INTERVAL_S: Final = 0.1
 _log = logging.getLogger("ottla.simulation")
 
 
 class Deployment:
-    """A controller, three brokers and two processes of an application. Each topic has one partition.
+    """A controller, three brokers and two application processes. Each topic has one partition.
 
-    The coroutines raise the error that has stopped the application, or TimeoutError if it makes no progress.
+    Its coroutines raise whichever error stopped the application, or TimeoutError if the application stops
+    making progress.
     """
 
     def __init__(
         self, world: SimWorld, topology: Topology, settings: StreamsSettings, wall_s: Callable[[], float]
     ) -> None:
-        """`wall_s` is the wall clock of the application, in seconds since 1970."""
+        """Set up the deployment. `wall_s` is the application's wall clock, in seconds since 1970."""
         self._world = world
         self._random = world.random
         self._wall_s = wall_s
-        world.loop.iterations_max = sys.maxsize  # tests can have any length
+        world.loop.iterations_max = sys.maxsize  # tests can be arbitrarily long
+
         self._timing = Timing(world, self._log)
         topology = replace(topology, repartition_topics=dict.fromkeys(topology.repartition_topics))
         self._topology = self._timing.with_slow_steps(self._timing.with_async_step(topology))
+
         standby = {"group.streams.num.standby.replicas": world.random.choice(["0", "1"])}
         sizes = {"message.max.bytes": str(settings.max_request_size)}
         self._members = members = create_cluster(world, 1, 3, _SETTINGS | standby | sizes)
@@ -90,6 +94,7 @@ class Deployment:
             max_poll_records=self._timing.poll_records_max,
             **members.settings(topology.application_id),
         )
+
         self._timeout_s = _TIMEOUT_S + settings.transaction_timeout_ms // 1000
         self._injector = FaultInjector(world, members, LogStartChecker((), ()), DeliveryChecker())
         self._processes: list[SimProcess] = []
@@ -102,17 +107,20 @@ class Deployment:
         members = self._members
         topology = self._topology
         await asyncio.gather(*(machine.start() for machine in members.machines))
+
         self._producer = Producer(
             **members.settings("test"), max_request_size=self._settings.max_request_size
         )
         self.observer = Observer(members, topology, 2 * self._timeout_s * 1000)
         await self._producer.start()
         await self.observer.start()
+
         for subtopology in topology.subtopologies():
             for topic in subtopology.topics:
                 if topic not in topology.repartition_topics:
                     await cluster_of(self._producer).call(create_topic(topic, 1, len(members.brokers)))
-        await asyncio.sleep(1)  # all brokers then know the feature and the topics
+        await asyncio.sleep(1)  # give every broker time to learn about the feature and the topics
+
         self._processes = [
             SimProcess(self._world, name, topology, self._settings, self._wall_s)
             for name in ("process-1", "process-2")
@@ -120,11 +128,12 @@ class Deployment:
         await self.wait_until_stable()
 
     async def process(self, records: Sequence[Output]) -> None:
-        """Write records while faults occur, and wait until the observer has read all results."""
+        """Write records while injecting faults, and wait until the observer has read all the results."""
         rounds = split_into_rounds(records, self._topology, self._random, _FAULTY_ROUNDS)
         faulty = self._random.sample(range(len(rounds)), min(len(rounds), _FAULTY_ROUNDS))
         for number, round_records in enumerate(rounds):
             await self._supervise(self._run_round(round_records, has_faults=number in faulty))
+
         if records and not self._has_restarted:
             self._has_restarted = True
             await self._supervise(self._restart_all())
@@ -132,18 +141,19 @@ class Deployment:
     async def wait_until_stable(self) -> None:
         """Wait until each task runs in exactly one process, and stays there."""
         if not self._is_stable:
-            await asyncio.sleep(2 * SESSION_S)  # the group removes killed processes, and moves their tasks
+            # Let the group evict killed processes and reassign their tasks.
+            await asyncio.sleep(2 * SESSION_S)
             await self._supervise(self._wait_until_idle())
             self._is_stable = True
 
     async def run_timers(self) -> None:
-        """Wait until the observer has read the results of the timers that are due by the wall clock."""
+        """Wait until the observer has read the results of every wall-clock timer that is due."""
         self._log(f"advance the clock of the application to {self._wall_s():.1f} s")
         await self._supervise(self._wait_until_idle())
         await self._supervise(self._run_round((), has_faults=False))
 
     def replica(self, store: str) -> Replica:
-        """Return a store from the process that has it. Call `wait_until_stable` first."""
+        """Return a state store from whichever process hosts it. Call `wait_until_stable` first."""
         return next(replica for process in self._processes for replica in process.runner.replicas(store))
 
     async def _supervise(self, work: Awaitable[None]) -> None:
@@ -167,6 +177,7 @@ class Deployment:
             work = []
         else:
             work = [self._write(records)]
+
         if has_faults:
             self._timing.slow_down_sometimes()
             self._is_stable = False
@@ -174,6 +185,7 @@ class Deployment:
             work.append(self._fail_process())
             if self._random.random() < _BROKER_FAULT_PROBABILITY:
                 work.append(self._fail_broker())
+
         await asyncio.gather(*work)
         await self.observer.read_all_results()
         await self._wait_until_idle()
@@ -188,7 +200,7 @@ class Deployment:
             await asyncio.sleep(_CHECK_INTERVAL_S)
 
     def _is_idle(self) -> bool:
-        """Return whether all tasks run, and neither they nor the global tables have any work."""
+        """Return whether all tasks are running, and neither they nor the global tables have work left."""
         runners = [process.runner for process in self._processes]
         tasks = [task for runner in runners for task in runner.tasks]
         expected = [
@@ -215,11 +227,12 @@ class Deployment:
         process = self._random.choice(working or self._processes)
         fault = self._random.choice(list(ProcessFault))
         lasts_s = self._random.uniform(0, 2 * SESSION_S)
+
         self._log(f"{fault.value} {process.name}, for {lasts_s:.2f} s")
         await process.inject(fault, lasts_s)
 
     async def _restart_all(self) -> None:
-        """Restart both processes, so that they lose all state that is not in a store.
+        """Restart both processes, so that they lose any state that isn't in a store.
 
         In a short test, the random faults might never cause such a restart.
         """

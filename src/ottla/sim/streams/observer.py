@@ -1,4 +1,4 @@
-"""Reads all topics of a simulated application, and finds out when it has processed its input."""
+"""Reads all of a simulated application's topics, and detects when it has processed its input."""
 
 from collections import defaultdict
 from collections.abc import Mapping
@@ -18,7 +18,7 @@ _POLL_MS: Final = 50
 
 
 class Observer:
-    """A `read_committed` consumer of all topics. Each topic has one partition."""
+    """A `read_committed` consumer that reads every topic. Each topic has one partition."""
 
     def __init__(self, members: Members, topology: Topology, timeout_ms: int) -> None:
         self._members = members
@@ -35,7 +35,7 @@ class Observer:
             **members.settings("observer"),
         )
         self.records: defaultdict[str, list[RawRecord]] = defaultdict(list)
-        """The committed records that were read so far, by topic."""
+        """The committed records that have been read so far, keyed by topic."""
 
     async def start(self) -> None:
         await self._consumer.start()
@@ -44,7 +44,8 @@ class Observer:
         """Read until the application has committed all its input, including its repartition topics."""
         call = fetch_offsets(self._group_id, self._inputs, require_stable=True)
         while True:
-            # The offsets are fetched first, so that the results of all records below them are read next.
+            # Fetch the offsets first, so that the read below includes the results of every record that they
+            # cover.
             committed = await cluster_of(self._consumer).call(call)
             await self._read_to_end()
             offsets = {partition: commit.offset for partition, commit in committed.items()}
@@ -53,12 +54,12 @@ class Observer:
             await self._poll()
 
     def is_at_end(self, partition: TopicPartition, offsets: Mapping[TopicPartition, int]) -> bool:
-        """Return whether the partition's entry in `offsets` is after all records that were read so far."""
+        """Return whether the partition's entry in `offsets` is past every record read so far."""
         records = self.records[partition.topic]
         return not records or offsets.get(partition, 0) > records[-1].offset
 
     async def _read_to_end(self) -> None:
-        """Read up to the high watermarks. This waits for open transactions."""
+        """Read up to the high watermarks, waiting for any open transactions to finish."""
         consumer = self._consumer
         partitions = [TopicPartition(topic, 0) for topic in self._topics()]
         if set(partitions) != set(consumer.assignment):
@@ -72,7 +73,7 @@ class Observer:
             self.records[record.topic].append(record)
 
     def _topics(self) -> list[str]:
-        """Return the topics that any broker knows. A single broker may not know the newest ones yet."""
+        """Return the topics known to any broker, since one broker may not have the newest ones yet."""
         replicas = [machine.running.replica for machine in self._members.brokers]
         images = [replica.metadata.image for replica in replicas if replica is not None]
         names = {topic.name for image in images for topic in image.topics.sorted_by_name()}

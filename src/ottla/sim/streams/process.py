@@ -1,4 +1,4 @@
-"""A simulated process of an application, and its faults."""
+"""A simulated application process, and the faults that it can suffer."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -19,7 +19,7 @@ from ottla.streams.settings import StreamsSettings
 from ottla.streams.topology.graph import Topology
 
 SESSION_S: Final = 2.0
-"""The session timeout. After this time without heartbeats, other processes get the tasks."""
+"""The session timeout. If a process sends no heartbeats for this long, its tasks are reassigned."""
 BROKER_SETTINGS: Final = {
     "default.replication.factor": "3",
     "min.insync.replicas": "2",
@@ -31,11 +31,11 @@ BROKER_SETTINGS: Final = {
     "group.streams.assignment.interval.ms": "0",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
 }
-"""Broker settings with which topics survive the loss of a broker, and tasks move soon after a fault."""
+"""Broker settings that let topics survive the loss of a broker, and make tasks move quickly after a fault."""
 
 
 class ProcessFault(Enum):
-    """A kind of fault of a process. The value is its text in the log."""
+    """A kind of process fault. The value is how it is described in the log."""
 
     RESTART = "restart"
     """Stop the process, like SIGTERM, and start it again."""
@@ -46,7 +46,7 @@ class ProcessFault(Enum):
     FREEZE = "freeze"
     """Suspend the process, like SIGSTOP, and resume it later."""
     BLOCK = "block a step of"
-    """Suspend the tasks, while the heartbeats continue."""
+    """Suspend the tasks, but let the heartbeats continue."""
     ISOLATE = "isolate"
     """Cut the network in both directions. Data in flight arrives when it is restored."""
 
@@ -71,17 +71,17 @@ class SimProcess:
         self._ports = Ports(world.entropy, wall_s)
         self.directory = directory or SimStateDirectory()
         self._runs: list[asyncio.Task[None]] = []
-        """One task for each start.
+        """One task for each time that the process was started.
 
-        Killed tasks are kept, because garbage collection would run their cleanup.
+        We keep references to killed tasks, because garbage collecting them would run their cleanup code.
         """
         self.failure: asyncio.Future[Exception] = world.loop.create_future()
-        """Resolves to the error with which the application has failed."""
+        """Resolves to the exception if the application fails."""
         self.is_paused = False
         self.start()
 
     async def inject(self, fault: ProcessFault, lasts_s: float) -> None:
-        """Inject a fault, and return when the process runs again. A process has one fault at a time."""
+        """Inject a fault, and return once the process is running again. Faults must not overlap."""
         match fault:
             case ProcessFault.FREEZE:
                 await self._freeze([self._main_thread, self._heartbeat_thread], lasts_s)
@@ -95,12 +95,12 @@ class SimProcess:
                 self.start()
 
     def clone(self, name: str) -> "SimProcess":
-        """Start another process with the same id and state, as on a clone of the running machine."""
+        """Start another process with the same id and state, as if the running machine had been cloned."""
         directory = self.directory.clone()
         return SimProcess(self._world, name, self._topology, self._settings, self._ports.wall_s, directory)
 
     def routes_to(self, host: str) -> list[tuple[str, str]]:
-        """Return the routes between the tasks of this process and a machine. Heartbeats use other routes."""
+        """Return the routes between this process's tasks and `host`. Heartbeats use separate routes."""
         return [(self._main_thread, host), (host, self._main_thread)]
 
     async def stop(self) -> None:
@@ -109,8 +109,8 @@ class SimProcess:
         await self._runs[-1]
 
     def start(self) -> None:
-        """Start the process. It must have exited."""
-        # Each thread is a host of the simulation, so that it can be frozen alone.
+        """Start the process, which must not already be running."""
+        # Each thread is simulated as a separate host, so that it can be frozen on its own.
         self._main_thread = f"{self.name}.{len(self._runs) + 1}"
         self._heartbeat_thread = f"{self._main_thread}.heartbeats"
         self._create_runner()
@@ -123,11 +123,11 @@ class SimProcess:
         self.runner.is_paused = lambda: self.is_paused
 
     async def _run(self) -> None:
-        """Run the application. Like a service manager, start it again if it finds no broker at its start."""
+        """Run the application. Like a service manager, restart it if no broker is reachable at startup."""
         while not self.runner.stopped.is_set() and not self.failure.done():
             try:
                 await self.runner.run()
-            except Exception as error:  # noqa: BLE001  # functions of the application can raise anything
+            except Exception as error:  # noqa: BLE001  # application code can raise anything
                 has_no_broker = isinstance(error, ApiError) and error.code is ErrorCode.NETWORK_EXCEPTION
                 has_started = self.runner.router is not None
                 if (has_started or not has_no_broker) and not self.failure.done():
@@ -144,14 +144,16 @@ class SimProcess:
         return context
 
     async def end(self, fault: ProcessFault) -> None:
-        """Stop the process with the fault RESTART, KILL or REPLACE, but do not start it again."""
+        """Stop the process with a RESTART, KILL or REPLACE fault, without starting it again."""
         if fault is ProcessFault.RESTART:
             await self.stop()
+
         for thread in (self._main_thread, self._heartbeat_thread):
             self._world.loop.freeze(thread)
             if fault is ProcessFault.KILL:
                 self._world.network.break_all(thread)
             self._world.network.power_off(thread)
+
         self.directory.release()
         if fault is ProcessFault.REPLACE or self._settings.state_store == "memory":
             self.directory = self.directory.empty()
@@ -173,7 +175,7 @@ class SimProcess:
 
 
 async def unless_failed(processes: Sequence[SimProcess], work: Awaitable[None]) -> None:
-    """Await `work`. If one of the processes fails meanwhile, raise its error instead."""
+    """Await `work`. If any of the processes fails in the meantime, raise its error instead."""
     working = asyncio.ensure_future(work)
     awaited: list[asyncio.Future[Any]] = [working, *(process.failure for process in processes)]
     await asyncio.wait(awaited, return_when=asyncio.FIRST_COMPLETED)

@@ -1,7 +1,7 @@
-"""Splits the records of a test into rounds. The application processes one round before it gets the next.
+"""Splits a test's records into rounds, each of which is fully processed before the next is sent.
 
-Kafka keeps the order of records only within a partition. Rounds make an application process all records in
-the order of the test, as `TopologyTestDriver` does, so that the test can expect the same results.
+Kafka only preserves order within a partition. Rounds force the application to process all records in the
+test's order, as `TopologyTestDriver` does, so that the test can expect the same results.
 """
 
 from collections.abc import Sequence
@@ -16,14 +16,16 @@ def split_into_rounds(
 ) -> list[list[Output]]:
     """Return at least `rounds_min` rounds, if there are enough records.
 
-    A round with several topics must be written completely before the application reads it.
+    A round that spans several topics must be written in full before the application starts reading it.
     """
     if _can_overtake(topology):
         return [[record] for record in records]
+
     starts = random.sample(range(len(records)), min(len(records), rounds_min))
     ordered = _topics_ordered_by_time(topology)
+
     rounds: list[list[Output]] = []
-    latest_ms: dict[str, int] = {}  # of each topic in the last round
+    latest_ms: dict[str, int] = {}  # each topic's latest timestamp in the current round
     for index, record in enumerate(records):
         keeps_order = all(
             topic == record.topic or (record.topic in ordered.get(topic, ()) and time_ms < record.timestamp)
@@ -38,7 +40,7 @@ def split_into_rounds(
 
 
 def _topics_ordered_by_time(topology: Topology) -> dict[str, list[str]]:
-    """Map each topic to the topics that its task merges in the order of the test's timestamps."""
+    """Map each topic to the topics that its task merges it with, ordered by the test's timestamps."""
     return {
         topic: subtopology.topics
         for subtopology in topology.subtopologies()
@@ -48,15 +50,16 @@ def _topics_ordered_by_time(topology: Topology) -> dict[str, list[str]]:
 
 
 def _can_overtake(topology: Topology) -> bool:
-    """Return whether a record might overtake the results of an earlier record of the same topic.
+    """Return whether a record might overtake the results of an earlier record in the same topic.
 
-    This happens where two paths of the topology meet, and one path is slower because it passes through a
-    topic that the application writes and reads again.
+    This can happen where two paths through the topology meet, and one is slower because it passes through a
+    topic that the application writes and then reads back.
     """
     nodes = topology.nodes.values()
     subtopologies = topology.subtopologies()
     if any(isinstance(node, ChoosingSink) for node in nodes):
         return True
+
     written = [node.topic for node in nodes if isinstance(node, Sink)]
     read_again = {topic for subtopology in subtopologies for topic in subtopology.topics if topic in written}
     paths_meet = (

@@ -1,4 +1,4 @@
-"""The state directory of a simulated process. It survives the process, as LMDB does."""
+"""A simulated process's state directory, which outlives the process just as LMDB files do."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -13,7 +13,7 @@ from ottla.streams.topology.graph import Subtopology
 
 
 class SimStateDirectory:
-    """Committed state by task."""
+    """Holds each task's committed state in memory."""
 
     def __init__(self) -> None:
         self.id = str(UUID(bytes=current_ports().entropy.uuid()))
@@ -23,10 +23,10 @@ class SimStateDirectory:
         return _SimState(self._committed[id_], subtopology.stores)
 
     def release(self) -> None:
-        """Called when the process has exited, which closes its files."""
+        """Called once the process has exited and its files are closed."""
 
     def empty(self) -> "SimStateDirectory":
-        """Return the directory of a new machine."""
+        """Return an empty directory, as found on a new machine."""
         return SimStateDirectory()
 
     def clone(self) -> "SimStateDirectory":
@@ -35,7 +35,7 @@ class SimStateDirectory:
 
 
 class _SimState(MemoryState):
-    """The state of one task. Its changes are lost if the process dies before `commit`."""
+    """One task's state. Any changes are lost if the process dies before `commit`."""
 
     def __init__(self, committed: MemoryState, stores: Sequence[str]) -> None:
         super().__init__()

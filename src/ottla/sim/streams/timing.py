@@ -1,4 +1,4 @@
-"""Varies when a simulated application gets its records, and how long they take. Results must not change."""
+"""Varies a simulated application's input timing and processing speed, which must not affect results."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -17,19 +17,20 @@ from ottla.streams.topology.results import Output
 from ottla.streams.topology.user_function import UserFunction
 
 _POLL_RECORDS: Final = (1, 500, 3)
-"""Records per poll. The seed selects the value, so that consecutive seeds cover all values."""
+"""The possible numbers of records per poll. The seed picks one, so that consecutive seeds cover them all."""
 _SLOW_RECORDS_MAX: Final = 3
 _SLOW_S: Final = 0.3
-"""Processing time of a slow record. It outlasts a transaction, so the next record starts a new one."""
+"""How long a slow record takes to process. This outlasts a transaction, so the next record starts a new
+one."""
 _PAUSE_S: Final = 0.4
-"""Pause before and after a backlog is written. A running poll ends in this time."""
+"""How long to pause before and after writing a backlog. This is long enough for a running poll to finish."""
 _LATE_S: Final = 0.5
 _CALL_S_MAX: Final = 0.002
 _CALLS_MAX: Final = 4
 
 
 class Timing:
-    """The batch size, the slow and asynchronous steps and the backlogs of one simulation."""
+    """Chooses one simulation's batch size, slow and asynchronous steps, and backlogs."""
 
     def __init__(self, world: SimWorld, log: Callable[[str], None]) -> None:
         self._world = world
@@ -39,7 +40,7 @@ class Timing:
         self._slow_records = 0
 
     def with_slow_steps(self, topology: Topology) -> Topology:
-        """Return the topology with one more step after each source, which can block the event loop."""
+        """Return the topology with an extra step after each source, which can block the event loop."""
         sources = _sources(topology)
         steps = [Processor(f"{source}-delay", (source,), lambda _: self._block) for source in sources]
         return replace(topology, nodes=topology.nodes | {step.name: step for step in steps})
@@ -48,11 +49,12 @@ class Timing:
         """For odd seeds, return the topology with an asynchronous step after one source.
 
         No step is added if records can be skipped, because a skipped record would still advance the stream
-        time. Nor is a step added if the topology already has an asynchronous step, because the new step could
-        hide a reordering by the existing step.
+        time. Nor is one added if the topology already has an asynchronous step, because the new step could
+        mask a reordering caused by the existing one.
         """
         if self._world.seed % 2 == 0 or topology.can_skip_records or topology.async_steps:
             return topology
+
         chosen = Random(self._world.seed)
         source = chosen.choice(_sources(topology))
         name = f"{source}-wait"
@@ -80,19 +82,22 @@ class Timing:
     async def backlog(
         self, processes: Sequence[SimProcess], members: Members, records: Sequence[Output]
     ) -> AsyncIterator[None]:
-        """Pause the application while the block writes `records`. Then delay its fetches of one topic."""
+        """Pause the application while the block writes `records`, then delay one topic's fetches."""
         late = self._random.choice(records).topic
         self._log(f"let {len(records)} records wait, and delay those of {late}")
+
         cluster = members.connect("timing")
         leader = (await cluster.refresh([late])).leader(TopicPartition(late, 0))
         await cluster.close()
         hosts = [broker.host for broker in members.brokers if broker.config.node_id == leader]
         routes = [route for process in processes for host in hosts for route in process.routes_to(host)]
+
         for process in processes:
             process.is_paused = True
         await asyncio.sleep(_PAUSE_S)
         self._world.network.cut(routes)
         yield
+
         await asyncio.sleep(_PAUSE_S)
         for process in processes:
             process.is_paused = False
@@ -101,6 +106,6 @@ class Timing:
 
 
 def _sources(topology: Topology) -> list[str]:
-    """Return the names of the sources, except those of global tables."""
+    """Return the names of the topology's sources, excluding those for global tables."""
     local = (subtopology for subtopology in topology.subtopologies() if not subtopology.is_global)
     return [source.name for subtopology in local for source in subtopology.sources.values()]

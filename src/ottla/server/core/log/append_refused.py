@@ -1,4 +1,4 @@
-"""The error for records that a log refuses."""
+"""The exception raised when a log rejects records."""
 
 from collections.abc import Sequence
 
@@ -6,11 +6,11 @@ from ottla.protocol.errors import ErrorCode
 
 
 class AppendRefused(Exception):
-    """The log refuses to append. Nothing was written, and the client gets `error`.
+    """The log rejected an append. Nothing was written, and `error` is returned to the client.
 
-    `record_errors` are pairs of record index and message (KIP-467). As in Kafka, the response contains
-    `message` only if there are record errors. It also explains a refusal for lack of disk space, which Kafka
-    does not have.
+    `record_errors` holds (record index, message) pairs (KIP-467). As in Kafka, the response only includes
+    `message` if there are record errors. The exception is a rejection for lack of disk space, which Kafka
+    doesn't have, and which is always explained.
     """
 
     def __init__(self, error: ErrorCode, message: str, record_errors: Sequence[tuple[int, str]] = ()) -> None:
@@ -21,5 +21,5 @@ class AppendRefused(Exception):
 
     @property
     def client_message(self) -> str | None:
-        """The message for the response, or None."""
+        """The error message to send to the client, if any."""
         return self.message if self.record_errors or self.error is ErrorCode.KAFKA_STORAGE_ERROR else None

@@ -1,4 +1,4 @@
-"""Checks batches whose offsets and epochs were already assigned, by the partition's or the Raft leader."""
+"""Validates batches whose offsets and epochs were already assigned by a partition or Raft leader."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.ids import TopicPartition
@@ -11,7 +11,7 @@ from ottla.server.core.log.segment import BatchAt
 
 
 class UnexpectedOffset(Exception):
-    """The batches start before the end of the log. An empty log can start again at `first_offset`."""
+    """The batches start before the log end offset. An empty log can restart at `first_offset`."""
 
     def __init__(self, message: str, first_offset: int, last_offset: int) -> None:
         super().__init__(message)
@@ -20,7 +20,7 @@ class UnexpectedOffset(Exception):
 
 
 class OffsetsOutOfOrder(Exception):
-    """The offsets of the batches do not ascend."""
+    """The batches' offsets are not in ascending order."""
 
 
 def check_assigned(
@@ -37,29 +37,31 @@ def check_assigned(
     A follower also stops at the first batch whose epoch is above `leader_epoch`. Such a batch comes from an
     earlier fetch, and the leader has changed since (KAFKA-18723).
 
-    Raises AppendRefused, CorruptBatch, UnexpectedOffset and OffsetsOutOfOrder.
+    Raises AppendRefused, CorruptBatch, UnexpectedOffset or OffsetsOutOfOrder.
     """
-    found: list[BatchAt] = []
+    accepted: list[BatchAt] = []
     view = memoryview(data)
     last = -1
-    is_copied = origin is Origin.REPLICATION
-    is_raft_leaders = origin is Origin.RAFT_LEADER
+    is_replicated = origin is Origin.REPLICATION
+    is_from_raft_leader = origin is Origin.RAFT_LEADER
+
     for position, header in batches(data):
-        if is_raft_leaders and header.leader_epoch != leader_epoch:
+        if is_from_raft_leader and header.leader_epoch != leader_epoch:
             raise AppendRefused(
                 ErrorCode.INVALID_RECORD,
                 "Append from Raft leader did not set the batch epoch correctly, expected "
                 f"{leader_epoch} but the batch has {header.leader_epoch}",
             )
-        if is_copied and header.leader_epoch > leader_epoch:
+        if is_replicated and header.leader_epoch > leader_epoch:
             break
-        if not is_copied and header.size > max_bytes:
+        if not is_replicated and header.size > max_bytes:
             raise AppendRefused(
                 ErrorCode.MESSAGE_TOO_LARGE,
                 f"The record batch size in the append to {partition} is {header.size} bytes "
                 f"which exceeds the maximum configured value of {max_bytes}).",
             )
-        # `batches` has checked the checksums of older formats.
+
+        # `batches` has already verified the checksums for older formats.
         if (
             header.magic == MAGIC
             and crc32c(view[position + ATTRIBUTES_AT : position + header.size]) != header.crc
@@ -67,15 +69,17 @@ def check_assigned(
             raise CorruptBatch(
                 f"Record is corrupt (stored crc = {header.crc}) in topic partition {partition}."
             )
-        found.append(BatchAt(position, header))
-        before = last
+
+        accepted.append(BatchAt(position, header))
+        previous_last = last
         last = header.last_offset
-        if not before < header.base_offset <= last:
-            offsets = ",".join(str(at.header.base_offset) for at in found)
+        if not previous_last < header.base_offset <= last:
+            offsets = ",".join(str(batch.header.base_offset) for batch in accepted)
             raise OffsetsOutOfOrder(f"Out of order offsets found in append to {partition}: {offsets}")
-    if found and found[0].header.base_offset < log_end:
-        first = found[0].header.base_offset
-        offsets = ", ".join(str(at.header.base_offset) for at in found[:10])
+
+    if accepted and accepted[0].header.base_offset < log_end:
+        first = accepted[0].header.base_offset
+        offsets = ", ".join(str(batch.header.base_offset) for batch in accepted[:10])
         raise UnexpectedOffset(
             f"Unexpected offset in append to {partition}. First offset {first} is less than the next offset "
             f"{log_end}. First 10 offsets in append: {offsets}, last offset in append: {last}. "
@@ -83,4 +87,5 @@ def check_assigned(
             first,
             last,
         )
-    return found
+
+    return accepted

@@ -37,11 +37,11 @@ from ottla.server.core.log.offset_map import OffsetMap
 from ottla.server.core.log.producer_entry import NO_OFFSET, ProducerEntry
 
 _DEFAULT_LEVEL_BYTES_PER_STEP = 32
-"""Bytes of records that one step compresses again, at the default level of their codec."""
+"""How many bytes of records can be recompressed in one step, at the codec's default level."""
 
 
 class FilteredBatch(NamedTuple):
-    """The bytes that replace a batch, and their number of records."""
+    """The bytes that replace a batch, and the number of records in them."""
 
     data: Buffer
     records: int
@@ -55,15 +55,15 @@ class _BatchRetention(Enum):
 
 
 class BatchFilter:
-    """The rules of one round of compaction.
+    """Applies the retention rules for one compaction round.
 
-    A record is retained if its key has no later record. A tombstone is retained until the delete horizon of
-    its batch, which the first round that reads the tombstone sets (KIP-534). The last batch of an active
-    producer is always retained, without records if necessary, to preserve the producer's last sequence. So is
-    the last batch of the round, to preserve its last offset.
+    A record is retained unless there is a later record with the same key. A tombstone is retained until its
+    batch's delete horizon, which is set by the first round that reads it (KIP-534). An active producer's last
+    batch is always retained, emptied if necessary, to preserve the producer's last sequence number. The
+    round's final batch is also retained, to preserve its last offset.
 
-    Tombstones and markers stay beyond their horizon while a replica is out of sync. That replica may have
-    the deleted or aborted records, and would keep them forever.
+    Tombstones and markers are kept past their horizon while any replica is out of sync, because that replica
+    may still hold the deleted or aborted records and would otherwise keep them forever.
     """
 
     def __init__(
@@ -85,26 +85,27 @@ class BatchFilter:
         self._now_ms = now_ms
         self._delete_retention_ms = delete_retention_ms
         self.invalid_records = 0
-        """Number of records without a key. Compaction removes them."""
+        """The number of records that compaction removed because they have no key."""
 
     def apply(
         self, batch: memoryview, header: BatchHeader, allowance: WorkBudget
     ) -> WithJobs[FilteredBatch | None]:
-        """Return what replaces the batch, or None to remove it."""
+        """Return the batch's replacement, or None if it should be removed."""
         if header.is_control:
             # Call this even if the marker hasn't expired, because it also records that the transaction ended.
             decided = self._transactions.can_discard_marker(header, end_transaction(batch, 0, header))
             discard = decided and self._has_expired(header)
         else:
             decided = discard = self._transactions.can_discard_data(header)
+
         if discard:
             return self._without_records(header)
         if header.is_control or header.record_count == 0:
-            return self._marker(batch, header, starts_horizon=decided)
+            return self._retain_marker(batch, header, starts_horizon=decided)
         return (yield from run_or_offload(allowance, partial(self._filter_records, batch, header)))
 
     def _has_expired(self, header: BatchHeader) -> bool:
-        """Return whether the tombstones or the marker of a batch may be removed."""
+        """Return whether the batch's tombstones or marker may now be removed."""
         horizon = header.delete_horizon
         return self._is_fully_replicated and horizon is not None and horizon <= self._now_ms
 
@@ -114,14 +115,17 @@ class BatchFilter:
         data = record_bytes(batch, 0, header, allowance)
         if header.compression:
             allowance.spend(len(data) // _DEFAULT_LEVEL_BYTES_PER_STEP)
+
         kept = self._retained_records(data, header)
         if not kept:
             return self._without_records(header)
+
         needs_horizon = header.delete_horizon is None and any(span.value_size < 0 for span in kept)
         if needs_horizon and (with_horizon := self._with_horizon(data, header, kept)):
             return with_horizon
         if len(kept) == header.record_count:
             return FilteredBatch(batch, len(kept))
+
         # The retained records are copied unchanged, because their offsets and timestamps are relative to the
         # batch header.
         newest = max(span.timestamp_delta for span in kept)
@@ -134,7 +138,7 @@ class BatchFilter:
             else None
         )
 
-    def _marker(
+    def _retain_marker(
         self, batch: memoryview, header: BatchHeader, *, starts_horizon: bool
     ) -> FilteredBatch | None:
         """Keep a marker, and set the time after which it can be removed."""
@@ -150,6 +154,7 @@ class BatchFilter:
         if header.last_offset + 1 == self._end_offset:
             return _BatchRetention.RETAIN_EMPTY
         producer = self._producers.get(header.producer_id) if header.has_producer else None
+
         if producer is None:
             return _BatchRetention.DELETE
         if producer.last_data_offset != NO_OFFSET:
@@ -162,10 +167,11 @@ class BatchFilter:
         """Return the records to keep."""
         assert self._offsets.latest_offset < self._end_offset, "only cleanable records are removed"
         keeps_tombstones = not self._has_expired(header)
+
         retained = []
-        for found in span_lists(data, header.record_count):
+        for record_spans in span_lists(data, header.record_count):
             kept, keyless = self._offsets.without_obsolete(
-                data, found, header.base_offset, keeps_tombstones=keeps_tombstones
+                data, record_spans, header.base_offset, keeps_tombstones=keeps_tombstones
             )
             retained += kept
             self.invalid_records += keyless
@@ -174,8 +180,9 @@ class BatchFilter:
     def _with_horizon(self, data: bytes, header: BatchHeader, kept: list[RecordSpan]) -> FilteredBatch | None:
         """Return the batch with a delete horizon, or None if a timestamp would overflow 64 bits.
 
-        The horizon replaces the base timestamp, so all records get another timestamp delta. A batch without a
-        horizon keeps its tombstones, which is what `delete.retention.ms=9223372036854775807` asks for.
+        The horizon replaces the base timestamp, so every record's timestamp delta must be recomputed. A batch
+        without a horizon keeps its tombstones, which is the intent of
+        `delete.retention.ms=9223372036854775807`.
         """
         horizon = self._now_ms + self._delete_retention_ms
         if header.timestamp_type == LOG_APPEND_TIME:
@@ -184,6 +191,7 @@ class BatchFilter:
             deltas = [header.base_timestamp + span.timestamp_delta - horizon for span in kept]
         if max(horizon, -min(deltas)) > FOREVER:
             return None
+
         return _with_records(
             header._replace(attributes=header.attributes | DELETE_HORIZON_FLAG, base_timestamp=horizon),
             max(deltas),
@@ -192,7 +200,7 @@ class BatchFilter:
 
 
 def _with_records(header: BatchHeader, timestamp_delta_max: int, encoded: list[bytes]) -> FilteredBatch:
-    """Return a batch that is based on `header` and contains the records `encoded`."""
+    """Build a batch from `header` and the already `encoded` records."""
     if header.timestamp_type != LOG_APPEND_TIME:
         header = header._replace(max_timestamp=header.base_timestamp + timestamp_delta_max)
     section = compress(codec_of(header.attributes), b"".join(encoded))

@@ -1,8 +1,8 @@
-"""Checks and indexes a run of consecutive batches of one leader epoch, for recovery.
+"""Validates and indexes a run of consecutive batches from one leader epoch during recovery.
 
-A gigabyte can hold 15 million batches, and few of them leave a trace: the indexes have an entry for every
-4 KiB, and the state of a producer has its last five batches. So only these batches, and those that start or
-end a transaction, cost more than a checksum.
+A gigabyte can hold 15 million batches, but few of them affect the recovered state: the indexes only need an
+entry every 4 KiB, and only each producer's last five batches are remembered. Apart from those, and the ones
+that start or end a transaction, a batch costs no more than its checksum.
 """
 
 from collections import defaultdict
@@ -28,27 +28,29 @@ _read_fields = Struct(">qiibIhi8xqq").unpack_from
 
 
 class BatchRun(NamedTuple):
-    """Valid batches at the start of a buffer."""
+    """A run of valid batches at the start of a buffer."""
 
     size: int
     last_offset: int
     producer_batches: list[int]
-    """Positions in the buffer, in order, of the batches that determine the state of their producers."""
+    """The buffer positions, in ascending order, of the batches needed to rebuild producer state."""
 
 
 def index_run(
     segment: Segment, position: int, data: memoryview, first: BatchHeader, offset_max: int
 ) -> BatchRun:
-    """Add the valid batch `first` and the batches that follow it to the indexes of `segment`.
+    """Index the valid batch `first` and the batches that follow it in `segment`.
 
-    `data` has the bytes of the segment from `position` on, where `first` is. The run ends before a batch that
-    the caller must examine: one that is invalid, incomplete, or of another epoch or format.
+    `data` holds the segment's bytes starting at `position`, which is where `first` begins. The run stops at
+    any batch that the caller must examine itself: one that is invalid, incomplete, or from a different epoch
+    or format.
     """
     at = indexed = first.size
     last_offset = first.last_offset
     run_epoch = first.leader_epoch
     segment.update_indexes(position, at, last_offset, first.max_timestamp)
     next_entry = at + segment.bytes_until_index_entry
+
     newest = newest_offset = NO_TIMESTAMP
     by_producer = defaultdict[int, list[int]](list)
     in_transaction: set[int] = set()
@@ -69,7 +71,7 @@ def index_run(
 
         last_offset = base + delta
         if at > next_entry:
-            if indexed < at:  # the batches between two entries count as one batch
+            if indexed < at:  # index all the batches between two entries as a single batch
                 segment.update_indexes(position + indexed, at - indexed, newest_offset, newest)
             segment.update_indexes(position + at, end - at, last_offset, timestamp)
             indexed = end
@@ -91,5 +93,5 @@ def index_run(
 
     if indexed < at:
         segment.update_indexes(position + indexed, at - indexed, newest_offset, newest)
-    decisive.update(*(found[-BATCHES_KEPT:] for found in by_producer.values()))
+    decisive.update(*(positions[-BATCHES_KEPT:] for positions in by_producer.values()))
     return BatchRun(at, last_offset, sorted(decisive))

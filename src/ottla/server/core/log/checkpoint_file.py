@@ -1,10 +1,10 @@
-"""The format of Kafka's checkpoint files: version 0, the number of entries, and one line for each entry."""
+"""Kafka's checkpoint file format: the version (0), an entry count, and one line per entry."""
 
 from collections.abc import Iterator, Sequence
 
 _VERSION = 0
 _SHOWN_CHARACTERS_MAX = 80
-"""How much of a damaged line the error message contains."""
+"""How much of a malformed line to quote in the error message."""
 
 
 class CheckpointDamaged(Exception):
@@ -25,6 +25,7 @@ def checkpoint_lines(path: str, data: bytes, fields: int) -> Iterator[list[str]]
         return
     if lines[0] != str(_VERSION):
         raise CheckpointDamaged(path, f"Unrecognised version:{lines[0]}, expected version: {_VERSION}")
+
     entries = lines[2:]
     if len(lines) > 1 and lines[1] != str(len(entries)):
         raise CheckpointDamaged(path, f"Expected [{lines[1]}] entries, but found only [{len(entries)}]")

@@ -1,8 +1,8 @@
 """Checkpoint and metadata files of a log directory, in Kafka's formats.
 
-A log directory has one file each for the recovery points, log start offsets, high watermarks and cleaner
-offsets of its partitions (`OffsetCheckpointFile`). After a clean shutdown it also has a marker file
-(`CleanShutdownFileHandler`). The directory of each log has a file with the topic id
+A log directory keeps its partitions' recovery points, log start offsets, high watermarks and cleaner offsets
+in one file each (`OffsetCheckpointFile`). A clean shutdown also leaves a marker file there
+(`CleanShutdownFileHandler`). Each log's own directory contains a file that stores the topic id
 (`PartitionMetadataFile`).
 """
 
@@ -24,7 +24,7 @@ _METADATA_VERSION = 0
 
 
 def read_offsets(disk: Disk, path: str) -> dict[TopicPartition, int]:
-    """Return the offset of each partition, or an empty dict if there is no file. Raises CheckpointDamaged."""
+    """Return each partition's offset, or an empty dict if there is no file. Raises CheckpointDamaged."""
     offsets: dict[TopicPartition, int] = {}
     if disk.exists(path):
         for topic, partition, offset in checkpoint_lines(path, disk.read_all(path), 3):
@@ -36,21 +36,21 @@ def read_offsets(disk: Disk, path: str) -> dict[TopicPartition, int]:
 
 
 def offsets_text(offsets: Mapping[TopicPartition, int]) -> bytes:
-    """Return the content of the file that `read_offsets` reads. As in Kafka, the lines are not sorted."""
+    """Serialize offsets in the format that `read_offsets` parses. As in Kafka, lines aren't sorted."""
     return checkpoint_text([f"{topic} {index} {offset}" for (topic, index), offset in offsets.items()])
 
 
 def write_clean_shutdown(disk: Disk, directory: str, broker_epoch: int) -> None:
-    """Write the marker of a clean shutdown to `directory`, as the last step of the shutdown."""
+    """Write the clean shutdown marker to `directory`. This must be the last step of a shutdown."""
     content = {"version": 0, "brokerEpoch": broker_epoch}
     disk.replace(f"{directory}/{CLEAN_SHUTDOWN}", json.dumps(content, separators=(",", ":")).encode())
     assert disk.exists(f"{directory}/{CLEAN_SHUTDOWN}"), "the marker is written before the process ends"
 
 
 def delete_clean_shutdown(disk: Disk, directory: str) -> tuple[bool, int | None]:
-    """Delete the marker of a clean shutdown. Return whether there was one, and its broker epoch or None.
+    """Delete the clean shutdown marker. Return whether it existed, and its broker epoch (if any).
 
-    Call this before writing to any log, because the node may crash later.
+    Call this before writing to any log, so that a later crash isn't mistaken for a clean shutdown.
     """
     clean, epoch = read_clean_shutdown(disk, directory)
     if clean:
@@ -63,13 +63,13 @@ def delete_clean_shutdown(disk: Disk, directory: str) -> tuple[bool, int | None]
 
 
 def read_clean_shutdown(disk: Disk, directory: str) -> tuple[bool, int | None]:
-    """Return whether `directory` has the marker of a clean shutdown, and its broker epoch or None."""
+    """Return whether `directory` contains a clean shutdown marker, and its broker epoch (if any)."""
     path = f"{directory}/{CLEAN_SHUTDOWN}"
     return (True, _broker_epoch(disk.read_all(path))) if disk.exists(path) else (False, None)
 
 
 def _broker_epoch(data: bytes) -> int | None:
-    """Return the broker epoch. Older versions of Kafka leave the file empty."""
+    """Parse the marker's broker epoch, if it has one. Older Kafka versions leave the file empty."""
     try:
         epoch = json.loads(data)["brokerEpoch"]
     except (ValueError, KeyError, TypeError):
@@ -83,7 +83,7 @@ def partition_metadata(topic_id: bytes) -> bytes:
 
 
 def read_partition_metadata(disk: Disk, partition_dir: str) -> Uuid | None:
-    """Return the topic id of the log in `partition_dir`, or None if a crash has left no id.
+    """Return the topic id for the log in `partition_dir`, or None if the id was lost in a crash.
 
     Raises CheckpointDamaged.
     """
@@ -94,12 +94,14 @@ def read_partition_metadata(disk: Disk, partition_dir: str) -> Uuid | None:
         return None
     if not text.strip("\0"):
         return None
+
     fields = dict(line.partition(":")[::2] for line in text.splitlines())
     try:
         version = int(fields["version"])
         topic_id = parse_uuid(fields["topic_id"].strip())
     except (KeyError, ValueError):
         raise CheckpointDamaged(path, text) from None
+
     if version < _METADATA_VERSION or topic_id == ZERO:
         raise CheckpointDamaged(path, text)
     return topic_id

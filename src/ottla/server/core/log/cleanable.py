@@ -1,4 +1,4 @@
-"""Decides which part of a log can be compacted, and which log first (`LogCleanerManager`)."""
+"""Decides which part of a log can be compacted, and which log goes first (`LogCleanerManager`)."""
 
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
@@ -11,10 +11,10 @@ from ottla.server.core.state_machine.now import Now
 
 
 class Cleanable(NamedTuple):
-    """A log and the range of its offsets that can be compacted.
+    """A log, and the range of offsets in it that can be compacted.
 
-    Records below `first_dirty_offset` are already compacted. Records from `first_uncleanable_offset` on are
-    too young, belong to an open transaction, or are in the active segment.
+    Records below `first_dirty_offset` have already been compacted. Records at or above
+    `first_uncleanable_offset` are too recent, belong to an open transaction, or are in the active segment.
     """
 
     log: PartitionLog
@@ -49,16 +49,18 @@ def cleanable(
     *,
     is_fully_replicated: bool = True,
 ) -> Cleanable:
-    """Return the dirty part of `log`, which is compacted up to `checkpoint`."""
+    """Return the dirty part of `log`, given that it has been compacted up to `checkpoint`."""
     start = log.log_start_offset if checkpoint is None else checkpoint
     invalid = not log.log_start_offset <= start <= log.log_end_offset
     first_dirty = log.log_start_offset if invalid else start
+
     bound = min(
         log.last_stable_offset(high_watermark),
         log.segments.active.base_offset,
-        _first_young(log, first_dirty, now.wall_ms),
+        _first_recent_offset(log, first_dirty, now.wall_ms),
     )
     first_uncleanable = _segment_with(log, max(first_dirty, bound)).base_offset
+
     dirty = log.segments.between(min(first_dirty, first_uncleanable), first_uncleanable)
     clean = log.segments.between(-1, first_dirty) if first_dirty > log.segments.first.base_offset else []
     return Cleanable(
@@ -74,15 +76,15 @@ def cleanable(
 
 
 def filthiest(candidates: Iterable[Cleanable]) -> Cleanable | None:
-    """Return the log with the largest dirty ratio among those that need compaction, overdue ones first."""
-    due = (one for one in candidates if one.is_due)
-    return max(due, key=lambda one: (one.must_clean, one.ratio), default=None)
+    """Pick the log to compact next: overdue logs go first, then the one with the highest dirty ratio."""
+    due = (candidate for candidate in candidates if candidate.is_due)
+    return max(due, key=lambda candidate: (candidate.must_clean, candidate.ratio), default=None)
 
 
 def must_roll(log: PartitionLog, now: Now) -> bool:
-    """Return whether records have waited for `max.compaction.lag.ms` in the active segment.
+    """Return whether records have been in the active segment for longer than `max.compaction.lag.ms`.
 
-    The active segment is never cleaned, and no append rolls it if the partition is idle.
+    The active segment is never compacted, and in an idle partition there are no appends to roll it.
     """
     active = log.segments.active
     if not log.config.has_compaction_deadline or not active.size or log.changes.is_truncating:
@@ -101,7 +103,7 @@ def _segment_with(log: PartitionLog, offset: int) -> Segment:
     return next(_inactive_from(log, offset), log.segments.active)
 
 
-def _first_young(log: PartitionLog, first_dirty: int, now_ms: int) -> int:
+def _first_recent_offset(log: PartitionLog, first_dirty: int, now_ms: int) -> int:
     lag = log.config.min_compaction_lag_ms
     if lag <= 0:
         return FOREVER

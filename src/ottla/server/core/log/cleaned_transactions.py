@@ -1,7 +1,7 @@
-"""The transactions in the batches that compaction has read (`CleanedTransactionMetadata`).
+"""Tracks the transactions in the batches that compaction has read (`CleanedTransactionMetadata`).
 
-Compaction removes the records of aborted transactions. It keeps a marker while any batch of its transaction
-remains, and then until the delete horizon, so that consumers can still read it.
+Compaction removes records that belong to aborted transactions. A marker is kept for as long as any of its
+transaction's batches remain, and after that until the delete horizon, so that consumers can still read it.
 """
 
 from collections.abc import Iterable
@@ -15,7 +15,7 @@ from ottla.server.core.log.transaction_index import AbortedTransaction, Transact
 class CleanedTransactions:
     """The transaction state during compaction. The cleaner must report every batch, in order.
 
-    `index` is the transaction index of the new segment.
+    `index` is the new segment's transaction index.
     """
 
     def __init__(self, index: TransactionIndex | None = None) -> None:
@@ -27,7 +27,7 @@ class CleanedTransactions:
         self._last_offset = -1
 
     def add_aborted(self, aborted: Iterable[AbortedTransaction]) -> None:
-        """Add aborted transactions. Adding the same transaction twice does no harm."""
+        """Register aborted transactions. It is safe to add the same transaction twice."""
         assert len(self._aborted_seen) <= len(self._aborted), "only aborted transactions lose their batches"
         for transaction in aborted:
             heappush(self._upcoming, (transaction.first_offset, transaction))
@@ -36,6 +36,7 @@ class CleanedTransactions:
         """Return whether a data batch belongs to an aborted transaction."""
         assert not header.is_control, "a marker does not count as data of its transaction"
         self._start_up_to(header.last_offset)
+
         if not header.is_transactional:
             return False
         if header.producer_id in self._aborted:
@@ -45,9 +46,10 @@ class CleanedTransactions:
         return False
 
     def can_discard_marker(self, header: BatchHeader, marker: EndTransactionMarker | None) -> bool:
-        """Return whether no batch of the transaction is left. `marker` is None if the batch is empty."""
+        """Return whether all of the transaction's batches are gone. `marker` is None for an empty batch."""
         assert header.is_control, "only a control batch ends a transaction"
         self._start_up_to(header.last_offset)
+
         producer_id = header.producer_id
         if marker is None:
             return True
@@ -55,6 +57,7 @@ class CleanedTransactions:
             had_data = producer_id in self._committed
             self._committed.discard(producer_id)
             return not had_data
+
         aborted = self._aborted.pop(producer_id, None)
         had_data = producer_id in self._aborted_seen
         self._aborted_seen.discard(producer_id)

@@ -42,11 +42,12 @@ from ottla.server.core.state_machine.now import Now
 T = TypeVar("T")
 _CHUNK_BYTES = 256 * 1024
 _STEP_RECORDS = 2000
-"""The work of one step, which takes a few milliseconds. Batches and bytes are converted to records."""
+"""The amount of work in one step (a few milliseconds). Batches and bytes are counted as an equivalent number
+of records."""
 _RECORDS_PER_BATCH = 16
 _BYTES_PER_RECORD = 1024
 _ABORTS_AHEAD_OFFSETS = 4000
-"""How far ahead aborted transactions are looked up. A whole segment can have too many for one step."""
+"""How far ahead to look up aborted transactions, since a whole segment may contain too many for one step."""
 
 
 class Cleaned(NamedTuple):
@@ -62,11 +63,11 @@ class Cleaned(NamedTuple):
 
 
 class CleaningAborted(Exception):
-    """The log was truncated or deleted during a round. The round has changed nothing."""
+    """The log was truncated or deleted during a compaction round, which left it unchanged."""
 
 
 class NoRoomToClean(Exception):
-    """A cleaned segment would be larger than the room on the disk. Its old segments stay."""
+    """There isn't enough disk space for a cleaned segment. The original segments are kept."""
 
 
 Pause = Sequence[File] | Job[Any] | None
@@ -80,18 +81,22 @@ def clean(
     on_io: Callable[[int], None] = lambda size: None,
     room_bytes: Callable[[], float] = lambda: inf,
 ) -> Cleaning:
-    """Clean a log in short steps.
+    """Compact a log in short steps.
 
-    A step yields None, a job for a worker thread, or files to sync with their directory before the next step.
-    `on_io` is called with the size in bytes of each read and write.
-    `room_bytes` returns how large the cleaned segment may become that is being written.
-    Raises CleaningAborted, NoRoomToClean, CorruptBatch, InvalidRecord and OSError, and drops that segment.
+    Each step yields None, a job for a worker thread, or a list of files that must be synced (along with their
+    directory) before the next step.
+
+    `on_io` is called with the size in bytes of each read and write. `room_bytes` returns the size to which
+    the segment being written may grow.
+
+    On CleaningAborted, NoRoomToClean, CorruptBatch, InvalidRecord or OSError, the partly written segment is
+    discarded and the exception propagates.
     """
     return (yield from _Round(cleanable, offsets, now, on_io, room_bytes).run())
 
 
 class _Round:
-    """One compaction round of one log."""
+    """A single round of compaction on one log."""
 
     def __init__(
         self,
@@ -125,9 +130,11 @@ class _Round:
     def run(self) -> Cleaning:
         yield from self._map_keys()
         end = self._offsets.latest_offset + 1
+
         groups = partial(group_segments, self._log, end, self._cleanable.first_uncleanable_offset)
         for group in (yield from self._when_cached([], groups)):
             yield from self._clean_group(group)
+
         return Cleaned(
             self._cleanable.first_dirty_offset,
             end,
@@ -144,6 +151,7 @@ class _Round:
         start = self._cleanable.first_dirty_offset
         end = self._cleanable.first_uncleanable_offset
         self._offsets.advance_to(start - 1)
+
         transactions = CleanedTransactions()
         for segment in self._log.segments.between(start, end):
             following = self._log.segments.higher(segment.base_offset)
@@ -151,9 +159,10 @@ class _Round:
             yield from self._map_segment(segment, start, transactions)
             assert self._offsets.latest_offset < bound, "the keys of later segments are not mapped yet"
             self._check_unchanged([segment])
+
             if self._offsets.is_full:
                 return
-            # Offsets may be missing at the end of the segment. They count as read.
+            # Any offsets that are missing from the end of the segment count as read.
             self._offsets.advance_to(bound - 1)
 
     def _map_segment(
@@ -164,11 +173,13 @@ class _Round:
             if isinstance(batch, DiskWait):
                 yield batch
                 continue
+
             data, header = batch
             if header.is_control:
                 transactions.can_discard_marker(header, end_transaction(data, 0, header))
             elif not transactions.can_discard_data(header):
                 yield from run_or_offload(self._allowance, partial(self._map_batch, data, header))
+
             if header.last_offset >= start:
                 self._offsets.advance_to(header.last_offset)
             if self._offsets.is_full:
@@ -186,8 +197,9 @@ class _Round:
 
     def _clean_group(self, group: Sequence[Segment]) -> Iterator[Pause]:
         log = self._log
-        yield from log.changes.finished()  # the files of an aborted round may have the same names
+        yield from log.changes.finished()  # an aborted round may have left files with the same names
         self._check_unchanged(group)
+
         cleaned = log.new_cleaned_segment(group[0].base_offset, self._now)
         self._transactions.index = cleaned.transactions
         try:
@@ -195,9 +207,10 @@ class _Round:
                 yield from self._copy_segment(segment, cleaned)
             cleaned.become_inactive()
             if cleaned.size == 0:
-                # Apache Kafka uses the modification time of an empty segment as its largest timestamp. A
-                # lookup by an earlier time would stop in this segment, and find nothing.
+                # Apache Kafka treats an empty segment's modification time as its largest timestamp, so a
+                # lookup for an earlier time would stop at this segment and find nothing.
                 cleaned.file.set_modified(0)
+
             # Sync before the swap, since recovery trusts `.swap` files. The log can change during the sync,
             # so check it again afterwards, and don't yield between that check and the swap.
             yield cleaned.files
@@ -205,6 +218,7 @@ class _Round:
         except BaseException:
             log.discard_cleaned(cleaned)
             raise
+
         log.replace_segments(group, cleaned, self._now)
         yield from log.changes.finished()
         self._check_unchanged([])
@@ -216,6 +230,7 @@ class _Round:
             if isinstance(batch, DiskWait):
                 yield batch
                 continue
+
             data, header = batch
             self._bytes_read += header.size
             self._records_read += header.record_count
@@ -225,11 +240,13 @@ class _Round:
                 assert summaries[-1][1] == header.last_offset, "compaction retains offsets"
                 chunk += memoryview(kept.data)
                 self._records_written += kept.records
+
             if len(chunk) >= _CHUNK_BYTES or self._is_step_over:
                 yield from self._pause(segment)
                 self._write(cleaned, chunk, summaries)
                 chunk = bytearray()
                 summaries = []
+
         yield from self._pause(segment)
         self._write(cleaned, chunk, summaries)
 
@@ -243,11 +260,11 @@ class _Round:
             self._on_io(len(chunk))
 
     def _end_of(self, segment: Segment) -> int:
-        """Return an offset that is greater than those of all records in `segment`."""
+        """Return an offset that is past every record in `segment`."""
         following = self._log.segments.higher(segment.base_offset)
         return segment.next_offset() if following is None else following.base_offset
 
-    # The steps
+    # Pausing between steps
 
     @property
     def _is_step_over(self) -> bool:
@@ -275,7 +292,7 @@ class _Round:
     def _batches(
         self, segment: Segment, position: int, transactions: CleanedTransactions
     ) -> Iterator[tuple[memoryview, BatchHeader] | DiskWait]:
-        """Yield each batch after checking it, because a damaged batch must not get a new checksum.
+        """Validate and yield each batch, so that a corrupt one is never rewritten with a new checksum.
 
         Each aborted transaction is added to `transactions` before its first batch is yielded.
         """
@@ -283,15 +300,16 @@ class _Round:
         next_offset = segment.base_offset
         aborts_end = segment.base_offset
         end = self._end_of(segment)
+
         while position < segment.size:
             block = yield from self._when_cached([segment], partial(self._read, segment, position, size))
             read = 0
-            for at, header in batches(block):
-                data = block[at : at + header.size]
+            for start, header in batches(block):
+                data = block[start : start + header.size]
                 validate(data, 0, header)
                 if not next_offset <= header.base_offset <= header.last_offset < end:
                     raise CorruptBatch(  # the checksum does not cover the base offset
-                        f"The batch at position {position + at} of {segment.file.path} has the invalid "
+                        f"The batch at position {position + start} of {segment.file.path} has the invalid "
                         f"offset {header.base_offset}"
                     )
 
@@ -303,18 +321,17 @@ class _Round:
                 # Reading and checking a batch takes time even if its records are skipped.
                 self._allowance.steps -= _RECORDS_PER_BATCH + header.size // _BYTES_PER_RECORD
                 yield data, header
-                read = at + header.size
+                read = start + header.size
                 next_offset = header.last_offset + 1
+
             position += read
             size = batch_size(block, read) if len(block) - read >= LOG_OVERHEAD else LOG_OVERHEAD
 
     def _read(self, segment: Segment, position: int, first_size: int) -> memoryview:
-        """Read at least the batch of `first_size` bytes, and the size of the next one.
+        """Read at least the first batch (`first_size` bytes) and the next batch's length field.
 
-        Raises CorruptBatch.
-
-        The bytes are valid until the next call, which reuses the buffer: an allocation would cost more than
-        the read.
+        The result is only valid until the next call, which reuses the buffer because allocating a new one
+        would cost more than the read itself. Raises CorruptBatch.
         """
         size = min(max(first_size, _CHUNK_BYTES) + LOG_OVERHEAD, segment.size - position)
         if first_size <= size:
@@ -324,20 +341,23 @@ class _Round:
             self._on_io(read)
             if first_size <= read:
                 return self._buffer[:read]
+
         raise CorruptBatch(
             f"A batch of {first_size} bytes is truncated at position {position} of {segment.file.path}"
         )
 
 
 def group_segments(log: PartitionLog, end: int, first_uncleanable: int) -> list[list[Segment]]:
-    """Group adjacent segments below `end` that fit into one, by size, index entries and offsets."""
+    """Group adjacent segments below `end` that can be merged within the size, index and offset limits."""
     segments = log.segments.between(log.segments.first.base_offset, end)
     limits = (log.config.segment_bytes, log.config.segment_index_bytes, log.config.segment_index_bytes)
+
     groups: list[list[Segment]] = []
     totals = [0, 0, 0]
     for number, segment in enumerate(segments):
         next_base = segments[number + 1].base_offset if number + 1 < len(segments) else first_uncleanable
-        # Counting the entries of an index would load it. The files of a closed segment have exact sizes.
+        # Counting an index's entries would load it, so use the file size, which is exact for a closed
+        # segment.
         sizes = [segment.size, segment.index.file.size(), segment.time_index.file.size()]
         totals = [total + size for total, size in zip(totals, sizes, strict=True)]
 

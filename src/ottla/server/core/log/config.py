@@ -1,6 +1,6 @@
-"""The configuration of a log: topic-level settings with Kafka's names, types and defaults (`LogConfig`).
+"""A log's topic-level settings, with Kafka's names, types and defaults (`LogConfig`).
 
-The values are valid, because the controller checks them when a topic is created or altered.
+The values are assumed to be valid, because the controller checks them when a topic is created or altered.
 """
 
 from collections.abc import Callable, Mapping
@@ -13,7 +13,7 @@ from ottla.protocol.records.compression import Codec
 FOREVER = 0x7FFFFFFFFFFFFFFF
 """Kafka's `Long.MAX_VALUE`, which means no limit."""
 _SAME = -2
-"""A local retention that equals the retention of the whole log."""
+"""As a local retention setting, means "the same as the overall retention"."""
 _MINUTE = 60 * 1000
 _DAY = 24 * 60 * _MINUTE
 _MEBIBYTE = 1024 * 1024
@@ -26,7 +26,7 @@ _CODECS = {"producer": None, "uncompressed": Codec.NONE} | {codec.name.lower(): 
 class LogConfig:
     """The topic configuration.
 
-    Fields have the names of Kafka's settings. Sizes are in bytes, times in milliseconds.
+    The fields are named after Kafka's settings. Sizes are in bytes, and times are in milliseconds.
     """
 
     segment_bytes: int = 1024 * _MEBIBYTE
@@ -63,18 +63,19 @@ class LogConfig:
     min_insync_replicas: int = 1
     """This setting and the next two are used by replication, not by the log.
 
-    Kafka's `LogConfig` has them too.
+    They are here because Kafka's `LogConfig` includes them too.
     """
     leader_replication_throttled_replicas: frozenset[str] = frozenset()
     follower_replication_throttled_replicas: frozenset[str] = frozenset()
 
-    # Derived from the fields above once, because each append needs them:
+    # Precomputed from the fields above, because every append needs them:
     compacts: bool = field(init=False, repr=False)
     deletes: bool = field(init=False, repr=False)
     roll_after_ms: int = field(init=False, repr=False)
-    """Age at which the active segment is rolled: `segment.ms`, or `max.compaction.lag.ms` if that is less."""
+    """The age at which the active segment is rolled: the lesser of `segment.ms` and
+    `max.compaction.lag.ms`."""
     codec: Codec | None = field(init=False, repr=False)
-    """The codec of `compression.type`, or None if batches keep the producer's codec."""
+    """The codec that `compression.type` selects, or None to keep the producer's codec."""
 
     def __post_init__(self) -> None:
         compacts = "compact" in self.cleanup_policy
@@ -90,12 +91,12 @@ class LogConfig:
 
     @property
     def has_compaction_deadline(self) -> bool:
-        """Whether superseded records must leave the disk within `max.compaction.lag.ms`."""
+        """Whether superseded records must be removed from disk within `max.compaction.lag.ms`."""
         return self.compacts and self.max_compaction_lag_ms != FOREVER
 
     @property
     def local_ms(self) -> int:
-        """How long a tiered log keeps copied segments on its disk, or -1 for no limit."""
+        """How long a tiered log keeps segments locally once they are copied, or -1 for no limit."""
         return self.retention_ms if self.local_retention_ms == _SAME else self.local_retention_ms
 
     @property
@@ -115,11 +116,10 @@ class LogConfig:
 
     @classmethod
     def of(cls, configs: Mapping[str, str]) -> "LogConfig":
-        """Parse the values of a topic, in canonical spelling.
+        """Parse a topic's settings, whose values must be in canonical form.
 
-        Settings that do not belong to the log are ignored.
-
-        `internal.segment.bytes`, which Kafka uses in tests, has priority over `segment.bytes`.
+        Settings that don't affect the log are ignored. `internal.segment.bytes`, which Kafka uses in tests,
+        takes precedence over `segment.bytes`.
         """
         named = dict(configs)
         if "internal.segment.bytes" in named:
@@ -129,11 +129,11 @@ class LogConfig:
         )
 
 
-def _words(text: str) -> frozenset[str]:
+def _parse_list(text: str) -> frozenset[str]:
     return frozenset(word.strip() for word in text.split(",") if word.strip())
 
 
-def _boolean(text: str) -> bool:
+def _parse_boolean(text: str) -> bool:
     return text.strip().lower() == "true"
 
 
@@ -141,8 +141,8 @@ _PARSER_BY_TYPE: dict[Any, Callable[[str], Any]] = {
     int: int,
     float: float,
     str: str,
-    bool: _boolean,
-    frozenset[str]: _words,
+    bool: _parse_boolean,
+    frozenset[str]: _parse_list,
 }
 _PARSERS: dict[str, tuple[str, Callable[[str], Any]]] = {
     setting.name.replace("_", "."): (setting.name, _PARSER_BY_TYPE[setting.type])

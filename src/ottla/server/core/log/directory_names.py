@@ -1,7 +1,8 @@
-"""Names of partition directories: `<topic>-<partition>`, with a suffix if the log is not in use.
+"""Partition directory names: `<topic>-<partition>`, plus a suffix if the log is not in use.
 
-`<topic>-<partition>.<unique>-delete` will be deleted, `-stray` is not assigned to this broker, and `-future`
-is the copy of a partition that is being moved between directories (`LocalLog`).
+A directory named `<topic>-<partition>.<unique>-delete` is awaiting deletion. The `-stray` suffix marks a
+partition that isn't assigned to this broker, and `-future` marks the copy of a partition that is being moved
+between log directories (`LocalLog`).
 """
 
 import re
@@ -36,7 +37,7 @@ def can_be_moved(partition: TopicPartition) -> bool:
 
 
 def parse_directory_name(name: str) -> DirectoryName | None:
-    """Parse a directory name. Return None if it is not the name of a partition."""
+    """Parse a directory name, or return None if it doesn't name a partition."""
     suffix = ""
     if name.endswith((DELETE, STRAY, FUTURE)):
         marked = _MARKED.fullmatch(name)
@@ -44,6 +45,7 @@ def parse_directory_name(name: str) -> DirectoryName | None:
             return None
         name = marked[1]
         suffix = marked[3]
+
     topic, _, partition = name.rpartition("-")
     if not topic or not partition.isascii() or not partition.isdecimal() or int(partition) > _PARTITION_MAX:
         return None

@@ -1,7 +1,7 @@
 """Lets a computation wait for the disk without blocking the event loop.
 
-The computation is a generator. It yields a `DiskWait`, and the runtime resumes it when the wait is over. Any
-state may change during a wait. A long computation also yields `PAUSE` between its steps.
+The computation is written as a generator that yields a `DiskWait`, and the runtime resumes it when the wait
+is over. Any state may change in the meantime. A long computation also yields `PAUSE` between its steps.
 """
 
 from collections.abc import Callable, Generator
@@ -14,7 +14,7 @@ T = TypeVar("T")
 
 
 class DiskWait(Job[None]):
-    """A job that the workers of a disk already run. The runtime only waits for its end."""
+    """A job that is already running on a disk's workers, so the runtime only has to wait for it."""
 
     def __init__(self) -> None:
         super().__init__(lambda _: None)
@@ -46,7 +46,7 @@ PAUSE.finish(None)
 
 
 def wait_for(start: Callable[[Done], None]) -> DiskSteps[None]:
-    """Start an operation in the background, and pause until it has ended. Raises its OSError."""
+    """Start a background operation and pause until it completes. Raises OSError if it fails."""
     wait = DiskWait()
     start(wait.finish)
     if not wait.is_over:
@@ -55,9 +55,9 @@ def wait_for(start: Callable[[Done], None]) -> DiskSteps[None]:
 
 
 def when_cached(cache_only: CacheOnly, read: Callable[[], T]) -> DiskSteps[T]:
-    """Return the result of `read`, which must change nothing. Raises OSError.
+    """Return the result of `read`, which must not have side effects. Raises OSError.
 
-    Each time that `read` misses the page cache, a worker loads the missing bytes, and `read` starts again.
+    Whenever `read` misses the page cache, a worker loads the missing bytes and `read` is retried.
     """
     while True:
         try:

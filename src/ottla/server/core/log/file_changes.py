@@ -1,7 +1,7 @@
-"""Renames, removes and truncates the files of one log in the background, in order.
+"""Renames, removes and truncates a log's files in the background, in order.
 
-A log changes its state in memory at once, and enqueues what that means for its files. The files go through
-the same states as they would without the queue, so recovery needs to know nothing about it.
+A log updates its in-memory state immediately, and enqueues the corresponding file operations. The files pass
+through the same states as they would without the queue, so recovery doesn't need to know about it.
 
 Appends bypass the queue, because retention and compaction never touch the active segment. A truncation does,
 so nothing may be appended while `is_truncating` is true.
@@ -22,7 +22,7 @@ class _FileChange(NamedTuple):
 
 
 class FileChanges:
-    """The FIFO queue of one log. After a change has failed, no other change runs."""
+    """One log's FIFO queue of file operations. Once an operation fails, no more are run."""
 
     __slots__ = ("_directory", "_disk", "_failure", "_queue", "is_truncating", "on_failure", "uses_workers")
 
@@ -30,11 +30,12 @@ class FileChanges:
         self._disk = disk
         self._directory = directory
         self._queue: list[_FileChange] = []
-        """The first change is running."""
+        """The pending changes. The one at the head of the queue is currently running."""
         self._failure: OSError | None = None
         self.on_failure: Callable[[OSError], None] | None = None
         self.uses_workers = False
-        """False until the log serves requests. Each change then blocks its caller, and raises its error."""
+        """False until the log starts serving requests. Until then, changes run synchronously and raise their
+        errors directly."""
         self.is_truncating = False
 
     @property
@@ -58,7 +59,7 @@ class FileChanges:
         self.run(remove_all)
 
     def replace(self, path: str, data: bytes) -> None:
-        """Replace a file. This waits in the queue only if it must not overtake a truncation."""
+        """Replace a file. The write is only queued if it could otherwise overtake a truncation."""
         if not self.uses_workers:
             self._disk.replace(path, data)
         elif self.is_truncating:
@@ -71,10 +72,10 @@ class FileChanges:
         if self._failure is None:
             self._queue.append(_FileChange(start, []))
             if len(self._queue) == 1:
-                start(self._ended)
+                start(self._on_change_done)
 
     def then(self, done: Done) -> None:
-        """Call `done` when all changes so far have ended, failed or were cancelled."""
+        """Call `done` once every change enqueued so far has completed, failed or been cancelled."""
         if self._queue:
             self._queue[-1].callbacks.append(done)
         else:
@@ -87,7 +88,7 @@ class FileChanges:
 
     @contextmanager
     def truncation(self) -> Iterator[None]:
-        """Enqueue the changes of a truncation. `is_truncating` stays true until the queue is empty."""
+        """Enqueue a truncation's changes. `is_truncating` stays true until the queue is empty."""
         self.is_truncating = True
         try:
             yield
@@ -95,22 +96,24 @@ class FileChanges:
             self.is_truncating = self.is_busy
 
     def cancel(self) -> None:
-        """Drop the changes that have not started. The files stay as a crash would leave them."""
+        """Drop the changes that haven't started, leaving the files as they would be after a crash."""
         for change in self._queue[1:]:
             self._queue[0].callbacks.extend(change.callbacks)
         del self._queue[1:]
 
-    def _ended(self, error: OSError | None) -> None:
+    def _on_change_done(self, error: OSError | None) -> None:
         if error is not None:
             self._failure = error
             self.cancel()
             self._report(error)
-        ended = self._queue.pop(0)
+
+        completed = self._queue.pop(0)
         if self._queue:
-            self._queue[0].start(self._ended)
+            self._queue[0].start(self._on_change_done)
         else:
             self.is_truncating = False
-        for done in ended.callbacks:
+
+        for done in completed.callbacks:
             done(error)
 
     def _report(self, error: OSError | None) -> None:

@@ -35,7 +35,7 @@ UNSYNCED_SEGMENTS_MAX = 32
 
 
 class Flusher:
-    """The flushes of one log."""
+    """Schedules a log's fsyncs, and advances its recovery point."""
 
     def __init__(
         self,
@@ -48,13 +48,14 @@ class Flusher:
         end_offset: int,
         changed: bool,
     ) -> None:
-        """Create the flusher. The caller passes `changed=True` if opening the log has modified its files."""
+        """Create the flusher. Pass `changed=True` if opening the log modified its files."""
         self._disk = partition_dir.disk
         self._partition_dir = partition_dir
         partition_dir.changes.on_failure = self.fail
         self._segments = segments
         self._epochs = epochs
         self._snapshots = snapshots
+
         self.recovery_point = recovery_point
         self._opened_at = end_offset
         self._changed = changed
@@ -62,36 +63,40 @@ class Flusher:
         self.on_failure: Callable[[OSError], None] | None = None
         self.last_flush_ms = 0
         self.is_behind = False
-        """Whether so many segments wait for an fsync that producers must wait too."""
+        """Whether so many segments are waiting for an fsync that producers must be held back."""
+
         self._waiting: list[tuple[int, FlushCallback]] = []
-        self._under_way_to = -1
+        self._syncing_to = -1
+        """The offset up to which the running fsync is flushing, or -1 if there is none."""
         self._after_sync: list[Callable[[], None]] = []
         self._limit = _NO_LIMIT
-        """The recovery point can't pass this offset before the next fsync."""
-        self._names = [partition_dir.path, partition_dir.path.rpartition("/")[0]]
-        """Directories that need an fsync, because they have new files."""
+        """The highest offset that the recovery point may reach before the next fsync."""
+        self._unsynced_directories = [partition_dir.path, partition_dir.path.rpartition("/")[0]]
+        """Directories that need an fsync because files were created in them."""
         topic_id = f"{partition_dir.path}/{PARTITION_METADATA}"
         self._inherited = [self._disk.file(topic_id)] if changed and self._disk.exists(topic_id) else []
-        """Other files for the first fsync, which a killed process may have left only in the page cache."""
+        """Extra files to include in the first fsync, because a killed process may have left them only in the
+        page cache."""
         self._generation = 0
         self._indexes_synced_at = -1 if changed else end_offset
-        """The end of the log when the indexes of the active segment were last complete and fsynced."""
+        """The log end offset when the active segment's indexes were last complete and fsynced."""
 
     def flush(self, end_offset: int, done: FlushCallback | None = None) -> None:
-        """Fsync all records below `end_offset`, then call `done`. Call it immediately if they are on disk."""
+        """Fsync all records below `end_offset`, then call `done` (immediately if already durable)."""
         if done is None:
             done = _ignore
         if self.failure is not None or end_offset <= self.recovery_point:
             done(self.failure)
             return
+
         self._waiting.append((end_offset, done))
-        if self._under_way_to < 0:
+        if self._syncing_to < 0:
             self._start_sync()
-        assert not self._waiting or self._under_way_to >= 0, "calls wait only while a sync runs"
+        assert not self._waiting or self._syncing_to >= 0, "calls wait only while a sync runs"
 
     def after_running_sync(self, done: Callable[[], None]) -> None:
-        """Call `done` when the disk has ended the running fsync, if any, even if the log is deleted first."""
-        if self._under_way_to < 0:
+        """Call `done` when the current fsync, if any, completes, even if the log is deleted first."""
+        if self._syncing_to < 0:
             done()
         else:
             self._after_sync.append(done)
@@ -101,32 +106,34 @@ class Flusher:
         return self._changed or end_offset != self._opened_at or self._generation > 0
 
     def checkpoint_max(self, end_offset: int) -> int:
-        """Return the highest recovery point that a checkpoint may have.
+        """Return the highest recovery point that is safe to checkpoint.
 
-        The next segment may start at `end_offset`. With a checkpoint at that offset, recovery would trust
-        the indexes of the segment before, although they are synced only after the roll.
+        The next segment may start at `end_offset`. A checkpoint at that offset would make recovery trust the
+        previous segment's indexes, even though they aren't synced until after the roll.
         """
         if end_offset == self._indexes_synced_at:
             return end_offset
         return max(end_offset - 1, self._segments.active.base_offset)
 
     def flush_now(self, end_offset: int) -> None:
-        """Fsync everything before returning, while the node starts or stops. Raises OSError."""
+        """Fsync everything synchronously, for use during startup and shutdown. Raises OSError."""
         if self.failure is not None:
             raise self.failure
+
         self._epochs.save()
-        self._sync_names_next()
+        self._mark_directory_unsynced()
         for file in self._unsynced_files(end_offset):
             file.sync()
-        for directory in self._names:
+        for directory in self._unsynced_directories:
             self._disk.sync_dir(directory)
-        self._all_synced(end_offset)
+
+        self._mark_all_synced(end_offset)
 
     def flush_all_later(self, end_offset: int, done: FlushCallback) -> None:
-        """Do what `flush_now` does in the background, then call `done`. The log must not change any more."""
-        self._sync_names_next()
+        """Like `flush_now`, but run in the background and call `done`. The log must no longer change."""
+        self._mark_directory_unsynced()
         files = self._unsynced_files(end_offset)
-        names = [*self._names]
+        directories = [*self._unsynced_directories]
 
         def save_epochs(error: OSError | None) -> None:
             epochs = None if error else self._epochs.unsaved_content()
@@ -137,17 +144,18 @@ class Flusher:
 
         def sync(error: OSError | None) -> None:
             if error is None:
-                self._disk.sync_later(files, end, names)
+                self._disk.sync_later(files, end, directories)
             else:
                 done(error)
 
         def end(error: OSError | None) -> None:
             if error is None:
-                self._all_synced(end_offset)
+                self._mark_all_synced(end_offset)
             done(error)
 
         if self._waiting:
-            self.flush(end_offset, save_epochs)  # the running sync has taken over some files
+            # Wait for the running sync, which has already claimed some files.
+            self.flush(end_offset, save_epochs)
         else:
             save_epochs(self.failure)
 
@@ -156,37 +164,37 @@ class Flusher:
         files = [file for segment in segments for file in segment.files]
         return [*files, *self._snapshots.unsynced.values(), *self._inherited]
 
-    def _all_synced(self, end_offset: int) -> None:
+    def _mark_all_synced(self, end_offset: int) -> None:
         assert end_offset >= self.recovery_point, "records on disk stay on disk"
         self._snapshots.unsynced = {}
-        self._names = []
+        self._unsynced_directories = []
         self._limit = _NO_LIMIT
         self.recovery_point = self._indexes_synced_at = end_offset
 
-    def _sync_names_next(self) -> None:
+    def _mark_directory_unsynced(self) -> None:
         """Include the directory in the next fsync, so that newly created files survive a crash."""
-        if self._partition_dir.path not in self._names:
-            self._names.append(self._partition_dir.path)
+        if self._partition_dir.path not in self._unsynced_directories:
+            self._unsynced_directories.append(self._partition_dir.path)
 
     def rolled(self, base_offset: int) -> None:
         """Called after a new segment at `base_offset` became active. The next fsync includes the directory.
 
-        Recovery trusts the indexes of all segments before the recovery point. So the recovery point must stay
-        in the old segment until the final indexes of that segment are synced.
+        Recovery trusts the indexes of every segment before the recovery point, so the recovery point must
+        stay in the old segment until that segment's final indexes are synced.
         """
         assert self.recovery_point <= base_offset, "only records that were appended can be on disk"
         self._limit = min(self._limit, base_offset - 1)
         self.recovery_point = min(self.recovery_point, self._limit)
-        self._sync_names_next()
+        self._mark_directory_unsynced()
         self._update_backlog()
 
     def _update_backlog(self) -> None:
         self.is_behind = len(self._segments.between(self.recovery_point, _NO_LIMIT)) > UNSYNCED_SEGMENTS_MAX
 
     def renamed(self) -> None:
-        """Called after the directory of a flushed log has got another name."""
+        """Called after a flushed log's directory is renamed."""
         assert not self._waiting, "no sync uses the old name"
-        self._names = [self._partition_dir.path]
+        self._unsynced_directories = [self._partition_dir.path]
 
     def truncated(self, end_offset: int) -> None:
         """Called after a truncation. A running fsync does not cover the records that replace the old ones."""
@@ -197,7 +205,7 @@ class Flusher:
         self._indexes_synced_at = -1
 
     def abandon(self) -> None:
-        """The log is deleted: fail all waiting calls, and ignore the result of a running fsync."""
+        """Fail all waiting calls and ignore any running fsync, because the log has been deleted."""
         # This also breaks reference cycles, so that the partition is freed immediately.
         self.on_failure = self._partition_dir.changes.on_failure = None
         self.fail(FileNotFoundError("the log is deleted"))
@@ -206,65 +214,75 @@ class Flusher:
     def _start_sync(self) -> None:
         """Start an fsync.
 
-        Leader epochs are written first: after a crash, recovery finds only the epochs of later records.
+        The leader epochs are written first, because recovery can only rebuild the epochs of records after the
+        recovery point.
         """
         end = max(end for end, _ in self._waiting)
         generation = self._generation
         assert end > self.recovery_point, "a sync includes records that are not on disk yet"
-        self._under_way_to = end
+        self._syncing_to = end
+
         if self._partition_dir.changes.is_truncating:
-            # The files are not ready. The wait counts as a sync of an earlier generation, so another follows.
-            self._partition_dir.changes.then(lambda error: self._synced(end, generation - 1, error))
+            # The files aren't ready yet. Treat the wait as a sync from an earlier generation, so that a real
+            # one follows it.
+            self._partition_dir.changes.then(lambda error: self._on_synced(end, generation - 1, error))
             return
+
         epochs = self._epochs.unsaved_content()
         if epochs is None:
             self._sync(end, generation)
         else:
             self._disk.replace_later(
-                self._epochs.path, epochs, lambda error: self._epochs_saved(end, generation, error)
+                self._epochs.path, epochs, lambda error: self._on_epochs_saved(end, generation, error)
             )
 
-    def _epochs_saved(self, end: int, generation: int, error: OSError | None) -> None:
+    def _on_epochs_saved(self, end: int, generation: int, error: OSError | None) -> None:
         if error is None and self.failure is None:
             self._sync(end, generation)
         else:
-            self._synced(end, generation, error)
+            self._on_synced(end, generation, error)
 
     def _sync(self, end: int, generation: int) -> None:
-        assert self._under_way_to == end, "a log has one sync at a time"
+        assert self._syncing_to == end, "a log has one sync at a time"
+
         files = self._inherited
         self._inherited = []
         for segment in self._segments.between(self.recovery_point, end):
-            # The indexes of the active segment need no sync, because recovery rebuilds them.
+            # The active segment's indexes don't need syncing, because recovery rebuilds them.
             files += [segment.file] if segment is self._segments.active else segment.files
         files += self._snapshots.unsynced.values()
+
         # Reset these now, not on completion: a roll during this sync must carry over to the next.
-        names = self._names
-        self._names = []
+        directories = self._unsynced_directories
+        self._unsynced_directories = []
         self._snapshots.unsynced = {}
         self._limit = _NO_LIMIT
-        self._disk.sync_later(files, lambda error: self._synced(end, generation, error), names)
+        self._disk.sync_later(files, lambda error: self._on_synced(end, generation, error), directories)
 
-    def _synced(self, end: int, generation: int, error: OSError | None) -> None:
-        assert self._under_way_to >= 0, "a log has one sync at a time"
-        self._under_way_to = -1
+    def _on_synced(self, end: int, generation: int, error: OSError | None) -> None:
+        assert self._syncing_to >= 0, "a log has one sync at a time"
+        self._syncing_to = -1
+
         # Run these before checking for failure, because they wait for the disk even if the log was deleted.
         while self._after_sync:
             self._after_sync.pop()()
+
         if self.failure is not None:
             return
         if error is not None:
             self.fail(error)
             return
+
         if generation == self._generation:
             self.recovery_point = max(self.recovery_point, min(end, self._limit))
         self._update_backlog()
         self._settle(self.recovery_point, None)
-        if self._waiting and self._under_way_to < 0:
+
+        if self._waiting and self._syncing_to < 0:
             self._start_sync()
 
     def fail(self, error: OSError) -> None:
-        """Report the error, and fail all calls that wait."""
+        """Report the error, and fail all waiting calls."""
         self.failure = error
         if self.on_failure is not None:
             self.on_failure(error)
@@ -272,7 +290,7 @@ class Flusher:
         assert not self._waiting, "every call gets a result"
 
     def _settle(self, end: int, error: OSError | None) -> None:
-        """Run the callbacks of the flush calls that wait for records below `end`."""
+        """Run the callbacks for flush calls that are waiting on records below `end`."""
         assert error is not None or end <= self.recovery_point, "only records on disk count as flushed"
         waiting = self._waiting
         self._waiting = [entry for entry in waiting if entry[0] > end]
@@ -282,4 +300,4 @@ class Flusher:
 
 
 def _ignore(error: OSError | None) -> None:
-    """The default callback. Errors are kept in `failure`."""
+    """Do nothing. This is the default callback, since errors are also recorded in `failure`."""

@@ -1,7 +1,7 @@
-"""Validates the batch of an append, and every record of a client's batch (`LogValidator`).
+"""Validates a batch before it is appended, including each record from a client (`LogValidator`).
 
-Usually the batch is then written as it is. It changes if its header has the wrong largest timestamp, or if
-`compression.type` requires another codec.
+The batch is usually written unchanged. It is only rewritten if the maximum timestamp in its header is wrong,
+or if `compression.type` requires a different codec.
 """
 
 from ottla.protocol.errors import ErrorCode
@@ -35,9 +35,9 @@ from ottla.server.core.log.record_errors import check_each_record
 Batch = memoryview | bytearray
 CheckedBatch = tuple[Batch, BatchHeader]
 
-_CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call
+_CLIENT = Origin.CLIENT  # looking up an enum member costs as much as a function call
 _ANY_LEVEL_BYTES_PER_STEP = 8
-"""Bytes to compress in one step. The value is low, because high compression levels are slow."""
+"""How many bytes to compress in one step. This is low because high compression levels are slow."""
 
 
 def check_batch(
@@ -48,14 +48,14 @@ def check_batch(
     partition: TopicPartition,
     allowance: WorkBudget,
 ) -> CheckedBatch:
-    """Return the batch to append for `data`, and its header. `data` is changed in place if possible.
+    """Validate `data`, modifying it in place if possible. Return the batch to append and its header.
 
-    Raises AppendRefused and WorkBudgetExceeded.
+    Raises AppendRefused or WorkBudgetExceeded.
     """
     header = _check_header(data, origin, config.max_message_bytes, partition)
     try:
         if origin is _CLIENT and config.codec is None and allowance.steps > 0:
-            # The hot path of small requests.
+            # This is the hot path for small requests.
             earliest_ms = now_ms - config.message_timestamp_before_max_ms
             latest_ms = now_ms + config.message_timestamp_after_max_ms
             if steps := scan_plain_batch(data, header, earliest_ms, latest_ms, config.compacts):
@@ -63,7 +63,7 @@ def check_batch(
                 return data, header
         return _check_content(data, header, origin, config, now_ms, partition, allowance)
     except (InvalidRecord, UnsupportedCompression) as invalid:
-        allowance.steps = 0  # it is unknown how much was read before the damage
+        allowance.steps = 0  # we don't know how much was read before the corruption
         raise AppendRefused(ErrorCode.INVALID_RECORD, str(invalid)) from invalid
 
 
@@ -83,14 +83,17 @@ def _check_content(
         allowance.require(header.record_count)
         content = decompress(codec_of(codec), memoryview(data)[start:], allowance)
         start = 0
+
     if origin is _CLIENT:
         largest = _check_records(content, start, header, config, now_ms, partition, allowance)
         is_stamped = header.attributes & LOG_APPEND_TIME_FLAG
         if is_stamped:
-            data = bytearray(data)  # it may be checked again, and without the flag other timestamps count
+            # Copy it, because a second check needs the flag to pick the right timestamps.
+            data = bytearray(data)
         if is_stamped or largest != header.max_timestamp:
             set_max_timestamp(data, CREATE_TIME, largest)
             header = read_header(data)
+
     if config.codec is None or config.codec == codec or header.is_control:
         return data, header
     return _recompress(memoryview(content)[start:], header, config, partition, allowance)
@@ -105,13 +108,14 @@ def _check_records(
     partition: TopicPartition,
     allowance: WorkBudget,
 ) -> int:
-    """Check the uncompressed records in `content` from `start` on. Return the timestamp for the header."""
+    """Validate the uncompressed records in `content[start:]`, and return the header's max timestamp."""
     size_max = RECORD_BYTES_MAX if start else config.max_decompressed_message_bytes
     scan = RecordScan(content, start, header.record_count, size_max)
     while not scan.is_complete:
         if allowance.steps <= 0:
             raise WorkBudgetExceeded
         allowance.steps -= scan.advance()
+
     smallest = header.base_timestamp + scan.timestamp_delta_min
     largest = header.base_timestamp + scan.timestamp_delta_max
     is_stamped = header.attributes & LOG_APPEND_TIME_FLAG
@@ -124,6 +128,7 @@ def _check_records(
     ):
         allowance.spend(header.record_count)
         check_each_record(bytes(content[start:]), header, config, now_ms, partition)
+
     if is_stamped or config.message_timestamp_type != CREATE_TIME:
         return header.max_timestamp
     return max(NO_TIMESTAMP, largest)
@@ -142,6 +147,7 @@ def _recompress(
     built = assemble(
         header._replace(attributes=attributes), compress(config.codec, content, config.compression_level)
     )
+
     if len(built) > config.max_message_bytes:
         raise AppendRefused(
             ErrorCode.MESSAGE_TOO_LARGE,
@@ -152,15 +158,17 @@ def _recompress(
 
 
 def _check_header(data: Batch, origin: Origin, max_bytes: int, partition: TopicPartition) -> BatchHeader:
-    """Return the header of `data`, which must be exactly one batch of format 2 with the right checksum."""
+    """Parse the header, checking that `data` is exactly one v2 batch with a valid checksum."""
     if len(data) < HEADER_SIZE:
         raise AppendRefused(ErrorCode.INVALID_RECORD, "There is no record batch")
+
     header = read_header(data)
     size = header.length + LOG_OVERHEAD
     if header.magic != MAGIC:
         raise AppendRefused(ErrorCode.INVALID_RECORD, "Only record batches with magic version 2 are allowed")
     if size != len(data):
         raise _not_one_batch(size, len(data))
+
     if header.base_offset and origin is _CLIENT:
         raise AppendRefused(
             ErrorCode.INVALID_RECORD,
@@ -173,11 +181,13 @@ def _check_header(data: Batch, origin: Origin, max_bytes: int, partition: TopicP
             f"The record batch size in the append to {partition} is {size} bytes "
             f"which exceeds the maximum configured value of {max_bytes}).",
         )
+
     if crc32c((data if type(data) is memoryview else memoryview(data))[ATTRIBUTES_AT:]) != header.crc:
         raise AppendRefused(
             ErrorCode.CORRUPT_MESSAGE,
             f"Record is corrupt (stored crc = {header.crc}) in topic partition {partition}.",
         )
+
     if origin is _CLIENT:
         _check_client(header, partition)
     return header
@@ -187,7 +197,7 @@ def _check_client(header: BatchHeader, partition: TopicPartition) -> None:
     last = header.last_offset_delta
     count = header.record_count
     if last + 1 != count or count <= 0:
-        raise AppendRefused(ErrorCode.INVALID_RECORD, _offsets_refused(header, partition))
+        raise AppendRefused(ErrorCode.INVALID_RECORD, _describe_invalid_offsets(header, partition))
     if header.attributes & CONTROL_FLAG:
         raise AppendRefused(
             ErrorCode.INVALID_RECORD,
@@ -201,7 +211,7 @@ def _check_client(header: BatchHeader, partition: TopicPartition) -> None:
         )
 
 
-def _offsets_refused(header: BatchHeader, partition: TopicPartition) -> str:
+def _describe_invalid_offsets(header: BatchHeader, partition: TopicPartition) -> str:
     offsets = f"[{header.base_offset}, {header.last_offset}]"
     if header.last_offset_delta < 0:
         return f"Batch has an invalid offset range: {offsets} in topic partition {partition}"

@@ -33,14 +33,14 @@ UNDEFINED_EPOCH_OFFSET = -1
 
 
 class EpochStart(NamedTuple):
-    """The offset of the first record of `epoch`, or of the next record if it has none yet."""
+    """The offset of an epoch's first record, or of the next record if the epoch is still empty."""
 
     epoch: int
     start_offset: int
 
 
 class LeaderEpochs:
-    """Entries in ascending order of epochs and offsets."""
+    """A log's leader epochs and their start offsets, both in ascending order."""
 
     __slots__ = ("_disk", "_entries", "_observed", "latest", "path", "replace_file", "unsaved")
 
@@ -48,12 +48,13 @@ class LeaderEpochs:
         self._disk = disk
         self.path = path
         self.replace_file: Callable[[str, bytes], None] = disk.replace
-        """Writes the file after entries were removed. An open log does that in the background."""
+        """Rewrites the file after entries are removed. Once the log is open, this happens in the
+        background."""
         self._entries: list[EpochStart] = entries or []
         self._observed = self._entries
-        """While the log is opened: the entries of the file, corrected by the batches that were read."""
+        """Only used while loading the log: the file's entries, corrected by the batches read so far."""
         self.unsaved = False
-        """Whether an epoch was added that is not in the checkpoint file yet."""
+        """Whether an epoch has been added since the checkpoint file was last written."""
         self.latest = self._entries[-1].epoch if self._entries else UNDEFINED_EPOCH
 
     @classmethod
@@ -65,8 +66,8 @@ class LeaderEpochs:
         return list(self._entries)
 
     def between(self, start: int, end: int) -> list[EpochStart]:
-        """Return the epochs of the offsets from `start` up to `end`. The first begins at `start` or later."""
-        return [entry for entry in _from(start, self._entries) if entry.start_offset < end]
+        """Return the epochs covering offsets `start` up to `end`, with the first clipped to `start`."""
+        return [entry for entry in _clip_start(start, self._entries) if entry.start_offset < end]
 
     def epoch_at(self, offset: int) -> int:
         """Return the epoch of the record at `offset`, or -1 if unknown."""
@@ -74,21 +75,23 @@ class LeaderEpochs:
         return self._entries[slot - 1].epoch if slot else UNDEFINED_EPOCH
 
     def assign(self, epoch: int, start_offset: int) -> None:
-        """Add an epoch, unless it is known, and remove entries that contradict it.
+        """Add an epoch if it is new, and remove any entries that contradict it.
 
-        `save` writes the file. If a crash comes first, recovery finds the epoch in the batches.
+        The file isn't written until `save` is called. If the node crashes first, recovery finds the epoch in
+        the batches.
         """
         assert epoch >= 0, "a leader has an epoch"
         assert start_offset >= 0, "an epoch starts at an offset"
         if epoch == self.latest and start_offset >= self._entries[-1].start_offset:
             return
+
         kept = [e for e in self._entries if e.epoch < epoch and e.start_offset < start_offset]
         self._entries = [*kept, EpochStart(epoch, start_offset)]
         self.latest = epoch
         self.unsaved = True
 
     def save(self) -> None:
-        """Write the file if it lacks an epoch."""
+        """Write the file if any epochs are unsaved."""
         if (content := self.unsaved_content()) is not None:
             self._disk.replace(self.path, content)
 
@@ -99,25 +102,27 @@ class LeaderEpochs:
         return content
 
     def observe(self, epoch: int, first_offset: int, last_offset: int) -> None:
-        """Note the epoch of a batch while the log is opened, in any order. `settle` must follow.
+        """Record a batch's epoch during loading. Batches may come in any order; call `settle` last.
 
-        If the batch and the checkpoint file disagree, the batch is right. After a power cut, a truncation and
-        the appends after it may be lost. The log then has the old batches, but the file has the new epoch.
+        If the batch and the checkpoint file disagree, the batch wins. A power cut can lose a truncation and
+        the appends that followed it, leaving the old batches in the log but the new epoch in the file.
         """
         assert epoch >= 0, "batches without an epoch start none"
+
         entries = self._observed
         slot = bisect_right(entries, last_offset, key=_start) - 1
         if slot >= 0 and entries[slot].epoch == epoch and entries[slot].start_offset <= first_offset:
             return
+
         before = [e for e in entries if e.epoch <= epoch and e.start_offset < first_offset]
         if not before or before[-1].epoch < epoch:
             before.append(EpochStart(epoch, first_offset))
         self._observed = before + [e for e in entries if e.epoch > epoch and e.start_offset > last_offset]
 
     def settle(self, start_offset: int, end_offset: int) -> None:
-        """Use the observed epochs for a log from `start_offset` to `end_offset`."""
+        """Adopt the observed epochs for a log that spans `start_offset` to `end_offset`."""
         assert start_offset <= end_offset, "a log starts before it ends"
-        entries = _from(start_offset, self._observed)
+        entries = _clip_start(start_offset, self._observed)
         self._replace([entry for entry in entries if entry.start_offset < end_offset])
         self._observed = []
 
@@ -127,11 +132,12 @@ class LeaderEpochs:
             return UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET
         if epoch == self.latest:
             return epoch, log_end_offset
+
         higher = bisect_right(self._entries, epoch, key=_epoch)
         if higher == len(self._entries):
             return UNDEFINED_EPOCH, UNDEFINED_EPOCH_OFFSET
         end = self._entries[higher].start_offset
-        # The records of an earlier epoch are deleted. The start of the next epoch is a safe result.
+        # If the epoch predates all remaining records, the start of the next epoch is a safe answer.
         return (self._entries[higher - 1].epoch if higher else epoch), end
 
     def truncate_from_end(self, end_offset: int) -> None:
@@ -141,7 +147,7 @@ class LeaderEpochs:
 
     def truncate_from_start(self, start_offset: int) -> None:
         """Remove the epochs that end before `start_offset`, and start the first remaining epoch there."""
-        self._replace(_from(start_offset, self._entries))
+        self._replace(_clip_start(start_offset, self._entries))
 
     def clear(self) -> None:
         self._observed = []
@@ -149,9 +155,9 @@ class LeaderEpochs:
         assert self.latest == UNDEFINED_EPOCH, "an empty log has no epoch"
 
     def reset(self, entries: list[EpochStart], start_offset: int) -> None:
-        """Replace all epochs by those of another replica, from `start_offset` on."""
+        """Replace all epochs with another replica's, starting at `start_offset`."""
         self.clear()
-        self._replace(_from(start_offset, entries))
+        self._replace(_clip_start(start_offset, entries))
 
     def _replace(self, entries: list[EpochStart]) -> None:
         starts = [entry.start_offset for entry in entries]
@@ -183,8 +189,8 @@ def decode_epochs(path: str, content: bytes) -> list[EpochStart]:
     return sorted(entries)
 
 
-def _from(start_offset: int, entries: list[EpochStart]) -> list[EpochStart]:
-    """Return `entries` with the start of the first epoch moved to `start_offset`."""
+def _clip_start(start_offset: int, entries: list[EpochStart]) -> list[EpochStart]:
+    """Return `entries`, clipped so that the first epoch doesn't start before `start_offset`."""
     before = [entry for entry in entries if entry.start_offset <= start_offset]
     return [EpochStart(before[-1].epoch, start_offset), *entries[len(before) :]] if before else entries
 

@@ -1,8 +1,8 @@
-"""Completes or undoes a deletion or compaction that a crash has interrupted (`LogLoader`).
+"""Completes or rolls back a deletion or compaction that was interrupted by a crash (`LogLoader`).
 
 - `.deleted` files are removed.
-- `.cleaned` files are removed, because compaction had not completed them. `.swap` files with the same or a
-  higher offset are removed too, because not all files of that segment were renamed.
+- `.cleaned` files are removed, because compaction hadn't finished writing them. So are `.swap` files at the
+  same or a higher offset, because only some of that segment's files were renamed.
 - Other `.swap` files replace the segments whose offsets they cover.
 """
 
@@ -16,9 +16,10 @@ _QUORUM_SNAPSHOT_DELETED = ".checkpoint.deleted"  # removed by the metadata log
 
 
 def clear_leftovers(partition_dir: PartitionDirectory, names: Sequence[str]) -> bool:
-    """Complete or undo interrupted work. Return whether the file names `names` include leftovers."""
+    """Complete or roll back interrupted work. Return whether `names` included any leftover files."""
     if not any(name.endswith((DELETED, CLEANED, SWAP)) for name in names):
         return False
+
     cleaned = [name for name in names if name.endswith(CLEANED)]
     first_cleaned = min((offset for name in cleaned if (offset := offset_of(name)) is not None), default=None)
     swaps: list[str] = []
@@ -30,12 +31,14 @@ def clear_leftovers(partition_dir: PartitionDirectory, names: Sequence[str]) -> 
                 partition_dir.disk.remove(f"{partition_dir.path}/{name}")
             else:
                 swaps.append(name)
+
     if cleaned:
-        # Without a `.cleaned` file, a `.swap` index that a power cut brings back would be mistaken for the
-        # index of the old segment.
+        # Sync the removals first. If a power cut brought back a `.swap` index after the `.cleaned` files were
+        # gone, it would be mistaken for the old segment's index.
         partition_dir.disk.sync_dir(partition_dir.path)
     for name in cleaned:
         partition_dir.disk.remove(f"{partition_dir.path}/{name}")
+
     if swaps:
         assert not any(partition_dir.disk.exists(f"{partition_dir.path}/{name}") for name in cleaned), (
             "incomplete files are removed before a swap is completed"
@@ -55,6 +58,7 @@ def _complete_swap(partition_dir: PartitionDirectory, swaps: list[str]) -> None:
             replaced = offset is not None and first <= offset < end
             if replaced and not name.endswith((SWAP, SNAPSHOT)):
                 partition_dir.disk.remove(f"{partition_dir.path}/{name}")
+
     for name in swaps:
         partition_dir.disk.rename(
             f"{partition_dir.path}/{name}", f"{partition_dir.path}/{name.removesuffix(SWAP)}"
@@ -62,15 +66,17 @@ def _complete_swap(partition_dir: PartitionDirectory, swaps: list[str]) -> None:
 
 
 def _offset_range(partition_dir: PartitionDirectory, name: str) -> tuple[int, int]:
-    """Return the first offset of a `.swap` segment and the offset after its last record."""
+    """Return a `.swap` segment's base offset, and the offset that follows its last record."""
     base = offset_of(name)
     assert base is not None, "a segment's name begins with its base offset"
     file = partition_dir.disk.open(f"{partition_dir.path}/{name}")
+
     last = 0
     position = 0
     size = file.size()
     while position + LOG_OVERHEAD <= size:
         last = position
         position = position + batch_size(file.read(position, LOG_OVERHEAD))
-    found = next(batches(file.read(last, size - last)), None)
-    return base, base if found is None else found[1].last_offset + 1
+
+    last_batch = next(batches(file.read(last, size - last)), None)
+    return base, base if last_batch is None else last_batch[1].last_offset + 1

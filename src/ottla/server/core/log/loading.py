@@ -1,8 +1,9 @@
-"""Opening a log that is on disk, after a clean shutdown or after a crash (`LogLoader`).
+"""Loads an existing log from disk, after either a clean shutdown or a crash (`LogLoader`).
 
-After a clean shutdown the files are trusted and hardly read. After a crash everything from the recovery
-point's segment on is recovered. Recovery ends the log at the first damaged batch, but not at missing offsets:
-compaction leaves gaps and empty segments, which stay when the topic is no longer compacted.
+After a clean shutdown, the files are trusted and barely read. After a crash, recovery checks every segment
+starting with the one that contains the recovery point. It truncates the log at the first corrupt batch, but
+tolerates missing offsets, because compaction leaves gaps and empty segments that remain even if the topic is
+no longer compacted.
 """
 
 from collections.abc import Generator, Sequence
@@ -44,14 +45,14 @@ _OFFSET_MAX = 2**63 - 1
 
 
 class RecoveringSegment(NamedTuple):
-    """Recovery of a segment has started. `remaining` is the number of segments left, including this one."""
+    """Recovery has started on a segment. `remaining` counts the segments left, including this one."""
 
     base_offset: int
     remaining: int
 
 
 class TruncatedSegment(NamedTuple):
-    """Damaged bytes were removed from a segment. Recovery after a crash also removes all later segments."""
+    """Corrupt bytes were cut from a segment. Crash recovery also removes all later segments."""
 
     base_offset: int
     lost_bytes: int
@@ -59,19 +60,19 @@ class TruncatedSegment(NamedTuple):
 
 
 class RebuiltIndexes(NamedTuple):
-    """The indexes of a segment were missing or damaged, and were rebuilt."""
+    """A segment's indexes were missing or corrupt, and have been rebuilt."""
 
     base_offset: int
 
 
 class RebuiltEpochs(NamedTuple):
-    """The file of leader epochs was damaged. It is rebuilt from all batches."""
+    """The leader epoch checkpoint was corrupt, and is being rebuilt from the batches."""
 
     damage: str
 
 
 class DeletedAllSegments(NamedTuple):
-    """The log ended before its checkpointed start, so it is now empty."""
+    """The log ended before its checkpointed start offset, so it has been emptied."""
 
     log_end_offset: int
     log_start_offset: int
@@ -96,17 +97,18 @@ def open_log(
     has_gaps: bool = True,
     producer_expiration_ms: int = PRODUCER_EXPIRATION_MS,
 ) -> LoadingSteps:
-    """Open the log in `directory`, in short steps that yield a LoadingStep or None, and return it.
+    """Open the log in `directory` and return it, yielding a LoadingStep or None after each short step.
 
-    `clean` says that the log directory was closed by a clean shutdown. `log_start_offset`, `recovery_point`
-    and `high_watermark` are the checkpointed ones. `has_gaps` says that compaction may have left gaps in the
-    offsets; if it is False, recovery ends the log at the first gap. Raises SegmentOverflow, CorruptBatch and
-    OSError.
+    `clean` is true if the log directory was shut down cleanly. `log_start_offset`, `recovery_point` and
+    `high_watermark` come from the checkpoint files. `has_gaps` means that compaction may have left gaps in
+    the offsets; if it is false, recovery truncates the log at the first gap. Raises SegmentOverflow,
+    CorruptBatch or OSError.
     """
     partition_dir = PartitionDirectory(disk, directory, entropy)
     names = disk.list(directory)
     if clear_leftovers(partition_dir, names):
         names = disk.list(directory)
+
     loader = _LogLoader(
         partition_dir,
         names,
@@ -124,7 +126,7 @@ def open_log(
 
 
 class _LogLoader:
-    """The state while a log is opened."""
+    """Loads one log, and holds the intermediate state while doing so."""
 
     def __init__(
         self,
@@ -149,48 +151,58 @@ class _LogLoader:
         self._clean = clean
         self._log_start = log_start
         self._recovery_point = recovery_point
+
         bases = [offset_of(name) or 0 for name in names if name.endswith(LOG)]
         self._recover_from = max((base for base in bases if base <= recovery_point), default=0)
         """The base offset of the first segment that recovery reads."""
         self._has_gaps = has_gaps
         self._first_gap: Offset | None = None
+
         self._segments = Segments()
         self._epochs = LeaderEpochs(partition_dir.disk, f"{partition_dir.path}/{EPOCHS_FILE}")
         self._snapshots = ProducerSnapshots(partition_dir)
         self._producers = ProducerLog(
             ProducerState(partition, high_watermark), self._snapshots, expiration_ms
         )
-        """The producers in the part of the log that was read so far.
+        """The producer state for the part of the log that has been read so far.
 
-        Recovery keeps the last five batches of each producer, but a snapshot stores only the last batch. So
-        after a crash more duplicates are detected than after a clean shutdown.
+        Recovery keeps each producer's last five batches, whereas a snapshot stores only the last one. As a
+        result, more duplicates can be detected after a crash than after a clean shutdown.
         """
 
     def run(self) -> LoadingSteps:
         self._snapshots.find(self._names)
         yield from self._load_epochs()
         yield from self._load_segments()
+
         if self._clean and len(self._segments) and not self._segments.active.is_complete():
             # The file was truncated after the shutdown, for example by an incomplete copy.
             self._clean = False
         if not self._clean:
             yield from self._recover()
+
         end = self._segments.active.next_offset() if len(self._segments) else -1
         if end < self._log_start:
             yield from self._restart_empty(end)
             end = self._log_start
+
         active = self._segments.active
         active.update_index_room()
-        begin = self._segments.first.base_offset
-        start = self._log_start if self._config.remote_storage_enable else max(self._log_start, begin)
+        first_base_offset = self._segments.first.base_offset
+        start = (
+            self._log_start if self._config.remote_storage_enable else max(self._log_start, first_base_offset)
+        )
         yield from self._read_epochs(start, end)
         self._epochs.settle(start, end)
+
         self._remove_stray_snapshots()
         yield from self._load_producers(start, end)
         self._producers.state.unreplicated.truncate_to(end)  # a power cut can remove committed records
+
         for segment in self._segments:
             if segment is not active:
                 segment.release_indexes()
+
         assert self._first_gap is None or start <= self._first_gap < end, "records follow a gap"
         return PartitionLog(
             self._partition_dir,
@@ -216,22 +228,24 @@ class _LogLoader:
                 self._partition_dir.disk.remove(self._epochs.path)
 
     def _read_epochs(self, start: int, end: int) -> Generator[None, None, None]:
-        """Find epochs that precede the first entry of the epoch file, in segments that recovery skipped.
+        """Scan the segments that recovery skipped for epochs older than the epoch file's first entry.
 
-        Epochs are missing if the file was lost, or if a crash moved the log start back to its checkpoint.
-        None are missing if the earlier messages have no epochs, or if the epoch numbers restarted at the
-        first entry.
+        Epochs can be missing if the file was lost, or if a crash moved the log start offset back to its
+        checkpoint. Nothing is missing if the earlier messages have no epochs, or if epoch numbering restarted
+        at the first entry.
         """
         epoch_max, known_from = next(iter(self._epochs.entries()), (_EPOCH_MAX, end))
         known_from = min(known_from, end)
+
         segments = self._segments.between(start, known_from) if start < known_from else []
         with suppress(CorruptBatch):
             if not 0 <= _epoch_before(known_from, segments) <= epoch_max:
                 return
+
         for segment in segments:
             if self._is_unflushed(segment.base_offset):
                 return
-            with suppress(CorruptBatch):  # reads report the damage
+            with suppress(CorruptBatch):  # a later read will report the corruption
                 for count, (_, header) in enumerate(segment.batches_from(0)):
                     if header.base_offset >= known_from:
                         return
@@ -242,27 +256,31 @@ class _LogLoader:
 
     def _load_segments(self) -> Generator[LoadingStep | None, None, None]:
         assert not len(self._segments), "segments are loaded once"
-        there = set(self._names)
-        # This producer state is only for rebuilding indexes. Later snapshots stay, because they include
-        # batches that compaction has removed.
+
+        existing = set(self._names)
+        # This producer state is only used to rebuild indexes. Later snapshots are kept, because they cover
+        # batches that compaction has since removed.
         producers = ProducerLog(
             ProducerState(self._partition, high_watermark=_OFFSET_MAX),
             self._snapshots,
             self._producers.expiration_ms,
         )
+
         for name in self._names:
             base = offset_of(name)
             if base is None or not name.endswith((*SEGMENT_SUFFIXES, REBUILDING)):
                 continue
+
             if not name.endswith(LOG):
-                if file_name(base, LOG) not in there or (
+                if file_name(base, LOG) not in existing or (
                     name.endswith(REBUILDING) and self._is_unflushed(base)
                 ):
-                    # An index without its log is useless, and a segment that is recovered anyway needs no
-                    # `.rebuilding` marker.
+                    # An index is useless without its log, and a segment that will be recovered anyway doesn't
+                    # need a `.rebuilding` marker.
                     self._partition_dir.disk.remove(f"{self._partition_dir.path}/{name}")
                 continue
-            segment = self._trusted_segment(base, there)
+
+            segment = self._trusted_segment(base, existing)
             if segment is None:
                 segment = yield from self._rebuild_indexes(base, producers)
             self._segments.add(segment)
@@ -271,7 +289,7 @@ class _LogLoader:
         return not self._clean and base >= self._recover_from
 
     def _trusted_segment(self, base: int, names: set[str]) -> Segment | None:
-        """Open a segment. Return None if the caller must rebuild its missing or damaged indexes."""
+        """Open a segment, or return None if its indexes are missing or corrupt and must be rebuilt."""
         unflushed = self._is_unflushed(base)
         complete = {file_name(base, OFFSET_INDEX), file_name(base, TIME_INDEX)} <= names
         if not unflushed and (not complete or file_name(base, REBUILDING) in names):
@@ -284,18 +302,21 @@ class _LogLoader:
     ) -> Generator[LoadingStep | None, None, Segment]:
         """Open a segment and rebuild its indexes.
 
-        An incomplete index looks valid, so a marker file exists until the indexes are synced.
+        An incomplete index looks valid, so a marker file is kept in place until the indexes are synced.
         """
         yield RebuiltIndexes(base)
+
         disk = self._partition_dir.disk
         mark = self._partition_dir.file(base, REBUILDING)
         disk.open(mark).close()
         disk.sync_dir(self._partition_dir.path)
+
         segment = self._partition_dir.existing_segment(base, self._config, self._now)
         for _ in producers.replay(self._segments, self._log_start, base, self._now.wall_ms):
             yield None
         if lost := (yield from recover_segment(segment, producers, self._epochs)):
             yield TruncatedSegment(base, lost, segment.next_offset())
+
         segment.become_inactive()
         segment.release_indexes()
         self._sync(segment)
@@ -308,30 +329,33 @@ class _LogLoader:
         self._partition_dir.disk.sync_dir(self._partition_dir.path)
 
     def _recover(self) -> Generator[LoadingStep | None, None, None]:
-        """Recover all segments that may not be on disk."""
+        """Recover every segment that may not have been fully flushed."""
         if not len(self._segments):
             return
+
         unflushed = self._segments.between(self._recover_from, self._segments.active.offset_max)
         for done, segment in enumerate(unflushed, 1):
             yield RecoveringSegment(segment.base_offset, len(unflushed) - done + 1)
             lost = yield from self._recover_segment(segment)
+
             later = unflushed[done:]
             end = segment.next_offset()
             is_before_gap = bool(later) and end < later[0].base_offset
             if lost or (is_before_gap and not self._has_gaps):
                 yield TruncatedSegment(segment.base_offset, lost, end)
-                # First remove all later segments, so that a crash before the truncation leaves no gap.
+                # Remove the later segments first, so that a crash before the truncation doesn't leave a gap.
                 self._discard(later)
                 segment.become_inactive()
                 assert self._segments.active is segment, "the log ends where its first damage was"
                 return
+
             segment.become_inactive()
             segment.release_indexes()
             if is_before_gap and self._first_gap is None and later[0].base_offset > self._log_start:
                 self._first_gap = Offset(max(end, self._log_start))
 
     def _recover_segment(self, segment: Segment) -> Generator[None, None, int]:
-        """Call `recover_segment` with the state of producers at the beginning of the segment."""
+        """Rebuild the producer state as of the segment's start, then call `recover_segment`."""
         yield from self._producers.rebuild(
             self._segments, self._log_start, segment.base_offset, self._now.wall_ms
         )
@@ -342,11 +366,11 @@ class _LogLoader:
         return lost
 
     def _load_producers(self, start: int, end: int) -> Generator[None, None, None]:
-        """Rebuild the state of producers at the end of the log.
+        """Rebuild the producer state as of the end of the log.
 
-        If the snapshots of a clean shutdown are missing, this reads all batches. Damage in them must not
-        prevent startup, and the active segment gets a snapshot, so that a truncation does not read them
-        again.
+        If the snapshots from a clean shutdown are missing, this has to read every batch, and corruption in
+        those batches must not prevent startup. We also take a snapshot at the active segment, so that a later
+        truncation doesn't have to read them all again.
         """
         offsets = [end]
         if self._clean and self._snapshots.latest is None:
@@ -356,7 +380,7 @@ class _LogLoader:
             yield from self._producers.rebuild(self._segments, start, offset, self._now.wall_ms)
 
     def _restart_empty(self, end: int) -> Generator[LoadingStep, None, None]:
-        """Create an empty log at the checkpointed start, because its segments ended before that, at `end`."""
+        """Restart the log empty at its checkpointed start, because its segments ended earlier, at `end`."""
         if len(self._segments):
             yield DeletedAllSegments(end, self._log_start)
             self._discard(list(self._segments))
@@ -374,7 +398,7 @@ class _LogLoader:
         self._partition_dir.remove_discarded()
 
     def _remove_stray_snapshots(self) -> None:
-        """Remove snapshots without a segment, except for the latest one and the latest committed one."""
+        """Remove snapshots that have no matching segment, except the latest and the latest committed."""
         bases = set(self._segments.base_offsets)
         strays = [offset for offset in self._snapshots.offsets if offset not in bases]
         recent = [offset for offset in strays if offset > self._segments.active.base_offset]

@@ -1,9 +1,9 @@
-"""The offset index of a segment: positions of batches, one for about 4 KiB of log (`OffsetIndex`).
+"""A segment's offset index, which stores a batch position for roughly every 4 KiB (`OffsetIndex`).
 
-An entry has 8 bytes: the last offset of a batch relative to the segment's base offset, and the position of
-the batch, both as big-endian int32. New entries stay in memory until `write`. If a crash loses them, recovery
-rebuilds them, because the segment is above the recovery point. The index of an inactive segment is read on
-first use, and released at the next retention check.
+Each entry is two big-endian int32s: a batch's last offset, relative to the segment's base offset, and the
+batch's position. New entries stay in memory until `write` is called. If they are lost in a crash, recovery
+rebuilds them, because the segment is above the recovery point. An inactive segment's index is loaded on first
+use, and released at the next retention check.
 """
 
 import sys
@@ -16,7 +16,7 @@ ENTRY_SIZE = 8
 
 
 class OffsetIndex:
-    """Entries in ascending order of offsets and positions."""
+    """Maps offsets to file positions. Entries are in ascending order of both."""
 
     __slots__ = ("_offsets", "_positions", "_written", "base_offset", "file", "max_entries")
 
@@ -33,18 +33,18 @@ class OffsetIndex:
 
     @property
     def room(self) -> int:
-        """Number of entries that can still be added."""
+        """The number of entries that can still be added."""
         return self.max_entries - len(self._loaded())
 
     @property
     def entries(self) -> list[tuple[int, int]]:
-        """Offset and position of each entry."""
+        """All entries, as (offset, position) pairs."""
         relative = self._loaded()
         return [(self.base_offset + r, p) for r, p in zip(relative, self._positions, strict=True)]
 
     @property
     def last(self) -> tuple[int, int]:
-        """Offset and position of the last entry, or the start of the segment if there is none."""
+        """The last entry's offset and position, or the start of the segment if the index is empty."""
         offsets = self._loaded()
         return (self.base_offset + offsets[-1], self._positions[-1]) if offsets else (self.base_offset, 0)
 
@@ -57,7 +57,7 @@ class OffsetIndex:
         self._positions.append(position)
 
     def lookup(self, offset: int) -> int:
-        """Return the position of a batch that is at or before the one with `offset`."""
+        """Return the position of the batch that contains `offset`, or of an earlier batch."""
         offsets = self._loaded()
         relative = offset - self.base_offset
         slot = bisect_right(offsets, relative) if relative >= 0 else 0
@@ -76,7 +76,7 @@ class OffsetIndex:
         return self._positions[slot] if slot < len(self._positions) else None
 
     def truncate_to(self, offset: int) -> None:
-        """Keep the entries below `offset`."""
+        """Remove the entries at or above `offset`."""
         offsets = self._loaded()
         kept = bisect_left(offsets, max(offset - self.base_offset, 0))
         del offsets[kept:], self._positions[kept:]
@@ -93,27 +93,30 @@ class OffsetIndex:
         """Write new entries to the file and set its exact size."""
         offsets = self._loaded()
         assert self._written <= len(offsets), "the file has no entries that the index lacks"
+
         if self._written < len(offsets):
             entries = array("I", bytes(ENTRY_SIZE * (len(offsets) - self._written)))
             entries[0::2] = offsets[self._written :]
             entries[1::2] = self._positions[self._written :]
             self.file.write(ENTRY_SIZE * self._written, _big_endian(entries).tobytes())
             self._written = len(offsets)
+
         if self.file.size() != ENTRY_SIZE * len(offsets):
             self.file.truncate(ENTRY_SIZE * len(offsets))
 
     def release(self) -> None:
-        """Free the memory. The file is read again when it is needed."""
+        """Free the entries' memory. They are reloaded from the file on demand."""
         assert self._offsets is None or self._written == len(self._offsets), "all entries are in the file"
         self._positions = array("I")
         self._offsets = None
 
     def _loaded(self) -> "array[int]":
         if self._offsets is None:
-            # After a kill, the index of the active segment ends with unused entries of zeros.
+            # If the process was killed, the active segment's index ends with unused, zero-filled entries.
             data = self.file.read(0, self.file.size()).rstrip(b"\0")
             entries = array("I", data.ljust(-(-len(data) // ENTRY_SIZE) * ENTRY_SIZE, b"\0"))
             _big_endian(entries)
+
             self._offsets = entries[0::2]
             self._positions = entries[1::2]
             assert len(self._offsets) == len(self._positions), "every offset in the index has a position"

@@ -11,11 +11,12 @@ from ottla.server.core.log.segments import ReadableSegments
 _SCAN_BYTES_MAX = 1024 * 1024
 _SCAN_BATCHES_MAX = 1000
 _STEPS_PER_HEADER = 10
-"""What a scanned header costs in an `WorkBudget`. A request scans for about 10 ms before it must pause."""
+"""The cost of scanning one header, in `WorkBudget` steps. A request can scan for about 10 ms before it must
+pause."""
 
 
 class FoundOffset(NamedTuple):
-    """An offset with the timestamp and leader epoch of its record. -1 means unknown."""
+    """An offset, with its record's timestamp and leader epoch (-1 if unknown)."""
 
     timestamp: int
     offset: int
@@ -23,14 +24,14 @@ class FoundOffset(NamedTuple):
 
 
 class LogGone(Exception):
-    """The log was deleted, or has got another role, while work on it was paused."""
+    """The log was deleted, or its replica changed role, while an operation on it was paused."""
 
 
 def earliest(log_start: int, epochs: LeaderEpochs) -> FoundOffset:
     """Return the start of the log."""
     entries = epochs.entries()
-    known = bool(entries) and entries[0].start_offset <= log_start
-    return FoundOffset(NO_TIMESTAMP, log_start, entries[0].epoch if known else UNDEFINED_EPOCH)
+    is_epoch_known = bool(entries) and entries[0].start_offset <= log_start
+    return FoundOffset(NO_TIMESTAMP, log_start, entries[0].epoch if is_epoch_known else UNDEFINED_EPOCH)
 
 
 def latest(log_end: int, epochs: LeaderEpochs) -> FoundOffset:
@@ -39,7 +40,7 @@ def latest(log_end: int, epochs: LeaderEpochs) -> FoundOffset:
 
 
 class CandidateBatch(NamedTuple):
-    """A batch that may have the record that a lookup searches."""
+    """A batch that may contain the record that a lookup is searching for."""
 
     header: BatchHeader
     data: bytes
@@ -52,19 +53,22 @@ class CandidateBatch(NamedTuple):
         header = self.header
         if header.record_count == 0 or header.max_timestamp < timestamp:
             return None
+
         is_stamped = header.timestamp_type == LOG_APPEND_TIME
         for span in spans(record_bytes(self.data, 0, header, allowance), header.record_count):
             offset = header.base_offset + span.offset_delta
-            found = header.max_timestamp if is_stamped else header.base_timestamp + span.timestamp_delta
-            if found >= timestamp and offset >= start:
-                return FoundOffset(found, offset, header.leader_epoch)
+            record_timestamp = (
+                header.max_timestamp if is_stamped else header.base_timestamp + span.timestamp_delta
+            )
+            if record_timestamp >= timestamp and offset >= start:
+                return FoundOffset(record_timestamp, offset, header.leader_epoch)
         return None
 
 
 def newest_batch(segments: ReadableSegments) -> CandidateBatch | None:
     """Return the first batch with the largest timestamp.
 
-    The time index has its offset, so the scan is short. It gives up if the index turns out to be wrong.
+    The time index knows its offset, so the scan is short. We give up if the index turns out to be wrong.
     """
     segment = segments.newest()
     timestamp, offset = segment.largest
@@ -77,10 +81,11 @@ def newest_batch(segments: ReadableSegments) -> CandidateBatch | None:
 
 
 def first_batch(segments: ReadableSegments, timestamp: int, start: int) -> CandidateBatch | None:
-    """Return the first batch that reaches both the offset `start` and `timestamp`.
+    """Return the first batch that extends to at least offset `start` and time `timestamp`.
 
-    Records that are older than their predecessors have no entries in the time index, so a scan can be long.
-    It then ends at an earlier batch, to limit both its duration and the bytes that must be cached.
+    Records that are older than their predecessors aren't in the time index, so the scan can be long. In that
+    case it stops early and returns the batch it has reached, which limits both its duration and the number of
+    bytes that must be cached.
     """
     skipped = 0
     for segment in segments.reaching(timestamp, start):

@@ -1,4 +1,4 @@
-"""The latest offset of each key in the part of a log that is being compacted (`SkimpyOffsetMap`)."""
+"""Maps each key to its latest offset in the part of a log being compacted (`SkimpyOffsetMap`)."""
 
 from hashlib import blake2b
 from typing import Final, final
@@ -8,21 +8,21 @@ from ottla.protocol.records.invalid_record import InvalidRecord
 from ottla.protocol.records.record_spans import RecordSpan
 
 DEDUPE_BUFFER_BYTES: Final = 128 * 1024 * 1024
-"""Kafka's default of `log.cleaner.dedupe.buffer.size`."""
-_ENTRY_BYTES: Final = 160  # a dictionary entry with a short key and a number
+"""Kafka's default for `log.cleaner.dedupe.buffer.size`."""
+_ENTRY_BYTES: Final = 160  # approximate size of a dict entry with a short key and an int
 _DIGEST_BYTES: Final = 16
 _SHARDS: Final = 251
-"""A dictionary resizes all at once. With all keys in one, that could stall the event loop for 100 ms.
+"""Keys are spread over many dicts because resizing a single large one could stall the event loop for 100 ms.
 
-The number is prime, so that the keys of a shard don't share the low bits of their hashes.
+The number is prime so that the keys in a shard don't share the low bits of their hashes.
 """
 
 
 @final
 class OffsetMap:
-    """Offsets by key, limited in size.
+    """A size-limited map from record keys to offsets.
 
-    If the map is full, the next round of compaction starts at the first record that did not fit.
+    If the map fills up, the next compaction round starts at the first record that didn't fit.
 
     Keys of 16 bytes or more are stored as digests, as in Kafka. Shorter keys are stored unchanged.
     """
@@ -47,15 +47,15 @@ class OffsetMap:
         self.latest_offset = offset
 
     def put_all(self, data: bytes, spans: list[RecordSpan], header: BatchHeader, before: int) -> int:
-        """Add the records of a batch that the map does not cover yet. Raises InvalidRecord.
+        """Add any of a batch's records that the map doesn't cover yet. Raises InvalidRecord.
 
-        `before` is the offset of the record that precedes `spans`. Returns the offset of the last record.
+        `before` is the offset of the record that precedes `spans`. Returns the last record's offset.
         """
         base_offset = header.base_offset
         last_offset = header.last_offset
         for span in spans:
             offset = base_offset + int(span.offset_delta)
-            if not before < offset <= last_offset:  # Apache Kafka stores such batches
+            if not before < offset <= last_offset:  # Apache Kafka does store batches like this
                 raise InvalidRecord(f"The batch at {base_offset} has a record with offset {offset}")
             if offset > self.latest_offset and (key := span.key_in(data)) is not None:
                 self.put(key, offset)
@@ -65,7 +65,7 @@ class OffsetMap:
     def without_obsolete(
         self, data: bytes, spans: list[RecordSpan], base_offset: int, *, keeps_tombstones: bool
     ) -> tuple[list[RecordSpan], int]:
-        """Return the records that compaction retains, and the number of those that lack a key."""
+        """Return the records that survive compaction, and the number dropped for having no key."""
         kept = []
         keyless = 0
         for span in spans:
@@ -88,12 +88,12 @@ class OffsetMap:
             self._count += 1
 
     def get(self, key: bytes) -> int:
-        """Return the latest offset of a key, or -1 if it has none."""
+        """Return a key's latest offset, or -1 if the key is unknown."""
         stored = _stored_key(key)
         return self._shard_of(stored).get(stored, -1)
 
     def discard(self, count: int) -> None:
-        """Remove at least `count` keys, or all. Freeing a full map at once would stall the event loop."""
+        """Remove at least `count` keys, or all that remain. Freeing a full map would stall the loop."""
         remaining = self._count - count
         for shard in self._shards:
             if self._count <= remaining:

@@ -1,16 +1,17 @@
-"""The origin of appended records, which decides what is checked (Kafka's `AppendOrigin`)."""
+"""Where appended records come from, which determines how they are validated (`AppendOrigin`)."""
 
 from enum import Enum, auto
 
 
 class Origin(Enum):
-    """The sender of appended records."""
+    """The source of an append."""
 
     CLIENT = auto()
-    """A produce request: everything is checked."""
+    """A produce request, which is fully validated."""
     COORDINATOR = auto()
-    """A group or transaction coordinator, or transaction markers: epochs are checked, sequences are not."""
+    """A group or transaction coordinator, or a transaction marker. Epochs are checked, but sequence numbers
+    aren't."""
     REPLICATION = auto()
-    """A follower that copies its leader: offsets and epochs are in the batches already."""
+    """A follower replicating from its leader. The batches already carry offsets and epochs."""
     RAFT_LEADER = auto()
-    """The leader of the metadata quorum: it has set offsets and epochs itself."""
+    """The metadata quorum's leader, which assigns offsets and epochs itself."""

@@ -1,6 +1,6 @@
-"""The directory of one log: creates and removes the files of its segments.
+"""Creates and removes the segment files in a log's directory.
 
-Like Kafka, it first renames a `.log` to `.deleted`, and removes it after `file.delete.delay.ms`.
+As in Kafka, a `.log` file is first renamed to `.deleted`, and only removed after `file.delete.delay.ms`.
 """
 
 from collections.abc import Sequence
@@ -16,7 +16,7 @@ from ottla.server.core.state_machine.now import Now
 
 
 class PartitionDirectory:
-    """The directory of one log, and the files that wait for removal."""
+    """Manages one log's directory, including the files that are awaiting removal."""
 
     def __init__(self, disk: Disk, path: str, entropy: Entropy) -> None:
         self.disk = disk
@@ -33,7 +33,7 @@ class PartitionDirectory:
         return f"{self.path}/{file_name(offset, kind)}"
 
     def new_segment(self, base_offset: int, config: LogConfig, now: Now, suffix: str = "") -> Segment:
-        """Create an empty segment. Removes old files with its name."""
+        """Create an empty segment, removing any old files with the same name."""
         assert not self.is_deleted, "a deleted log gets no new segment"
         for kind in SEGMENT_SUFFIXES:
             self.disk.remove(self.file(base_offset, kind) + suffix)
@@ -48,7 +48,7 @@ class PartitionDirectory:
         return segment
 
     def only_segment(self, base_offset: int, config: LogConfig, now: Now) -> Segment:
-        """Return an empty segment whose files are created after all discarded segments are gone."""
+        """Return an empty segment, whose files are created once all discarded segments are gone."""
         segment = self._empty_segment(base_offset, config, now, "")
 
         def create(disk: Disk) -> None:
@@ -71,7 +71,7 @@ class PartitionDirectory:
         )
 
     def existing_segment(self, base_offset: int, config: LogConfig, now: Now) -> Segment:
-        """Open a segment whose files exist."""
+        """Open an existing segment."""
         return Segment(
             self.disk, self.path, base_offset, config, now_ms=now.wall_ms, jitter_ms=self._jitter(config)
         )
@@ -93,26 +93,27 @@ class PartitionDirectory:
         self.changes.then(on_marked)
 
     def swap(self, old: Sequence[Segment], cleaned: Segment, config: LogConfig, now: Now) -> None:
-        """Replace the files of the `old` segments by those of `cleaned`, which stays readable meanwhile."""
+        """Replace the `old` segments' files with `cleaned`'s, keeping `cleaned` readable throughout."""
         cleaned.pin_files()
         cleaned.suffix = ""
         paths = cleaned.paths[: len(cleaned.files)]
+
         self.changes.run(lambda disk: _change_suffix(disk, paths, CLEANED, SWAP))
-        # After this rename, recovery completes the replacement.
+        # If we crash after this rename, recovery will complete the replacement.
         for segment in old:
             self.discard(segment, config, now)
         self.changes.run(lambda disk: _change_suffix(disk, paths, SWAP, ""))
         self.changes.then(lambda _: cleaned.reopen_files())
 
     def remove_discarded(self) -> None:
-        """Remove the files of deleted segments without a delay. Used while the log is opened."""
+        """Remove deleted segments' files immediately. This is used while the log is loading."""
         for _, path in self._to_remove:
             assert path.endswith(DELETED), "only files of deleted segments are removed"
             self.disk.remove(path)
         self._to_remove = []
 
     def remove_due(self, now: Now) -> None:
-        """Remove the files of deleted segments whose `file.delete.delay.ms` has passed."""
+        """Remove deleted segments' files once `file.delete.delay.ms` has passed."""
         due = [path for when, path in self._to_remove if when <= now.mono_ms]
         assert all(path.endswith(DELETED) for path in due), "only files of deleted segments are removed"
         if due:
@@ -120,7 +121,7 @@ class PartitionDirectory:
             self.disk.remove_later(due)
 
     def remove_soon(self) -> None:
-        """Remove the files of all deleted segments in the background, without their delay."""
+        """Remove all deleted segments' files in the background, without waiting for the delay."""
         if self._to_remove:
             self.disk.remove_later([path for _, path in self._to_remove])
             self._to_remove = []
@@ -133,7 +134,7 @@ class PartitionDirectory:
         self.rename(f"{self.path.rpartition('/')[0]}/{name}", durable=False)
 
     def rename(self, path: str, *, durable: bool = True) -> None:
-        """Enqueue the rename of the directory."""
+        """Enqueue a rename of the directory to `path`."""
         old = self.path
         self.changes.run(lambda disk: disk.rename(old, path, durable=durable))
         self.path = path
@@ -146,11 +147,10 @@ class PartitionDirectory:
 
 
 def _change_suffix(disk: Disk, paths: Sequence[str], old: str, new: str) -> None:
-    """Change the suffix of all files of a segment, the log first.
+    """Change the suffix on all of a segment's files, starting with the log.
 
-    The log and its two indexes share one sync of the directory: if a power cut separates them, recovery
-    rebuilds the missing index. Recovery can't detect a missing transaction index, so that index is renamed
-    last.
+    The log and its two indexes share a single directory sync, because recovery can rebuild an index that goes
+    missing in a power cut. It can't detect a missing transaction index, so that file is renamed last.
     """
     for path in paths:
         disk.rename(path + old, path + new, durable=path not in paths[:2])

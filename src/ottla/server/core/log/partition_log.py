@@ -1,7 +1,7 @@
-"""The log of one partition: appends, reads, truncates and deletes (`UnifiedLog`, `LocalLog`).
+"""A partition's log, with appends, reads, truncation and deletion (`UnifiedLog`, `LocalLog`).
 
-The log appends synchronously, and enqueues other changes of its files (`file_changes.py`). It reads no clock:
-callers pass `now`, and the high watermark where it matters.
+Appends are synchronous, while other file changes are queued (see `file_changes.py`). The log never reads a
+clock: callers pass in `now`, and the high watermark where it matters.
 """
 
 from collections import deque
@@ -49,12 +49,12 @@ from ottla.server.core.state_machine.now import Now
 
 __all__ = ["Appended", "OffsetOutOfRange", "Origin", "PartitionLog", "Slice"]
 
-_CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call
-_new = tuple.__new__  # takes half the time of `Appended(…)`
+_CLIENT = Origin.CLIENT  # looking up an enum member costs as much as a function call
+_new = tuple.__new__  # twice as fast as calling `Appended(…)`
 
 
 class Appended(NamedTuple):
-    """The offsets of appended records. For a duplicate batch, the offsets of the original."""
+    """The result of an append. For a duplicate batch, the offsets are the original batch's."""
 
     first_offset: Offset
     last_offset: Offset
@@ -65,7 +65,7 @@ class Appended(NamedTuple):
 
 
 class PartitionLog(ReadableLog):
-    """A log that can be changed. If a method raises OSError, the log directory must go offline."""
+    """A writable log. If any method raises OSError, the log directory must be taken offline."""
 
     def __init__(
         self,
@@ -95,6 +95,7 @@ class PartitionLog(ReadableLog):
         self._partition_dir = partition_dir
         self.changes = partition_dir.changes
         epochs.replace_file = self.changes.replace
+
         self._flusher = Flusher(
             partition_dir,
             segments,
@@ -104,10 +105,13 @@ class PartitionLog(ReadableLog):
             end_offset=log_end_offset,
             changed=changed,
         )
+
         self.truncations = 0
-        """Number of truncations. Compaction checks it between its steps."""
+        """The number of truncations so far. Compaction checks it between steps to detect that the log has
+        changed."""
         self.is_uncleanable = False
-        """Whether compaction has found a corrupt batch. It skips this log until the broker restarts."""
+        """Whether compaction has found a corrupt batch, in which case it skips this log until the broker
+        restarts."""
         self.first_gap = first_gap
         """The first missing offset in the part of the log that was not flushed before a crash, or None.
 
@@ -129,6 +133,7 @@ class PartitionLog(ReadableLog):
         """Create an empty log in `directory`, which must be empty."""
         disk.make_dir(directory)
         assert not disk.list(directory), "a new log starts in an empty directory"
+
         partition_dir = PartitionDirectory(disk, directory, entropy)
         segments = Segments()
         segments.add(partition_dir.first_segment(config, now))
@@ -160,8 +165,8 @@ class PartitionLog(ReadableLog):
         return Offset(max(self.log_start_offset, base))
 
     def use_workers(self) -> None:
-        """Stop blocking the caller, because the log is about to serve requests. Raises OSError."""
-        self.segments.active.read_timestamps()  # each append needs them
+        """Move file changes to background workers, before the log serves requests. Raises OSError."""
+        self.segments.active.read_timestamps()  # every append needs these
         self.changes.uses_workers = True
 
     # Appending
@@ -176,60 +181,67 @@ class PartitionLog(ReadableLog):
         transaction_version: int = TV_0,
         header: BatchHeader | None = None,
     ) -> Appended:
-        """Append one batch as leader and write it to its file. Sets the offset and leader epoch in `data`.
+        """Append one batch as leader, setting its offset and leader epoch in `data`.
 
-        If `header` is given, `data` and `header` must be the result of `check_batch`. Raises AppendRefused,
-        WorkBudgetExceeded if a client's batch needs a long check, and OSError if the disk fails. Then
-        nothing is appended.
+        If `header` is given, both `data` and `header` must come from `check_batch`. Raises AppendRefused if
+        the batch is rejected, WorkBudgetExceeded if a client's batch takes too long to validate, or OSError
+        if the disk fails. In each case, nothing is appended.
         """
-        # The hot path: one header, one checksum, one scan, two changed fields, one write.
+        # This is the hot path: it costs one header parse, one checksum, one scan, two field updates and one
+        # write.
         config = self.config
         first = self.log_end_offset
+
         if header is None:
             allowance = WorkBudget() if origin is _CLIENT else unlimited()
             data, header = check_batch(data, origin, config, now.wall_ms, self.partition, allowance)
         if config.message_timestamp_type == LOG_APPEND_TIME:
-            data = bytearray(data)  # a batch that is refused below may be checked again
+            data = bytearray(data)  # copy it, since a batch rejected below may be checked again
             set_max_timestamp(data, LOG_APPEND_TIME, now.wall_ms)
             header = read_header(data)
         set_offset_and_epoch(data, header, first, leader_epoch)
+
         if leader_epoch != self.epochs.latest:
             self.epochs.assign(leader_epoch, first)
         last = first + header.last_offset_delta
         segment = self.segments.active
         if not self._has_room(segment, len(data), last, header.max_timestamp, now):
             segment = self._next_segment(len(data), first, now)
+
         staged = None
         if header.producer_id >= 0:
             if origin is _CLIENT and (repeat := self._state.find_duplicate(header)):
                 return self._duplicate_result(repeat, header.max_timestamp)
             staged = PendingProducerUpdates()
             self._state.stage(staged, data, 0, header, first, origin, transaction_version)
+
         segment.append(data, len(data), last, header.max_timestamp)
         self._advance(last + 1, segment, staged)
         append_time = now.wall_ms if config.message_timestamp_type == LOG_APPEND_TIME else NO_TIMESTAMP
         return _new(Appended, (first, last, header.max_timestamp, append_time, self.log_start_offset, False))
 
     def append_run(self, batches: Sequence[memoryview], *, leader_epoch: LeaderEpoch, now: Now) -> list[int]:
-        """Append batches of clients with one write. Return the first offset of each appended batch.
+        """Append several client batches in one write. Return each appended batch's first offset.
 
-        Stops before the first batch that `append` would refuse, rewrite or recognise as a duplicate, before
-        one that needs a new segment, and when the checks take too long. Raises OSError if the disk fails.
-        Then nothing is appended.
+        Stops at the first batch that `append` would reject, rewrite or recognize as a duplicate, at a batch
+        that needs a new segment, or when validation takes too long. If the disk fails, raises OSError and
+        appends nothing.
         """
-        # The hot path of small requests. With many requests in flight it halves their cost.
+        # This is the hot path for small requests. It halves their cost when many are in flight.
         config = self.config
         segment = self.segments.active
         staged = None
         if config.message_timestamp_type == LOG_APPEND_TIME:
             return []
+
         end: int = self.log_end_offset
         size = 0
         allowance = WorkBudget()
         offsets: list[int] = []
         summaries: list[BatchSummary] = []
-        # The first batch of a segment determines the segment's age for time-based rolling, so it is appended
-        # separately. Every batch may need an index entry.
+
+        # A segment's first batch determines its age for time-based rolling, so that batch is appended on its
+        # own. Otherwise, assume that every batch may need an index entry.
         for data in batches[: segment.index_room if segment.size else 1]:
             try:
                 checked, header = check_batch(data, _CLIENT, config, now.wall_ms, self.partition, allowance)
@@ -246,10 +258,12 @@ class PartitionLog(ReadableLog):
                     self._state.stage(staged, data, 0, header, end, _CLIENT)
             except (AppendRefused, WorkBudgetExceeded):
                 break
+
             set_offset_and_epoch(data, header, end, leader_epoch)
             offsets.append(end)
             summaries.append((length, last, newest))
             end = last + 1
+
         if offsets:
             if leader_epoch != self.epochs.latest:
                 self.epochs.assign(leader_epoch, offsets[0])
@@ -260,23 +274,23 @@ class PartitionLog(ReadableLog):
     def append_as_follower(
         self, data: memoryview | bytearray | bytes, leader_epoch: LeaderEpoch, now: Now
     ) -> Appended | None:
-        """Append batches of the leader unchanged. Return None if `data` has no complete batch.
+        """Append the leader's batches unchanged. Return None if `data` has no complete batch.
 
-        Raises CorruptBatch, UnexpectedOffset, OffsetsOutOfOrder, AppendRefused and OSError.
+        Raises CorruptBatch, UnexpectedOffset, OffsetsOutOfOrder, AppendRefused or OSError.
         """
         return self._append_assigned(data, leader_epoch, now, Origin.REPLICATION)
 
     def append_as_raft_leader(
         self, data: memoryview | bytearray | bytes, leader_epoch: LeaderEpoch, now: Now
     ) -> Appended | None:
-        """Append batches to the metadata log. The Raft leader has set their offsets and epoch."""
+        """Append batches to the metadata log, using the offsets and epoch that the Raft leader set."""
         return self._append_assigned(data, leader_epoch, now, Origin.RAFT_LEADER)
 
     def _append_assigned(
         self, data: memoryview | bytearray | bytes, leader_epoch: int, now: Now, origin: Origin
     ) -> Appended | None:
         assert not self.changes.is_truncating, "appends wait until a truncation is on disk"
-        found = check_assigned(
+        accepted = check_assigned(
             data,
             leader_epoch,
             self.log_end_offset,
@@ -285,13 +299,15 @@ class PartitionLog(ReadableLog):
             self.config.max_message_bytes,
             self.partition,
         )
-        if not found:
+        if not accepted:
             return None
-        first = found[0].header.base_offset
-        last = found[-1].header.last_offset
-        size = found[-1].position + found[-1].header.size
-        newest = max(header.max_timestamp for _, header in found)
-        for _, header in found:
+
+        first = accepted[0].header.base_offset
+        last = accepted[-1].header.last_offset
+        size = accepted[-1].position + accepted[-1].header.size
+        newest = max(header.max_timestamp for _, header in accepted)
+
+        for _, header in accepted:
             if header.leader_epoch >= 0 and header.leader_epoch != self.epochs.latest:
                 self.epochs.assign(header.leader_epoch, header.base_offset)
         segment = self.segments.active
@@ -300,16 +316,17 @@ class PartitionLog(ReadableLog):
             # the gap between the segments would look like lost records after a crash.
             fits_index = last - self.log_end_offset <= RELATIVE_OFFSET_MAX
             segment = self._next_segment(size, self.log_end_offset if fits_index else first, now)
-        staged = self._stage_assigned(data, found, origin)
-        segment.append_run([memoryview(data)[:size]], [summary_of(header) for _, header in found])
+
+        staged = self._stage_assigned(data, accepted, origin)
+        segment.append_run([memoryview(data)[:size]], [summary_of(header) for _, header in accepted])
         self._advance(last + 1, segment, staged)
         return Appended(Offset(first), Offset(last), newest, NO_TIMESTAMP, self.log_start_offset)
 
     def _stage_assigned(
-        self, data: memoryview | bytearray | bytes, found: Iterable[BatchAt], origin: Origin
+        self, data: memoryview | bytearray | bytes, accepted: Iterable[BatchAt], origin: Origin
     ) -> PendingProducerUpdates | None:
         staged = None
-        for position, header in found:
+        for position, header in accepted:
             if header.producer_id >= 0:
                 staged = staged or PendingProducerUpdates()
                 self._state.stage(staged, data, position, header, header.base_offset, origin)
@@ -324,7 +341,7 @@ class PartitionLog(ReadableLog):
         self._producers.end_offset = end
 
     def _has_room(self, segment: Segment, size: int, last: int, max_timestamp: int, now: Now) -> bool:
-        """Return whether the active segment has room for `size` bytes up to the offset `last`."""
+        """Return whether the active segment can take `size` more bytes, ending at offset `last`."""
         config = self.config
         return (
             segment.size + size <= config.segment_bytes
@@ -338,9 +355,9 @@ class PartitionLog(ReadableLog):
         )
 
     def _next_segment(self, size: int, first: int, now: Now) -> Segment:
-        """Roll a segment that starts at `first`, for `size` bytes.
+        """Roll a new segment, starting at `first`, to make room for `size` bytes.
 
-        If the disk has failed before, that error is raised again.
+        If the disk has already failed, that error is raised again.
         """
         if self._flusher.failure is not None:
             raise self._flusher.failure
@@ -353,7 +370,7 @@ class PartitionLog(ReadableLog):
         return self._roll(first, now)
 
     def _duplicate_result(self, repeat: BatchMetadata, max_timestamp: int) -> Appended:
-        """Return the result for a duplicate batch, with the timestamp of the original, as Kafka does."""
+        """Return the result for a duplicate batch. As in Kafka, it carries the original's timestamp."""
         return Appended(
             Offset(repeat.first_offset),
             Offset(repeat.last_offset),
@@ -366,7 +383,7 @@ class PartitionLog(ReadableLog):
     # Segments
 
     def roll(self, now: Now) -> Segment:
-        """Start a new segment at the end of the log. Return the active one if it is empty."""
+        """Start a new segment at the end of the log, or return the active segment if it is empty."""
         return self._roll(self.log_end_offset, now)
 
     def _roll(self, first_offset: int, now: Now) -> Segment:
@@ -374,23 +391,26 @@ class PartitionLog(ReadableLog):
         active = self.segments.active
         if active.size == 0 and active.base_offset == base:
             return active
+
         assert base > active.base_offset, "a new segment starts after the active one"
         active.become_inactive()
         active.index.release()
         segment = self._partition_dir.new_segment(base, self.config, now)
         self.segments.add(segment)
         if active.size == 0:
-            # A follower that starts at a much later offset. The empty segment is not needed.
+            # A follower has jumped ahead to a much later offset, so the empty segment is no longer needed.
             self._discard([active], now)
-        # Loading the log starts from this snapshot.
+
+        # The next time the log is loaded, producer state is rebuilt from this snapshot.
         self._producers.end_offset = base
         self._producers.take_snapshot()
+
         self._flusher.rolled(base)
         self._flusher.flush(base)
         return segment
 
     def release_indexes(self) -> None:
-        """Free the indexes of the inactive segments, unless a worker may be changing their files."""
+        """Free the inactive segments' indexes, unless a worker may be changing their files."""
         if not self.changes.is_busy:
             for segment in self.segments:
                 if segment is not self.segments.active:
@@ -401,8 +421,8 @@ class PartitionLog(ReadableLog):
     ) -> DiskSteps[Truncation]:
         """Do the slow part of a truncation in steps, without changing the log (`truncation.py`).
 
-        The caller must stop if the log is deleted or appended to, and pass the result to `truncate` without
-        a pause. Raises CorruptBatch and OSError.
+        The caller must stop if the log is deleted or appended to, and must pass the result to `truncate`
+        without pausing in between. Raises CorruptBatch or OSError.
         """
         while True:
             truncation = Truncation(self.segments, self._producers, offset, has_producers=has_producers)
@@ -414,18 +434,18 @@ class PartitionLog(ReadableLog):
                 return truncation
 
     def truncate(self, truncation: Truncation, now: Now) -> bool:
-        """Remove all records from the prepared offset on. Return whether there were any.
+        """Remove all records at or above the prepared offset. Return whether there were any.
 
-        The caller must append nothing while `changes.is_truncating` is true.
+        The caller must not append while `changes.is_truncating` is true.
         """
         assert not truncation.is_stale, "the producers were replayed from the current segments"
         with self.changes.truncation():
             return self._truncate_to(Offset(truncation.offset), truncation.producers, now)
 
     def truncate_to(self, offset: Offset, now: Now) -> bool:
-        """Prepare and `truncate` in one blocking call, for a log that doesn't serve requests.
+        """Prepare and apply a truncation in one blocking call, for a log that isn't serving requests.
 
-        Raises OSError, and CorruptBatch if the remaining records are damaged.
+        Raises OSError, or CorruptBatch if the remaining records are corrupt.
         """
         truncation = Truncation(self.segments, self._producers, offset, has_producers=True)
         deque(truncation.steps(now.wall_ms), maxlen=0)
@@ -438,18 +458,22 @@ class PartitionLog(ReadableLog):
     def _truncate_to(self, offset: Offset, producers: ProducerLog, now: Now) -> bool:
         assert offset >= 0, "offsets are not negative"
         if offset >= self.log_end_offset:
-            # An epoch may have been assigned without any record.
+            # An epoch may have been assigned before any records were written in it.
             self.epochs.truncate_from_end(self.log_end_offset)
             return False
+
         if offset < self.segments.first.base_offset:
-            # A tiered log keeps its start. The leader then tells it to load the remote prefix again.
+            # A tiered log keeps its start offset, so that the leader will tell it to reload the remote
+            # prefix.
             start = self.log_start_offset if self.config.remote_storage_enable else offset
             self.truncate_fully_and_start_at(min(offset, start), now)
             return True
-        # The last segment is removed first, so that a crash in between leaves no gap.
+
+        # Remove the newest segment first, so that a crash partway through doesn't leave a gap.
         self._discard([s for s in self.segments if s.base_offset > offset][::-1], now)
         self.segments.active.truncate_to(offset, now.wall_ms)
         self.changes.run(shortening_of(self.segments.active))
+
         self._truncated_to(offset)
         self.epochs.truncate_from_end(offset)
         self.log_start_offset = min(offset, self.log_start_offset)
@@ -457,7 +481,7 @@ class PartitionLog(ReadableLog):
         return True
 
     def truncate_fully_and_start_at(self, offset: Offset, now: Now) -> None:
-        """Remove all records. The log is then empty and starts at `offset`."""
+        """Remove all records, leaving an empty log that starts at `offset`."""
         with self.changes.truncation():
             self._discard(list(self.segments)[::-1], now)
             self.segments.add(self._partition_dir.only_segment(offset, self.config, now))
@@ -468,31 +492,33 @@ class PartitionLog(ReadableLog):
         assert self.log_end_offset == offset, "the log is empty"
 
     def restart_after(self, prefix: RemotePrefix, now: Now) -> None:
-        """Remove all local records, and continue the log after records that are in tiered storage."""
+        """Remove all local records, and resume the log where the records in tiered storage end."""
         assert prefix.start <= prefix.end, "a log starts before it ends"
         with self.changes.truncation():
             self._discard(list(self.segments)[::-1], now)
             self.epochs.reset(prefix.epochs, prefix.start)
             self._producers.restart_from(prefix.end, prefix.producer_snapshot)
-            # The segment comes last: a log that lacked the open transactions would misjudge their aborts.
+            # Create the segment last, because a log that didn't know about the open transactions would
+            # mishandle their aborts.
             self.segments.add(self._partition_dir.only_segment(prefix.end, self.config, now))
             self._truncated_to(prefix.end)
         self.log_start_offset = prefix.start
 
     def prefix_before(self, segment_base: int, now: Now) -> RemotePrefix:
-        """Describe the records before a local segment. Raises ColdRead, CorruptBatch and OSError."""
+        """Describe the records before a local segment. Raises ColdRead, CorruptBatch or OSError."""
         start = self.log_start_offset
         snapshot = self._producers.snapshot_at(self.segments, segment_base, now.wall_ms)
         return RemotePrefix(start, Offset(segment_base), self.epochs.between(start, segment_base), snapshot)
 
     def advance_log_start(self, offset: Offset) -> bool:
-        """Move the start of the log to the committed `offset`. Return whether it moved."""
+        """Advance the log start to `offset`, which must be committed. Return whether it moved."""
         if offset <= self.log_start_offset:
             return False
+
         assert offset <= self.log_end_offset, "a log starts before it ends"
         self.log_start_offset = offset
         self.epochs.truncate_from_start(offset)
-        self.replicated_to(offset)  # producers stay known
+        self.replicated_to(offset)  # the producers themselves aren't forgotten
         return True
 
     def replicated_to(self, high_watermark: Offset) -> None:
@@ -500,14 +526,15 @@ class PartitionLog(ReadableLog):
         self._state.unreplicated.replicated_to(min(high_watermark, self.log_end_offset))
 
     def checkpoint_producers(self, high_watermark: Offset) -> None:
-        """Call `replicated_to`, and copy the producer state in memory, which shortens later truncations."""
+        """Call `replicated_to`, and copy the producer state in memory to speed up later truncations."""
         self.replicated_to(high_watermark)
         self._producers.take_copy()
 
     def delete_expired(self, now: Now, high_watermark: Offset) -> list[Deletion]:
-        """Delete the segments that retention allows, and return them with the reason."""
+        """Delete the segments that are past retention, and return what was deleted and why."""
         if self.changes.is_truncating:
             return []
+
         self._partition_dir.remove_due(now)
         deletions: list[Deletion] = []
         for reason, breached in rules(self.config, self.log_start_offset, self.size, now.wall_ms):
@@ -519,19 +546,21 @@ class PartitionLog(ReadableLog):
         return deletions
 
     def delete_copied(self, copied_end: int, now: Now) -> list[Deletion]:
-        """Apply the local retention to the segments below `copied_end`, which tiered storage has.
+        """Apply local retention to the segments below `copied_end`, which are in tiered storage.
 
-        An active segment that has expired is rolled, so that it can be copied.
+        If the active segment has expired, it is rolled so that it can be copied too.
         """
         if self.changes.is_truncating:
             return []
+
         self._partition_dir.remove_due(now)
         active = self.segments.active
         if active.size and 0 <= self.config.local_ms < active.local_age_ms(now.wall_ms):
             self.roll(now)
+
         deletions: list[Deletion] = []
         for reason, breached in local_rules(self.config, self.size, now.wall_ms):
-            # A segment goes only when the next one, and so its producer snapshot, is on disk.
+            # Only delete a segment once the next one, and therefore its producer snapshot, is on disk.
             limit = min(copied_end, self.recovery_point, self.segments.active.base_offset)
             if to_delete := oldest_while(self.segments, limit, self.log_end_offset + 1, breached):
                 self._discard(to_delete, now)
@@ -540,7 +569,7 @@ class PartitionLog(ReadableLog):
         return deletions
 
     def delete_before_log_start(self, now: Now) -> list[Deletion]:
-        """Delete the segments before the start of the log. Used by the metadata log."""
+        """Delete the segments below the log start offset. This is used for the metadata log."""
         self._partition_dir.remove_due(now)
         end = self.log_end_offset
         to_delete = oldest_while(self.segments, end, end, before_start(self.log_start_offset))
@@ -582,38 +611,40 @@ class PartitionLog(ReadableLog):
         return self._partition_dir.new_segment(base_offset, self.config, now, suffix=CLEANED)
 
     def replace_segments(self, old: Sequence[Segment], cleaned: Segment, now: Now) -> None:
-        """Replace the adjacent inactive segments `old` by `cleaned`, whose files are fsynced."""
+        """Replace the adjacent inactive segments `old` with `cleaned`, which must already be fsynced."""
         assert cleaned.base_offset == old[0].base_offset, "a cleaned segment begins where the old ones do"
         assert self.segments.active not in old, "the active segment is never cleaned"
+
         self._partition_dir.swap(old, cleaned, self.config, now)
         for segment in old:
             self.segments.remove(segment)
             if segment is not old[0]:
                 self._producers.snapshots.remove(segment.base_offset)
         self.segments.add(cleaned)
+
         if self.config.has_compaction_deadline:
             self.remove_deleted_files()
 
     def remove_deleted_files(self) -> None:
-        """Remove the files of deleted segments without waiting for `file.delete.delay.ms`."""
+        """Remove deleted segments' files without waiting for `file.delete.delay.ms`."""
         self.changes.then(lambda _: self._partition_dir.remove_soon())
 
     def discard_cleaned(self, cleaned: Segment) -> None:
-        """Remove the files of a segment that compaction has not completed."""
+        """Remove the files of a segment that compaction didn't finish writing."""
         if not self.is_deleted:
-            cleaned.file.close()  # or the event loop would free its blocks, with the last close
+            cleaned.file.close()  # otherwise the final close would free its blocks on the event loop
             self.changes.remove(*cleaned.paths)
 
     # Durability
 
     @property
     def recovery_point(self) -> Offset:
-        """All records below this offset are on disk."""
+        """The offset below which all records are known to be on disk."""
         return Offset(self._flusher.recovery_point)
 
     @property
     def checkpoint_max(self) -> int:
-        """The highest recovery point that a checkpoint may have. A truncation lowers it."""
+        """The highest recovery point that is safe to checkpoint. A truncation lowers it."""
         return self._flusher.checkpoint_max(self.log_end_offset)
 
     @property
@@ -622,7 +653,7 @@ class PartitionLog(ReadableLog):
 
     @property
     def must_flush(self) -> bool:
-        """Whether appended records count only after a flush, due to `flush.messages` or a slow disk."""
+        """Whether appends must wait for a flush, because of `flush.messages` or a slow disk."""
         flusher = self._flusher
         return self.log_end_offset - flusher.recovery_point >= self.config.flush_messages or flusher.is_behind
 
@@ -631,11 +662,11 @@ class PartitionLog(ReadableLog):
         self._flusher.flush(self.log_end_offset, done)
 
     def after_running_sync(self, done: Callable[[], None]) -> None:
-        """Call `done` when the disk has ended the running fsync, if any, even if the log is deleted first."""
+        """Call `done` when the current fsync, if any, completes, even if the log is deleted first."""
         self._flusher.after_running_sync(done)
 
     def sync(self) -> None:
-        """Flush all records before returning, while the node starts. Raises OSError."""
+        """Flush all records synchronously, for use during startup. Raises OSError."""
         self._flusher.flush_now(self.log_end_offset)
 
     def flush_if_due(self, now: Now) -> None:
@@ -646,25 +677,25 @@ class PartitionLog(ReadableLog):
             self._flusher.flush(self.log_end_offset)
 
     def fail(self, error: OSError) -> None:
-        """Record that a write outside this log has failed on the same disk, so the log must stop writing."""
+        """Stop writing to this log, because another write to the same disk has failed."""
         self._flusher.fail(error)
 
     def on_disk_failure(self, report: Callable[[OSError], None]) -> None:
-        """Call `report` if a flush fails. All later appends raise the error."""
+        """Register `report` to be called if a flush fails. All later appends then raise that error."""
         assert self._flusher.on_failure is None, "a log reports its failure to one partition"
         self._flusher.on_failure = report
 
     def adopt_producers(self, original: ReadableLog) -> None:
-        """Copy the producer state of `original`. A loaded log knows only the last batch of each producer."""
+        """Copy `original`'s producer state, since a loaded log knows only each producer's last batch."""
         self._state.adopt(original.producers())
 
     def forget_producers(self, now: Now) -> None:
-        """Begin a new segment without any producer state, so that no recovery finds the producers again."""
+        """Start a new segment with no producer state, so that recovery can't restore the producers."""
         self._producers.forget_all()
         self.roll(now)
 
     def note_first_attempt(self, header: BatchHeader, now: Now) -> int:
-        """Remember a batch of an unknown producer. Return the sequence that its first batch must have."""
+        """Record an unknown producer's batch. Return the sequence number that it must start with."""
         return self._state.note_first_attempt(header, now.wall_ms)
 
     def remove_expired_producers(self, now: Now) -> None:
@@ -704,7 +735,7 @@ class PartitionLog(ReadableLog):
         self.segments.active.become_inactive()
 
     def rename(self, path: str) -> DiskSteps[None]:
-        """Rename the directory of a flushed log, which must not be used meanwhile. Raises OSError."""
+        """Rename a flushed log's directory. The log must not be used until then. Raises OSError."""
         self._partition_dir.rename(path)
         yield from self.changes.finished()
         self._flusher.renamed()
@@ -716,7 +747,7 @@ class PartitionLog(ReadableLog):
     def rename_for_deletion(self, now: Now) -> str:
         """Rename the directory, so that startup skips it, and return its new path.
 
-        The caller removes the files when `changes` has finished. The log must not be used afterwards.
+        The caller removes the files once `changes` has drained. The log must not be used afterwards.
         """
         self._flusher.abandon()
         self._partition_dir.rename_for_deletion(self.partition)

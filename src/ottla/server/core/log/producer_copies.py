@@ -1,9 +1,9 @@
-"""Recent copies of a log's producer state, which make the usual truncation quick.
+"""Recent copies of a log's producer state, which make most truncations fast.
 
-A truncation replays the producer state from the last snapshot, which is normally a whole segment back. Until
-that ends, the follower can't acknowledge anything. However, a clean election never truncates below the high
-watermark, so a copy from just below it leaves only a few seconds of traffic to replay. Apache Kafka has no
-equivalent.
+A truncation replays the producer state from the last snapshot, which is normally a whole segment back, and
+the follower can't acknowledge anything until the replay finishes. However, a clean election never truncates
+below the high watermark, so a copy from just below it leaves only a few seconds of traffic to replay. Apache
+Kafka has no equivalent.
 
 Invariants:
 
@@ -30,14 +30,14 @@ from ottla.server.core.log.producer_entry import ProducerEntry
 
 
 class ProducerCopy(NamedTuple):
-    """The producers when the log ended at `offset`. Entries are immutable, so the live state shares them."""
+    """The producer state as of `offset`. Its immutable entries are shared with the live state."""
 
     offset: int
     entries: tuple[ProducerEntry, ...]
 
 
 class ProducerCopies:
-    """The copies of one log, oldest first."""
+    """One log's producer state copies, oldest first."""
 
     __slots__ = ("_copies",)
 
@@ -52,7 +52,7 @@ class ProducerCopies:
                 return
 
             del self._copies[:-1]
-            # Without an append, only expiry changes the state.
+            # If nothing was appended, the state can only have changed through expiry.
             if previous.offset == end_offset and len(previous.entries) == len(producers):
                 return
 

@@ -1,7 +1,7 @@
-"""The state of one producer in a log, which detects duplicates, gaps and fenced producers (KIP-98).
+"""Per-producer state in a log, used to detect duplicates, gaps and fenced producers (KIP-98).
 
-Entries are immutable. An append creates new ones and applies them after the write, so a failed append changes
-nothing.
+Entries are immutable. An append creates new entries and only applies them after the write, so a failed append
+changes nothing.
 """
 
 from typing import NamedTuple
@@ -9,14 +9,15 @@ from typing import NamedTuple
 from ottla.protocol.records.batch import NO_PRODUCER_EPOCH, NO_SEQUENCE, NO_TIMESTAMP
 
 BATCHES_KEPT = 5
-"""Batches remembered per producer. A client has at most five in flight, so every retry is detected."""
+"""How many batches to remember per producer. A client has at most five in flight, so this catches every
+retry."""
 NO_OFFSET = -1
 _SEQUENCES = 1 << 31
-_new = tuple.__new__  # takes half the time of `ProducerEntry(…)`
+_new = tuple.__new__  # twice as fast as calling `ProducerEntry(…)`
 
 
 class BatchMetadata(NamedTuple):
-    """One appended batch, described by the sequence number and offset of its last record."""
+    """An appended batch, identified by its last record's sequence number and offset."""
 
     last_sequence: int
     last_offset: int
@@ -35,8 +36,8 @@ class BatchMetadata(NamedTuple):
 class ProducerEntry(NamedTuple):
     """A producer's epoch, last batches (oldest first) and open transaction.
 
-    `transaction_start` is the first offset of the open transaction, or NO_OFFSET if there is none.
-    `coordinator_epoch` is the one in the last transaction marker.
+    `transaction_start` is the open transaction's first offset, or NO_OFFSET if there is none.
+    `coordinator_epoch` comes from the most recent transaction marker.
     """
 
     producer_id: int
@@ -63,13 +64,13 @@ class ProducerEntry(NamedTuple):
         return None
 
     def with_batch(self, epoch: int, batch: BatchMetadata, transaction_start: int) -> "ProducerEntry":
-        """Return the entry after `batch`. Batches of older epochs are removed."""
+        """Return a copy of this entry with `batch` added, dropping any batches from older epochs."""
         before = self.batches[1 - BATCHES_KEPT :] if epoch == self.epoch else ()
         batches = (*before, batch)
         fields = self.producer_id, epoch, self.coordinator_epoch, batch.timestamp, transaction_start, batches
         return _new(ProducerEntry, fields)
 
     def with_marker(self, epoch: int, coordinator_epoch: int, timestamp: int) -> "ProducerEntry":
-        """Return the entry after a transaction marker."""
+        """Return a copy of this entry with a transaction marker applied."""
         before = self.batches if epoch == self.epoch else ()
         return _new(ProducerEntry, (self.producer_id, epoch, coordinator_epoch, timestamp, NO_OFFSET, before))

@@ -1,4 +1,4 @@
-"""The producers of a log and their snapshots: updated by appends, and rebuilt by replaying the log."""
+"""A log's producer state and snapshots, which are updated by appends and rebuilt by replay."""
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
@@ -21,13 +21,13 @@ from ottla.server.core.log.segments import Segments
 from ottla.server.core.log.transaction_index import AbortedTransaction
 
 PRODUCER_EXPIRATION_MS = 24 * 60 * 60 * 1000
-"""Kafka's default of `producer.id.expiration.ms`."""
+"""Kafka's default for `producer.id.expiration.ms`."""
 _PRODUCERS_PER_STEP = 1000
 _OFFSET_MAX = 2**63 - 1
 
 
 class ProducerLog:
-    """The producer state of one log. `state` includes all batches below `end_offset`."""
+    """A log's producer state. `state` reflects every batch below `end_offset`."""
 
     def __init__(self, state: ProducerState, snapshots: ProducerSnapshots, expiration_ms: int) -> None:
         self.state = state
@@ -37,7 +37,7 @@ class ProducerLog:
         self.end_offset = 0
         self.snapshot_offset = 0
         self.damage: str | None = None
-        """Describes the last corrupt batch that a replay has skipped."""
+        """A description of the last corrupt batch that was skipped during a replay."""
 
     def scratch(self) -> "ProducerLog":
         """Return an empty state for a separate replay. It doesn't track unreplicated transactions."""
@@ -86,7 +86,7 @@ class ProducerLog:
             self.snapshots.write(copy.offset, content)
 
     def restart_at(self, offset: int) -> None:
-        """Remove all state, because the log starts again at `offset`."""
+        """Discard all state, because the log is restarting at `offset`."""
         self.state.clear()
         self.copies.clear()
         self.snapshots.remove_all()
@@ -95,14 +95,14 @@ class ProducerLog:
         assert self.state.first_unstable_offset is None, "an empty log has no open transaction"
 
     def restart_from(self, offset: int, snapshot: bytes) -> None:
-        """Replace all state by another replica's snapshot at `offset`, which the caller has validated."""
+        """Replace all state with another replica's snapshot at `offset`, already validated by the caller."""
         self.restart_at(offset)
         self.state.load(decode(snapshot))
         self.snapshots.adopt(offset, snapshot)
         self.snapshot_offset = offset
 
     def forget_all(self) -> None:
-        """Remove all producers, and store that in the snapshot at the end. Earlier snapshots stay."""
+        """Forget all producers, and write an empty snapshot at the log end. Older snapshots are kept."""
         self.state.clear()
         self.copies.clear()
         self.snapshots.remove(self.end_offset)
@@ -110,22 +110,22 @@ class ProducerLog:
         self.snapshot_offset = self.end_offset
 
     def snapshot_at(self, segments: Segments, offset: int, now_ms: int) -> bytes:
-        """Return the snapshot at the start of a segment. Raises ColdRead, CorruptBatch and OSError."""
-        if offset not in self.snapshots.offsets:  # someone has deleted the file
+        """Return the snapshot at the start of a segment. Raises ColdRead, CorruptBatch or OSError."""
+        if offset not in self.snapshots.offsets:  # the file was deleted externally
             earlier = self.scratch()
             deque(earlier.replay(segments, segments.first.base_offset, offset, now_ms), maxlen=0)
             self.snapshots.write(offset, earlier.state.snapshot)
         return self.snapshots.content(offset)
 
     def rebuild(self, segments: Segments, log_start: int, end: int, now_ms: int) -> Iterator[None]:
-        """Call `replay`, then replace the snapshots after `end` by a snapshot of the new state."""
+        """Call `replay`, then replace any snapshots after `end` with a snapshot of the new state."""
         self._remove_snapshots_after(end)
         for _ in self.replay(segments, log_start, end, now_ms):
             yield
         self.take_snapshot()
 
     def roll_back_to(self, earlier: "ProducerLog") -> None:
-        """Take over the result of a separate replay, because the log was truncated to its end offset."""
+        """Adopt the state from a separate replay, after the log was truncated to its end offset."""
         self.end_offset = earlier.end_offset
         self.state.roll_back_to(earlier.state)
 
@@ -133,17 +133,17 @@ class ProducerLog:
         self._remove_snapshots_after(self.end_offset)
         self.snapshot_offset = self.snapshots.latest or 0
         self.take_snapshot()
-        self.take_copy()  # the snapshot has only one of each producer's last five batches
+        self.take_copy()  # the snapshot holds only one of each producer's last five batches
 
     def _remove_snapshots_after(self, end: int) -> None:
         for offset in [offset for offset in self.snapshots.offsets if offset > end]:
             self.snapshots.remove(offset)
 
     def replay(self, segments: Segments, log_start: int, end: int, now_ms: int) -> ReadSteps:
-        """Rebuild the state at the offset `end` from a snapshot and the batches after it.
+        """Rebuild the state as of offset `end` from a snapshot and the batches that follow it.
 
-        Batches before `log_start` count too, so that a restart does not change the state. Damage in a
-        segment with only such batches is skipped. Any other damage raises CorruptBatch.
+        Batches below `log_start` are replayed too, so that a restart doesn't change the state. Corruption is
+        skipped if the whole segment is below `log_start`; anywhere else, it raises CorruptBatch.
         """
         yield from self._load_snapshot(segments, end, now_ms)
 
@@ -157,7 +157,7 @@ class ProducerLog:
         self.end_offset = end
 
     def replay_from_copy(self, copy: ProducerCopy, segment: Segment, end: int) -> ReadSteps:
-        """Rebuild the state at `end` from an earlier copy in the same segment. Damage is skipped."""
+        """Rebuild the state at `end` from an earlier copy in the same segment, skipping corruption."""
         yield from self._load(copy.offset, copy.entries)
         yield from SegmentReplay(self.state, segment, self._skip_damage).steps(copy.offset, end)
         self.end_offset = end
@@ -168,7 +168,7 @@ class ProducerLog:
         entries: Iterable[ProducerEntry],
         keeps: Callable[[ProducerEntry], bool] | None = None,
     ) -> ReadSteps:
-        """Fill the empty state with the producers at `offset`, optionally only those that `keeps` accepts."""
+        """Fill the empty state with the producers as of `offset`, optionally filtered by `keeps`."""
         remaining = iter(entries)
         while part := list(islice(remaining, _PRODUCERS_PER_STEP)):
             self.state.load(filter(keeps, part))
@@ -176,7 +176,7 @@ class ProducerLog:
         self.end_offset = offset
 
     def _load_snapshot(self, segments: Segments, end: int, now_ms: int) -> ReadSteps:
-        """Load the latest snapshot of `segments` up to `end`, unless the current state is as recent."""
+        """Load the latest usable snapshot at or below `end`, unless the current state is as recent."""
         begin = segments.first.base_offset if len(segments) else end
         usable = [offset for offset in self.snapshots.offsets if begin <= offset <= end]
         if max(usable, default=begin) <= self.end_offset <= end:
@@ -198,16 +198,16 @@ class ProducerLog:
             return
 
     def _skip_damage(self, damage: Exception) -> None:
-        # The damage may hide markers, and a transaction that stayed open would block consumers forever.
+        # The corruption may have hidden markers, and a transaction left open would block consumers forever.
         self.state.clear()
         self.damage = str(damage)
 
 
 def _is_active_after(limit_ms: int, segments: Segments) -> Callable[[ProducerEntry], bool]:
-    """Return a test for producers that have an open transaction, or may have written after `limit_ms`.
+    """Return a predicate for producers that are in a transaction or may have written after `limit_ms`.
 
-    A snapshot has only the timestamps of records, which can be much older than their append. The
-    modification time of the segment is never older.
+    A snapshot only stores record timestamps, which can be much older than the append itself. The segment's
+    modification time never is, so we check that too.
     """
 
     @cache

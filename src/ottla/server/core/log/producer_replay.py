@@ -1,4 +1,4 @@
-"""Applies the batches of one segment to a producer state, in short steps."""
+"""Replays one segment's batches into a producer state, in short steps."""
 
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
@@ -17,14 +17,14 @@ _DAMAGE = (AppendRefused, CorruptBatch, InvalidRecord, UnsupportedCompression)
 
 
 def range_near(segment: Segment, offset: int) -> FileRange:
-    """Return the bytes that a search for `offset` reads. Reads the offset index."""
+    """Use the offset index to find the byte range that a search for `offset` will read."""
     start = segment.index.lookup(offset - 1)
     end = segment.index.position_above(start) or segment.size
     return FileRange(segment.file, start, min(end + SCAN_BYTES, segment.size))
 
 
 def position_after(segment: Segment, end: int) -> Generator[list[FileRange], None, int]:
-    """Return the position after the batches below the offset `end`. Raises CorruptBatch.
+    """Return the file position at which the batches below offset `end` stop. Raises CorruptBatch.
 
     Unlike `Segment.position_of`, this doesn't need the batch at `end` to be intact.
     """
@@ -44,10 +44,11 @@ def position_after(segment: Segment, end: int) -> Generator[list[FileRange], Non
 
 
 class SegmentReplay:
-    """One pass over a segment. It doesn't change the segment's indexes.
+    """A single replay pass over a segment, which leaves the segment's indexes unchanged.
 
     A corrupt batch is reported to `on_damage`, which must clear the state, and the replay continues at the
-    next index entry. Without that callback, the error is raised, and checksums are left to recovery.
+    next index entry. If there is no callback, the error is raised instead, and verifying checksums is left to
+    recovery.
     """
 
     def __init__(
@@ -63,7 +64,8 @@ class SegmentReplay:
         """Apply the batches between two offsets."""
         segment = self._segment
 
-        # Use file positions. No checksum covers a batch's offset, so a flipped bit could end the replay.
+        # Bound the replay by file position. Batch offsets aren't checksummed, so a flipped bit in one could
+        # end it early.
         limit = 0
         with self._reporting_damage():
             limit = yield from position_after(segment, end)
@@ -118,7 +120,7 @@ class SegmentReplay:
         yield None
 
     def _verify(self, position: int, header: BatchHeader) -> None:
-        """Raise CorruptBatch for a damaged header, which could start a transaction that never ends."""
+        """Raise CorruptBatch for a corrupt header, which could start a transaction that never ends."""
         validate(self._segment.file.read(position, header.size), 0, header)
 
         expected = self._expected_offsets

@@ -1,7 +1,7 @@
-"""Checks the next batch of a producer: epoch, sequence and transaction (`ProducerAppendInfo`).
+"""Checks the epoch, sequence and transaction of a producer's next batch (`ProducerAppendInfo`).
 
-Batches of clients are checked completely, those of coordinators only for their epoch, and replicated ones not
-at all.
+Client batches are fully checked, coordinator batches only have their epoch checked, and replicated batches
+aren't checked at all.
 """
 
 from typing import NamedTuple
@@ -17,11 +17,11 @@ from ottla.server.core.log.producer_entry import NO_OFFSET, BatchMetadata, Produ
 
 _EPOCH_MAX = 0x7FFF
 _SEQUENCE_MAX = 0x7FFFFFFF
-_new = tuple.__new__  # takes half the time of calling a named tuple's class
+_new = tuple.__new__  # twice as fast as calling a named tuple's constructor
 
 
 class CompletedTransaction(NamedTuple):
-    """A transaction that a marker has ended. It started at `first_offset`."""
+    """A transaction that started at `first_offset` and has been ended by a marker."""
 
     producer_id: int
     first_offset: int
@@ -32,10 +32,11 @@ class CompletedTransaction(NamedTuple):
 def after_data(
     entry: ProducerEntry, header: BatchHeader, offset: int, origin: Origin, partition: TopicPartition
 ) -> ProducerEntry:
-    """Return the entry of the producer after a data batch at `offset`. Raises AppendRefused."""
+    """Return the producer's new entry after a data batch at `offset`. Raises AppendRefused."""
     _check_epoch(entry, header.producer_epoch, offset, TV_UNKNOWN, origin, partition)
     if origin is Origin.CLIENT:
         _check_sequence(entry, header, offset, partition)
+
     start = entry.transaction_start
     if header.attributes & TRANSACTIONAL_FLAG:
         start = offset if start == NO_OFFSET else start
@@ -45,6 +46,7 @@ def after_data(
             f"Expected transactional write from producer {entry.producer_id} at offset "
             f"(offset={offset}, segment=[-1:-1]) in partition {partition}",
         )
+
     delta = header.last_offset_delta
     batch = _new(BatchMetadata, (header.last_sequence, offset + delta, delta, header.max_timestamp))
     return entry.with_batch(header.producer_epoch, batch, start)
@@ -60,8 +62,8 @@ def after_marker(
     partition: TopicPartition,
 ) -> tuple[ProducerEntry, CompletedTransaction | None]:
     """Return the entry after a marker at `offset`, and the transaction that it ends, if any."""
-    # Followers don't know the transaction version. The leader has checked the marker, so the weaker rule is
-    # enough.
+    # Followers don't know the transaction version, but the weaker rule is enough because the leader has
+    # already checked the marker.
     version = TV_0 if transaction_version == TV_UNKNOWN else transaction_version
     _check_epoch(entry, header.producer_epoch, offset, version, origin, partition)
     if entry.coordinator_epoch > marker.coordinator_epoch and origin is not Origin.REPLICATION:
@@ -70,12 +72,14 @@ def after_marker(
             f"Invalid coordinator epoch for producerId {entry.producer_id} at offset {offset} in partition "
             f"{partition}: {marker.coordinator_epoch} (zombie), {entry.coordinator_epoch} (current)",
         )
+
     completed = None
     if entry.transaction_start != NO_OFFSET:
         is_aborted = not marker.committed
         completed = _new(
             CompletedTransaction, (entry.producer_id, entry.transaction_start, offset, is_aborted)
         )
+
     ended = entry.with_marker(header.producer_epoch, marker.coordinator_epoch, header.max_timestamp)
     return ended, completed
 
@@ -86,9 +90,11 @@ def _check_epoch(
     bumped = version >= TV_2
     if epoch > entry.epoch or (epoch == entry.epoch and not bumped) or origin is Origin.REPLICATION:
         return
-    # A duplicate of a marker is harmless (KAFKA-19999).
+
+    # A duplicate marker is harmless (KAFKA-19999).
     if bumped and epoch == entry.epoch and (entry.transaction_start == NO_OFFSET or epoch == _EPOCH_MAX):
         return
+
     raise AppendRefused(
         ErrorCode.INVALID_PRODUCER_EPOCH,
         f"Epoch of producer {entry.producer_id} at offset {offset} in {partition} is {epoch}, which is "
@@ -101,8 +107,9 @@ def _check_sequence(
 ) -> None:
     first = header.base_sequence
     if entry.epoch == NO_PRODUCER_EPOCH:
-        # The producer is unknown, perhaps because its records are deleted. Any sequence is valid.
+        # The producer is unknown, perhaps because its records were deleted, so any sequence is valid.
         return
+
     if header.producer_epoch != entry.epoch:
         if first != 0:
             raise AppendRefused(
@@ -112,6 +119,7 @@ def _check_sequence(
                 f"{entry.epoch} (current producer epoch)",
             )
         return
+
     last = entry.last_sequence
     if first != last + 1 and not (first == 0 and last == _SEQUENCE_MAX):
         raise AppendRefused(

@@ -1,7 +1,7 @@
-"""Snapshots of the producers of a log: `<offset>.snapshot` (ProducerSnapshot.json v1).
+"""A log's producer state snapshots, stored as `<offset>.snapshot` (ProducerSnapshot.json v1).
 
-A snapshot is written at each roll and at a clean shutdown, so that loading the log reads few batches. If a
-snapshot is damaged, the previous snapshot is used.
+A snapshot is written on every roll and on a clean shutdown, so that loading the log only has to read a few
+batches. If a snapshot is corrupt, the previous one is used instead.
 """
 
 from bisect import insort
@@ -16,33 +16,34 @@ from ottla.server.core.log.producer_entry import NO_OFFSET, BatchMetadata, Produ
 from ottla.server.core.log.segment_files import SNAPSHOT, offset_of
 
 _VERSION = 1
-_PREFIX = Struct(">hI")  # version and checksum, which covers what follows it
-_ENTRIES_AT = _PREFIX.size + 4  # after the number of entries
+_PREFIX = Struct(">hI")  # the version, and a checksum of everything that follows
+_ENTRIES_AT = _PREFIX.size + 4  # entries follow the entry count
 _ENTRY = Struct(">qhiqiqiq")
-"""A `ProducerEntry` of the file. The generated class takes five times as long to write one."""
+"""The on-disk layout of a `ProducerEntry`. Writing one through the generated class takes five times as
+long."""
 _UNENCODED_MAX = 500
 _NO_BATCH = BatchMetadata(NO_SEQUENCE, NO_OFFSET, 0, NO_TIMESTAMP)
 
 
 class SnapshotDamaged(Exception):
-    """A producer snapshot is damaged."""
+    """A producer snapshot is corrupt."""
 
 
 class ProducerSnapshots:
-    """The snapshot files of one log."""
+    """Reads, writes and removes one log's snapshot files."""
 
     def __init__(self, partition_dir: PartitionDirectory) -> None:
         self._partition_dir = partition_dir
         self.offsets: list[int] = []
         self.unsynced: dict[int, File] = {}
-        """Files for the next flush of the log, by their offsets."""
+        """Snapshot files that the log's next flush must include, keyed by offset."""
 
     @property
     def latest(self) -> int | None:
         return self.offsets[-1] if self.offsets else None
 
     def find(self, names: Iterable[str]) -> None:
-        """Find the snapshots among the files of the directory."""
+        """Pick out the snapshots from the directory listing `names`."""
         assert not self.offsets, "the directory is searched before any snapshot is written"
         found = {offset_of(name) for name in names if name.endswith(SNAPSHOT)}
         self.offsets = sorted(offset for offset in found if offset is not None)
@@ -52,6 +53,7 @@ class ProducerSnapshots:
         file = self.unsynced[offset] = self._partition_dir.disk.open(
             self._partition_dir.file(offset, SNAPSHOT)
         )
+
         data = content.encode()
         file.write(0, data)
         file.truncate(len(data))
@@ -59,17 +61,17 @@ class ProducerSnapshots:
             insort(self.offsets, offset)
 
     def adopt(self, offset: int, content: bytes) -> None:
-        """Enqueue the durable write of another replica's snapshot."""
+        """Enqueue a durable write of another replica's snapshot."""
         self._partition_dir.changes.replace(self._partition_dir.file(offset, SNAPSHOT), content)
         insort(self.offsets, offset)
 
     def content(self, offset: int) -> bytes:
-        """Return the bytes of a snapshot. Raises ColdRead and OSError."""
+        """Return a snapshot's raw bytes. Raises ColdRead or OSError."""
         file = self._partition_dir.disk.file(self._partition_dir.file(offset, SNAPSHOT))
         return file.read(0, file.size())
 
     def file(self, offset: int) -> File | None:
-        """Return the file of a snapshot, or None if it is missing."""
+        """Return a snapshot's file, or None if it is missing."""
         disk = self._partition_dir.disk
         path = self._partition_dir.file(offset, SNAPSHOT)
         return disk.file(path) if disk.exists(path) else None
@@ -99,7 +101,7 @@ class ProducerSnapshots:
 
 
 class SnapshotContent:
-    """The next snapshot of a log. Producers are encoded as they change, a few hundred at a time.
+    """A log's next snapshot, encoded incrementally, a few hundred changed producers at a time.
 
     Encoding 200,000 producers at once when a segment rolls would block the node for a fifth of a second.
     """
@@ -109,10 +111,11 @@ class SnapshotContent:
     def __init__(self) -> None:
         self._encoded: dict[int, bytes] = {}
         self._changed: dict[int, ProducerEntry] = {}
-        """Entries that are not encoded yet. A busy producer is encoded once for many batches."""
+        """Entries that haven't been encoded yet. Deferring this means that a busy producer is encoded only
+        once for many batches."""
 
     def update(self, entries: Mapping[int, ProducerEntry]) -> None:
-        """Add or replace the entries of these producer ids."""
+        """Add or replace the given producers' entries."""
         self._changed.update(entries)
         if len(self._changed) > _UNENCODED_MAX:
             self._encode_changed()
@@ -122,7 +125,7 @@ class SnapshotContent:
         self._changed.pop(producer_id, None)
 
     def encode(self) -> bytearray:
-        """Return the content of the file."""
+        """Return the snapshot file's contents."""
         self._encode_changed()
         data = bytearray(_PREFIX.size) + len(self._encoded).to_bytes(4, "big")
         for entry in self._encoded.values():

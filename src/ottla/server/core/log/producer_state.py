@@ -37,7 +37,7 @@ from ottla.server.core.log.unreplicated_transactions import UnreplicatedTransact
 
 
 class PendingProducerUpdates:
-    """The producer state changes of an append. They are applied only after the write has succeeded."""
+    """The producer state changes from one append, which are only applied once the write succeeds."""
 
     __slots__ = ("completed", "entries", "started")
 
@@ -56,28 +56,29 @@ class _Attempt(NamedTuple):
 
 
 class ProducerState:
-    """Producers by id, and transactions by their first offset.
+    """Tracks producers by id, and their transactions by first offset.
 
-    A transaction is *ongoing* until its marker is written. Then it is *unreplicated* until the high watermark
-    has passed the marker, and consumers with `read_committed` can read on.
+    A transaction is *ongoing* until its marker is written. It is then *unreplicated* until the high watermark
+    passes the marker, at which point `read_committed` consumers can read past it.
     """
 
     def __init__(self, partition: TopicPartition, high_watermark: int = 0) -> None:
         self.partition = partition
         self.producers: dict[int, ProducerEntry] = {}
         self.snapshot = SnapshotContent()
-        """Has the same entries as `producers`."""
+        """The encoded form of `producers`, kept in step with it."""
         self.ongoing: dict[int, int] = {}
-        """Producer ids by the first offset of their transaction, in ascending order."""
+        """Maps each open transaction's first offset to its producer id, in ascending offset order."""
         self.unreplicated = UnreplicatedTransactions(high_watermark)
         self._first_attempts: dict[int, _Attempt] = {}
         self._idle_since: dict[int, tuple[ProducerEntry, int]] = {}
-        """The entry of each producer at the last check for expiry, and when a check first saw that entry."""
+        """Each producer's entry as of the last expiry check, and the time when a check first saw that
+        entry."""
 
     def note_first_attempt(self, header: BatchHeader, now_ms: int) -> int:
-        """Remember a batch of an unknown producer, and return the lowest sequence of its epoch so far.
+        """Record an unknown producer's batch, and return the lowest sequence seen in its epoch.
 
-        If the first batch is refused, the log must refuse later batches too. Otherwise every retry of the
+        If the first batch is rejected, the log must reject the later ones too. Otherwise, every retry of the
         first batch would be out of order.
         """
         attempt = _Attempt(header.producer_epoch, header.base_sequence, now_ms)
@@ -103,14 +104,16 @@ class ProducerState:
         origin: Origin,
         transaction_version: int = TV_UNKNOWN,
     ) -> None:
-        """Check a batch of a producer at `offset`, and add its changes to `staged`. Raises AppendRefused."""
+        """Check a producer's batch at `offset`, and add its changes to `staged`. Raises AppendRefused."""
         producer_id = header.producer_id
         assert producer_id >= 0, "only batches with a producer id change the state of producers"
         # Look at staged entries first: one append can contain several batches from the same producer.
         entry = staged.entries.get(producer_id) or self.producers.get(producer_id)
         before = entry or ProducerEntry(producer_id)
+
         if header.attributes & TRANSACTIONAL_FLAG and origin is not Origin.REPLICATION:
-            self._refuse_old_epoch(entry, header)
+            self._reject_old_epoch(entry, header)
+
         if header.attributes & CONTROL_FLAG:
             marker = end_transaction(buffer, position, header)
             if marker is None:
@@ -123,10 +126,11 @@ class ProducerState:
                 staged.completed.append(completed)
         else:
             if entry is None and origin is Origin.CLIENT:
-                self._refuse_overtaking(header)
+                self._reject_overtaking(header)
             after = after_data(before, header, offset, origin, self.partition)
             if before.transaction_start != after.transaction_start:
                 staged.started[offset] = producer_id
+
         staged.entries[producer_id] = after
 
     def commit(self, staged: PendingProducerUpdates) -> None:
@@ -150,7 +154,7 @@ class ProducerState:
 
     @property
     def first_unstable_offset(self) -> int | None:
-        """Start of the oldest transaction that is ongoing or unreplicated, or None."""
+        """The first offset of the oldest ongoing or unreplicated transaction, if there is one."""
         ongoing = next(iter(self.ongoing)) if self.ongoing else None
         if not self.unreplicated.transactions:
             return ongoing
@@ -170,14 +174,14 @@ class ProducerState:
         self.ongoing = dict(sorted(self.ongoing.items()))
 
     def roll_back_to(self, earlier: "ProducerState") -> None:
-        """Take over the producers and open transactions of `earlier`, which must not be used afterwards."""
+        """Take over `earlier`'s producers and open transactions. It must not be used afterwards."""
         self.producers = earlier.producers
         self.snapshot = earlier.snapshot
         self.ongoing = earlier.ongoing
         self._first_attempts.clear()
 
     def adopt(self, entries: Iterable[ProducerEntry]) -> None:
-        """Use the entries of another log with the same records. The open transactions stay as they are."""
+        """Adopt the entries from another log with the same records, leaving open transactions alone."""
         for entry in entries:
             own = self.producers.get(entry.producer_id) or ProducerEntry(entry.producer_id)
             if own.transaction_start == entry.transaction_start:
@@ -193,10 +197,10 @@ class ProducerState:
         assert self.first_unstable_offset is None, "without producers, no transaction holds back consumers"
 
     def remove_expired(self, now_ms: int, expiration_ms: int) -> None:
-        """Remove producers without an open transaction that were inactive for `expiration_ms`.
+        """Remove producers that have been idle for `expiration_ms` and have no open transaction.
 
-        Timestamps of records don't count, because clients choose them. A producer is inactive from the first
-        call after its last append.
+        Record timestamps are ignored, because clients can choose them freely. Instead, a producer's idle time
+        is measured from the first call to this method after its last append.
         """
         self._first_attempts = {
             producer_id: attempt
@@ -219,8 +223,8 @@ class ProducerState:
         self.producers.update(entries)
         self.snapshot.update(entries)
 
-    def _refuse_overtaking(self, header: BatchHeader) -> None:
-        """Refuse a batch of an unknown producer that must first retry an earlier batch."""
+    def _reject_overtaking(self, header: BatchHeader) -> None:
+        """Reject an unknown producer's batch if the producer must first retry an earlier one."""
         first = self._first_attempts.get(header.producer_id)
         if (
             first is not None
@@ -233,8 +237,8 @@ class ProducerState:
                 f"{self.partition} before {header.base_sequence}",
             )
 
-    def _refuse_old_epoch(self, entry: ProducerEntry | None, header: BatchHeader) -> None:
-        """Refuse a batch of a fenced producer."""
+    def _reject_old_epoch(self, entry: ProducerEntry | None, header: BatchHeader) -> None:
+        """Reject a batch from a fenced producer."""
         if entry is not None and header.producer_epoch < entry.epoch:
             raise AppendRefused(
                 ErrorCode.INVALID_PRODUCER_EPOCH,

@@ -1,7 +1,6 @@
 """Lets a computation announce its reads, so that a worker can load them into the page cache first.
 
-Unlike `when_cached`, this never repeats any work, so it suits computations that change state as they read.
-A caller that may block, such as a starting node, ignores the announcements.
+A caller that is allowed to block, such as a node that is starting up, can ignore the announcements.
 """
 
 from collections.abc import Iterator
@@ -12,7 +11,7 @@ from ottla.server.core.log.disk_waits import PAUSE, DiskSteps, wait_for
 
 
 class FileRange(NamedTuple):
-    """The bytes of a file from `start` up to `end`."""
+    """A range of bytes in a file, from `start` up to `end`."""
 
     file: File
     start: int
@@ -24,7 +23,8 @@ class FileRange(NamedTuple):
 
 
 ReadSteps = Iterator[list[FileRange] | None]
-"""A computation that yields the ranges that it reads next, and None after every few milliseconds of work."""
+"""A computation that yields the ranges it is about to read, and yields None after every few milliseconds of
+work."""
 
 
 def read_ahead(steps: ReadSteps) -> DiskSteps[None]:
@@ -37,7 +37,10 @@ def read_ahead(steps: ReadSteps) -> DiskSteps[None]:
 
 
 def _load(ranges: list[FileRange]) -> DiskSteps[None]:
-    """Check the other ranges again after each wait. Load each only once, because it may not fit the cache."""
+    """Load the ranges into the page cache, rechecking the others after each wait.
+
+    Each range is loaded at most once, because they may not all fit in the cache.
+    """
     for index, (file, start, end) in enumerate(ranges):
         try:
             file.require_cached(start, end - start)

@@ -1,7 +1,7 @@
-"""Finds the bytes for a read (`LocalLog.read`, `LogSegment.read`).
+"""Locates the bytes that a read should return (`LocalLog.read`, `LogSegment.read`).
 
-A plan reads headers at most, never records. If it can't end at the end of the log, it ends at an index entry,
-so that the next read needs no search.
+Planning a read may look at batch headers, but never at records. A read that can't reach the end of the log
+stops at an index entry, so that the next read doesn't need a search.
 """
 
 from typing import NamedTuple
@@ -17,7 +17,7 @@ class OffsetOutOfRange(Exception):
 
 
 class Slice(NamedTuple):
-    """Complete batches in a file. The next read continues at `next_offset`."""
+    """A range of complete batches in a file. The next read should continue at `next_offset`."""
 
     segment: Segment
     position: int
@@ -40,12 +40,13 @@ def plan_read(
     log_end: int,
     min_one_message: bool,
 ) -> Slice:
-    """Return the batches from `start` up to `end`. The length is 0 if none fits.
+    """Locate the batches from `start` up to `end`. The slice is empty if no batch fits.
 
-    With `min_one_message` the first batch is included even if it is larger than `max_bytes`.
+    If `min_one_message` is true, the first batch is included even if it is larger than `max_bytes`.
     """
-    active = segments.active  # most reads are here, and need no search
+    active = segments.active  # most reads hit the active segment and don't need a search
     segment: Segment | None = active
+
     if start < end:
         if start < active.base_offset:
             segment = segments.floor(start) or segments.first
@@ -59,6 +60,7 @@ def plan_read(
                 size = segment.size_before(following)
                 limit = size if end >= following.base_offset else segment.position_of(end)
                 max_bytes = min(max_bytes, segment.read_bytes_max)
+
             if position < size:
                 if position >= limit:
                     break
@@ -66,6 +68,7 @@ def plan_read(
                     segment, position, start, limit, end, following, max_bytes, min_one_message
                 )
             segment = following
+
     segment = segment or active
     return Slice(segment, segment.size, 0, start)
 
@@ -84,6 +87,7 @@ def _slice_within(
         bound = end if following is None else Offset(min(end, following.base_offset))
         segment.cache_position(bound, limit)
         return Slice(segment, position, limit - position, bound)
+
     cut = segment.index.position_at_or_below(position + max_bytes)
     if cut > position:
         return _slice_up_to(segment, position, cut)
@@ -104,13 +108,14 @@ def _slice_batch_by_batch(
     """Find the batches that fit by reading each header, because this range has no index entry."""
     length = 0
     next_offset = start
-    for at, header in segment.batches_from(position):
-        if at + header.size > position + max_bytes and (length or not min_one_message):
+    for batch_position, header in segment.batches_from(position):
+        if batch_position + header.size > position + max_bytes and (length or not min_one_message):
             break
-        length = at + header.size - position
+        length = batch_position + header.size - position
         next_offset = header.last_offset + 1
         if length >= max_bytes:
             break
+
     if length:
         segment.cache_position(next_offset, position + length)
     return Slice(segment, position, length, Offset(next_offset))

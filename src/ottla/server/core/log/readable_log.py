@@ -1,4 +1,4 @@
-"""Reads of a log: records, offsets by timestamp, transactions and producers."""
+"""The read side of a log: records, timestamp lookups, transactions and producers."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
@@ -26,11 +26,11 @@ from ottla.server.core.log.transaction_index import IndexDamaged
 
 T = TypeVar("T")
 UNREADABLE = (CorruptBatch, IndexDamaged, InvalidRecord, UnsupportedCompression)
-"""Errors that reading a log raises if its files are damaged. Other logs are not affected."""
+"""The errors that reading a log can raise if its files are corrupt. They don't affect other logs."""
 
 
 class ReadableLog(ABC):
-    """The methods of `PartitionLog` that do not write."""
+    """The read-only half of `PartitionLog`."""
 
     truncations: int
 
@@ -48,7 +48,8 @@ class ReadableLog(ABC):
         self.partition = partition
         self.segments = segments
         self.readable: ReadableSegments = segments
-        """The segments for readers. Tiered storage replaces them by a sequence that includes its copies."""
+        """The segments that readers see. Tiered storage replaces this with a view that includes remote
+        segments."""
         self.epochs = epochs
         self.log_start_offset = Offset(log_start_offset)
         self.log_end_offset = Offset(log_end_offset)
@@ -58,16 +59,16 @@ class ReadableLog(ABC):
     @property
     @abstractmethod
     def is_deleted(self) -> bool:
-        """Whether the log is deleted. The paths of its segments may then belong to a new log."""
+        """Whether the log has been deleted. If so, its segment paths may now belong to a new log."""
 
     @property
     @abstractmethod
     def local_start_offset(self) -> Offset:
-        """The first offset on this disk. Only in a tiered log is it above `log_start_offset`."""
+        """The first offset on local disk. It only exceeds `log_start_offset` in a tiered log."""
 
     @property
     def size(self) -> int:
-        """Size of all local segments in bytes."""
+        """The total size of the local segments, in bytes."""
         return self.segments.size
 
     @property
@@ -80,7 +81,7 @@ class ReadableLog(ABC):
     ) -> Slice:
         """Find the batches from `start_offset` up to `end_offset`. Raises OffsetOutOfRange.
 
-        The caller reads the bytes of the slice from its file.
+        The caller is responsible for reading the slice's bytes from its file.
         """
         if not self.log_start_offset <= start_offset <= self.log_end_offset:
             raise self._out_of_range(start_offset)
@@ -89,7 +90,7 @@ class ReadableLog(ABC):
         )
 
     def when_cached(self, read: Callable[[], T]) -> DiskSteps[T]:
-        """Return the result of `read`, after workers have loaded what it reads. Raises LogGone, OSError."""
+        """Call `read` once workers have cached the bytes it needs. Raises LogGone or OSError."""
 
         def read_unless_deleted() -> T:
             if self.is_deleted:
@@ -108,17 +109,17 @@ class ReadableLog(ABC):
 
     @property
     def first_unstable_offset(self) -> Offset | None:
-        """First offset of the oldest open transaction, but not below the log start offset."""
+        """The oldest open transaction's first offset, clamped to the log start offset."""
         unstable = self._state.first_unstable_offset
         return None if unstable is None else Offset(max(unstable, self.log_start_offset))
 
     def aborted_transactions(self, start: Offset, end: Offset) -> list[tuple[int, int]]:
-        """Return producer id and first offset of the aborted transactions between `start` and `end`."""
+        """Return (producer id, first offset) for each aborted transaction between `start` and `end`."""
         aborted = self.readable.aborted_transactions(start, end)
         return [(transaction.producer_id, transaction.first_offset) for transaction in aborted]
 
     def end_of_records(self) -> Offset:
-        """Return the offset after the last batch. The log ends later if its last segment is empty."""
+        """Return the offset after the last batch. An empty last segment can put the log end higher."""
         ends = (segment.next_offset() for segment in reversed(list(self.segments)) if segment.size)
         return max(Offset(next(ends, 0)), self.log_start_offset)
 
@@ -143,19 +144,19 @@ class ReadableLog(ABC):
         return (yield from run_or_offload(allowance, partial(batch.find, batch.header.max_timestamp, 0)))
 
     def offset_for_timestamp(self, timestamp: int, allowance: WorkBudget) -> WithJobs[FoundOffset | None]:
-        """Return the first record with this timestamp or a later one, or None. Scans in short steps.
+        """Find the first record at or after `timestamp`, if any, scanning in short steps.
 
-        Raises LogGone if the log is deleted or truncated meanwhile.
+        Raises LogGone if the log is deleted or truncated during the scan.
         """
         truncations = self.truncations
         start: int = self.log_start_offset
 
         def first_batch() -> offset_lookup.CandidateBatch | None:
-            if self.truncations != truncations:  # other records may have replaced the scanned ones
+            if self.truncations != truncations:  # the records already scanned may have been replaced
                 raise LogGone
             return offset_lookup.first_batch(self.readable, timestamp, max(start, self.log_start_offset))
 
-        # The segments can change during a job or a pause, so each step finds its position by offset.
+        # The segments can change during a job or a pause, so each step looks up its position again by offset.
         while batch := (yield from self.when_cached(first_batch)):
             start = max(start, self.log_start_offset)
             found = yield from run_or_offload(allowance, partial(batch.find, timestamp, start))
@@ -170,7 +171,7 @@ class ReadableLog(ABC):
         return None
 
     def producer(self, producer_id: int) -> ProducerEntry | None:
-        """Return what the log knows of a producer."""
+        """Return a producer's state in this log, or None if the producer is unknown."""
         return self._state.producers.get(producer_id)
 
     def producers(self) -> list[ProducerEntry]:

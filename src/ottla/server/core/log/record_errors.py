@@ -1,4 +1,4 @@
-"""Names the records that violate the rules of their topic, for the response (`LogValidator`, KIP-467)."""
+"""Tells the client which records violate their topic's rules (`LogValidator`, KIP-467)."""
 
 from collections.abc import Iterator
 
@@ -10,34 +10,38 @@ from ottla.server.core.log.append_refused import AppendRefused
 from ottla.server.core.log.config import FOREVER, LogConfig
 
 RECORD_ERRORS_MAX = 10_000
-"""Limit for the record errors in a response. A small compressed batch can have millions of records."""
+"""The most record errors to include in a response, since a small compressed batch can hold millions of
+records."""
 
 
 def check_each_record(
     content: bytes, header: BatchHeader, config: LogConfig, now_ms: int, partition: TopicPartition
 ) -> None:
-    """Check keys and timestamps of the well-formed records in `content`. Raises AppendRefused."""
-    named: list[tuple[int, str]] = []
+    """Check the key and timestamp of each well-formed record in `content`. Raises AppendRefused."""
+    reported: list[tuple[int, str]] = []
     count = 0
     has_invalid_timestamp = False
     for index, code, message in _record_errors(content, header, config, now_ms, partition):
         count += 1
         has_invalid_timestamp |= code is ErrorCode.INVALID_TIMESTAMP
         if count <= RECORD_ERRORS_MAX:
-            named.append((index, message))
+            reported.append((index, message))
+
     if has_invalid_timestamp:
         raise AppendRefused(
             ErrorCode.INVALID_TIMESTAMP,
             "One or more records have been rejected due to invalid timestamp",
-            named,
+            reported,
         )
-    if named:
-        shown = ", ".join(f"RecordError(batchIndex={index}, message='{text}')" for index, text in named[:3])
+    if reported:
+        shown = ", ".join(
+            f"RecordError(batchIndex={index}, message='{text}')" for index, text in reported[:3]
+        )
         raise AppendRefused(
             ErrorCode.INVALID_RECORD,
             f"One or more records have been rejected due to {count} record errors in total, and only "
             f"showing the first three errors at most: [{shown}]",
-            named,
+            reported,
         )
 
 
@@ -47,11 +51,13 @@ def _record_errors(
     appended_at = header.max_timestamp if header.timestamp_type == LOG_APPEND_TIME else None
     earliest = now_ms - config.message_timestamp_before_max_ms
     latest = now_ms + config.message_timestamp_after_max_ms
+
     for index, span in enumerate(spans(content, header.record_count)):
         if config.compacts and span.key_size < 0:
             message = f"Compacted topic cannot accept message without key in topic partition {partition}"
             yield index, ErrorCode.INVALID_RECORD, message
             continue
+
         timestamp = header.base_timestamp + span.timestamp_delta if appended_at is None else appended_at
         if config.message_timestamp_type == CREATE_TIME and timestamp != NO_TIMESTAMP:
             if not earliest <= timestamp <= min(latest, FOREVER):
@@ -61,7 +67,7 @@ def _record_errors(
                 )
                 yield index, ErrorCode.INVALID_TIMESTAMP, message
         elif appended_at is not None:
-            # Kafka reads records that stay compressed only in part, and shows the size of a null as -1.
+            # Kafka only partly parses records that stay compressed, and then reports a null's size as -1.
             is_partial = header.compression != 0 and config.codec in (None, header.compression)
             least = -1 if is_partial else 0
             record = (

@@ -43,17 +43,17 @@ _STEP_BYTES = 128 * 1024
 
 
 class SegmentOverflow(Exception):
-    """An offset is too large for the indexes of its segment, which was possible before Kafka 1.1."""
+    """An offset is too large for its segment's indexes, which could happen before Kafka 1.1."""
 
 
 def recover_segment(
     segment: Segment, producers: ProducerLog, epochs: LeaderEpochs, next_base: int | None = None
 ) -> Generator[None, None, int]:
-    """Rebuild the indexes of `segment`, in short steps, and return the number of damaged bytes at its end.
+    """Rebuild `segment`'s indexes in short steps, and return the number of corrupt trailing bytes.
 
-    These bytes are truncated when the segment becomes inactive. `producers` must have the state before the
-    segment, and is advanced to the end of the segment. `next_base` is the base offset of the next segment.
-    Raises SegmentOverflow, OSError.
+    Those bytes are truncated when the segment becomes inactive. `producers` must hold the state as of the
+    start of the segment, and is advanced to its end. `next_base` is the next segment's base offset. Raises
+    SegmentOverflow or OSError.
     """
     segment.clear_indexes()
     reader = _BatchReader(segment.file)
@@ -61,6 +61,7 @@ def recover_segment(
     position = 0
     next_offset = segment.base_offset
     epoch = -1
+
     while found := reader.valid_batch_at(position):
         header, data = found
         if header.base_offset < next_offset or header.last_offset_delta < 0:
@@ -73,11 +74,13 @@ def recover_segment(
             )
         if header.last_offset > offset_max:
             break  # truncated before the roll, but the truncation had not reached the disk
+
         # Keep this after all the checks, so a rejected batch never reaches the indexes or producer state.
         run = index_run(segment, position, data[:_STEP_BYTES], header, offset_max)
         epoch = header.leader_epoch
         if epoch >= 0:
             epochs.observe(epoch, header.base_offset, run.last_offset)
+
         if next_offset <= producers.state.unreplicated.high_watermark <= run.last_offset:
             producers.take_copy()  # a killed leader usually has to truncate its last records
         _update_producers(producers, segment, data, run.producer_batches)
@@ -85,6 +88,7 @@ def recover_segment(
         position += run.size
         if position % _STEP_BYTES < run.size:
             yield
+
     lost = segment.file.size() - position
     assert lost >= 0, "a valid batch is completely in the file"
     segment.size = position
@@ -103,7 +107,7 @@ def _update_producers(
 
 
 class _BatchReader:
-    """Reads a file from its start to its end, in large blocks."""
+    """Reads a file sequentially, in large blocks."""
 
     def __init__(self, file: File) -> None:
         self._file = file
@@ -112,7 +116,7 @@ class _BatchReader:
         self._block_start = 0
 
     def valid_batch_at(self, position: int) -> tuple[BatchHeader, memoryview] | None:
-        """Return the header of a batch and the bytes from its start on, or None if it is not valid."""
+        """Return a batch's header and a view that starts at the batch, or None if it is invalid."""
         try:
             data = self._read(position, batch_size(self._read(position, MESSAGE_SIZE_MIN)))
             header = read_any_header(data)

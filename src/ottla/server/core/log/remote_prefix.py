@@ -1,4 +1,4 @@
-"""What a replica must know of the records that only tiered storage has."""
+"""What a replica needs to know about the records that exist only in tiered storage."""
 
 from typing import NamedTuple
 
@@ -7,7 +7,7 @@ from ottla.server.core.log.leader_epochs import EpochStart
 
 
 class RemotePrefix(NamedTuple):
-    """The offsets of a log from `start` up to `end`, with the state that these records leave behind."""
+    """A log's remote offsets, from `start` up to `end`, and the state that those records produce."""
 
     start: Offset
     end: Offset

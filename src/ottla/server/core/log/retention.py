@@ -1,4 +1,4 @@
-"""Decides which segments retention deletes (`UnifiedLog`)."""
+"""Decides which segments to delete under a log's retention settings (`UnifiedLog`)."""
 
 from collections.abc import Callable
 from enum import Enum
@@ -10,7 +10,7 @@ from ottla.server.core.log.segments import Segments
 
 
 class Reason(Enum):
-    """Why segments are deleted."""
+    """The reason for deleting segments."""
 
     LOG_START = "log start offset breach"
     RETENTION_BYTES = "log retention size breach"
@@ -20,14 +20,14 @@ class Reason(Enum):
 
 
 class Deletion(NamedTuple):
-    """The base offsets of deleted segments, and the reason."""
+    """Records which segments were deleted, and why."""
 
     reason: Reason
     base_offsets: list[int]
 
 
 RetentionRule = Callable[[Segment, Segment | None], bool]
-"""Return whether a rule deletes a segment, given the segment after it."""
+"""A predicate that takes a segment and its successor, and returns whether the segment should be deleted."""
 
 
 def oldest_while(
@@ -35,9 +35,10 @@ def oldest_while(
 ) -> list[Segment]:
     """Return the oldest segments that exceed a retention limit and contain only committed records.
 
-    The log start therefore never passes the high watermark. An empty active segment stays.
+    This means that the log start offset never passes the high watermark. An empty active segment is always
+    kept.
     """
-    found: list[Segment] = []
+    deletable: list[Segment] = []
     for segment in segments:
         following = segments.higher(segment.base_offset)
         end = log_end if following is None else following.base_offset
@@ -45,8 +46,8 @@ def oldest_while(
             break
         if following is None and segment.size == 0:
             break
-        found.append(segment)
-    return found
+        deletable.append(segment)
+    return deletable
 
 
 def before_start(log_start: int) -> RetentionRule:
@@ -55,7 +56,7 @@ def before_start(log_start: int) -> RetentionRule:
 
 
 def larger_than(retention_bytes: int, size: int) -> RetentionRule:
-    """Return the rule for `retention.bytes`: delete a segment if the remaining log still fills the limit."""
+    """Return the `retention.bytes` rule: delete a segment if the rest of the log still fills the limit."""
     excess = size - retention_bytes
 
     def breached(segment: Segment, following: Segment | None) -> bool:
@@ -76,7 +77,8 @@ def older_than(retention_ms: int, now_ms: int) -> RetentionRule:
 def rules(config: LogConfig, log_start: int, size: int, now_ms: int) -> list[tuple[Reason, RetentionRule]]:
     """Return the log's retention rules, in the order in which they are applied.
 
-    The leader of a tiered log applies its retention by moving the start (`tiering/policy.py`).
+    A tiered log is different: its leader applies retention by advancing the log start offset (see
+    `tiering/policy.py`).
     """
     applied = [(Reason.LOG_START, before_start(log_start))]
     if config.deletes and not config.remote_storage_enable:
@@ -88,7 +90,7 @@ def rules(config: LogConfig, log_start: int, size: int, now_ms: int) -> list[tup
 
 
 def local_rules(config: LogConfig, size: int, now_ms: int) -> list[tuple[Reason, RetentionRule]]:
-    """Return the rules that delete copied segments of a tiered log from the disk."""
+    """Return the rules for deleting a tiered log's local segments once they have been copied."""
     applied = []
     if 0 <= config.local_bytes <= size:
         applied.append((Reason.LOCAL_BYTES, larger_than(config.local_bytes, size)))

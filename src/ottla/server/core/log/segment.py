@@ -1,4 +1,4 @@
-"""One segment of a log: a file of batches and its indexes (`LogSegment`)."""
+"""A log segment: a file of record batches, and its indexes (`LogSegment`)."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
@@ -40,7 +40,7 @@ SCAN_BYTES = 16 * 1024
 
 
 BatchSummary = tuple[int, int, int]
-"""Size, last offset and largest timestamp of a batch, for the indexes."""
+"""A batch's size, last offset and largest timestamp, which is all that the indexes need."""
 
 
 def summary_of(header: BatchHeader) -> BatchSummary:
@@ -48,16 +48,16 @@ def summary_of(header: BatchHeader) -> BatchSummary:
 
 
 class BatchAt(NamedTuple):
-    """A batch in the segment's file."""
+    """A batch's header and its position in the segment file."""
 
     position: int
     header: BatchHeader
 
 
 class Segment:
-    """The batches from `base_offset` on.
+    """The part of a log that starts at `base_offset`.
 
-    `size` is the number of bytes in use. A preallocated file is longer.
+    `size` is the number of bytes in use, which is less than the file's length if the file is preallocated.
     """
 
     __slots__ = (
@@ -83,7 +83,7 @@ class Segment:
         "transactions",
     )
     read_bytes_max = 2**31
-    """The limit of one read, unless its first batch is larger."""
+    """The maximum size of one read, unless its first batch is larger."""
 
     def __init__(
         self,
@@ -97,7 +97,7 @@ class Segment:
         suffix: str = "",
         new: bool = False,
     ) -> None:
-        """Open the files of a segment. The files of a `new` segment do not exist until `create_files`."""
+        """Open a segment's files. For a `new` segment, they don't exist until `create_files` is called."""
 
         def path(kind: str) -> str:
             return f"{directory}/{file_name(base_offset, kind)}{suffix}"
@@ -107,9 +107,10 @@ class Segment:
         self.directory = directory
         self.base_offset = base_offset
         self.suffix = suffix
+
         self.file: File = open_file(path(LOG))
         self.size = 0 if new else self.file.size()
-        is_empty = self.size == 0  # then the indexes are empty too, whatever their files contain
+        is_empty = self.size == 0  # if so, the indexes are empty too, whatever their files contain
         self.index = OffsetIndex(
             open_file(path(OFFSET_INDEX)), base_offset, config.segment_index_bytes, empty=is_empty
         )
@@ -117,24 +118,26 @@ class Segment:
             open_file(path(TIME_INDEX)), base_offset, config.segment_index_bytes, empty=is_empty
         )
         self.transactions = TransactionIndex(disk, path(TRANSACTION_INDEX), base_offset, new=new)
+
         self.index_interval = config.index_interval_bytes
         self.offset_max = base_offset + RELATIVE_OFFSET_MAX
         self.created_ms = now_ms
         self.jitter_ms = jitter_ms
         self.index_room = self.time_index.max_entries - 1
-        """Number of entries that still fit into the indexes. At 0 the log rolls a new segment."""
+        """How many more entries fit in the indexes. When this reaches 0, the log rolls a new segment."""
+
         self._is_new = new
         self._bytes_since_index = 0
         self._largest: TimestampOffset | None = self.time_index.last if is_empty else None
         self._first_timestamp: int | None = None
         self._positions: dict[int, int] = {}
         self.lent_end = 0
-        """The position up to which `sendfile` has lent pages of the file to the sockets of consumers."""
+        """The position up to which `sendfile` has lent the file's cached pages to consumers' sockets."""
 
     # Writing
 
     def append(self, data: Buffer, size: int, last_offset: int, max_timestamp: int) -> None:
-        """Write one batch at the end. If this raises, the segment has not changed."""
+        """Append one batch. If this raises, the segment is left unchanged."""
         assert last_offset <= self.offset_max, "an index can express every offset of its segment"
         position = self.size
         self.file.write(position, data)
@@ -142,7 +145,7 @@ class Segment:
         self.update_indexes(position, size, last_offset, max_timestamp)
 
     def append_run(self, pieces: Sequence[Buffer], summaries: Iterable[BatchSummary]) -> None:
-        """Write several batches with one call. If this raises, the segment has not changed."""
+        """Append several batches in a single write. If this raises, the segment is left unchanged."""
         position = self.size
         self.file.writev(position, pieces)
         for size, last_offset, max_timestamp in summaries:
@@ -158,6 +161,7 @@ class Segment:
             largest = self._largest = TimestampOffset(max_timestamp, last_offset)
         if self._first_timestamp is None:
             self._first_timestamp = max_timestamp
+
         since = self._bytes_since_index
         if since > self.index_interval:
             assert largest.offset <= last_offset, "an index only points to batches that are written"
@@ -169,11 +173,11 @@ class Segment:
 
     @property
     def bytes_until_index_entry(self) -> int:
-        """The next index entry is for the first batch that starts after more than so many further bytes."""
+        """How many more bytes must be exceeded before the next batch gets an index entry."""
         return self.index_interval - self._bytes_since_index
 
     def update_index_room(self) -> None:
-        """Update `index_room`. It is a field because each append reads it."""
+        """Recompute `index_room`, which is stored as a field because every append reads it."""
         self.index_room = min(self.index.room, self.time_index.room)
         assert self.index_room < self.time_index.max_entries, "one entry stays free for the roll"
 
@@ -189,17 +193,17 @@ class Segment:
 
     @property
     def max_timestamp(self) -> int:
-        """The largest timestamp of a record, or NO_TIMESTAMP."""
+        """The largest record timestamp, or NO_TIMESTAMP."""
         return self.largest.timestamp
 
     @property
     def largest_timestamp(self) -> int:
-        """The largest timestamp, for retention. If the records have none, the time of the last write."""
+        """The timestamp used for retention: the largest one, or the last write time if there is none."""
         timestamp = self.largest.timestamp
         return timestamp if timestamp >= 0 else self._last_write_ms()
 
     def local_age_ms(self, now_ms: int) -> int:
-        """Return the age for `local.retention.ms`. The last write replaces a timestamp in the future."""
+        """Return the age for `local.retention.ms`. For a future timestamp, use the last write time."""
         timestamp = self.largest_timestamp
         return now_ms - (timestamp if timestamp <= now_ms else self._last_write_ms())
 
@@ -213,7 +217,7 @@ class Segment:
         if self._first_timestamp is None:
             try:
                 first = self.batch_at(0)
-            except CorruptBatch:  # reads report the damage, and appends must go on
+            except CorruptBatch:  # a read will report the corruption, and appends must keep working
                 self._first_timestamp = NO_TIMESTAMP
                 return NO_TIMESTAMP
             if first is None:
@@ -224,17 +228,17 @@ class Segment:
 
     @property
     def in_use_since_ms(self) -> int:
-        """When the segment was created. A segment that was loaded at startup uses its first timestamp."""
+        """When the segment was created. For a segment loaded at startup, its first timestamp is used."""
         if self._is_new or self.first_timestamp < 0:
             return self.created_ms
         return min(self.first_timestamp, self.created_ms)
 
     def read_timestamps(self) -> tuple[int, int]:
-        """Return the first and the largest timestamp. Afterwards they are known without a read."""
+        """Return the first and largest timestamps, caching them so that later uses don't need a read."""
         return self.first_timestamp, self.largest.timestamp
 
     def waited_ms(self, now_ms: int, timestamp: int) -> int:
-        """Return how long the segment has been active, by the timestamps of its records if they have any."""
+        """Return how long the segment has been active, going by record timestamps if there are any."""
         first = self._first_timestamp
         if first is None:
             first = self.first_timestamp
@@ -244,54 +248,57 @@ class Segment:
 
     @property
     def paths(self) -> list[str]:
-        """Paths of the log and its indexes, whether the files exist or not."""
+        """The paths of the log file and its indexes, whether or not they exist."""
         stem = f"{self.directory}/{file_name(self.base_offset, '')}"
         return [f"{stem}{kind}{self.suffix}" for kind in SEGMENT_SUFFIXES]
 
     @property
     def files(self) -> list[File]:
-        """All files that exist."""
+        """The log file and its indexes, including the transaction index if it exists."""
         aborted = self.transactions.file
         return [self.file, self.index.file, self.time_index.file, *([aborted] if aborted is not None else [])]
 
     def become_inactive(self) -> None:
-        """Complete the indexes and set the exact sizes of all files. Another segment becomes active."""
+        """Finish the indexes and trim all files to size, before another segment becomes active."""
         largest = self.largest
         self.time_index.append(largest.timestamp, largest.offset)
         self.index.write()
         self.time_index.write()
+
         file_size = self.file.size()
         assert file_size >= self.size, "every batch of a segment is in its file"
         if file_size != self.size:
             self.file.truncate(self.size)
 
     def release_indexes(self) -> None:
-        """Free the memory that reads of an inactive segment have used. The next read reloads the index."""
+        """Free the memory used for reading an inactive segment. The next read reloads the index."""
         self.index.release()
         self._positions = {}
 
     def truncate_to(self, offset: int, now_ms: int) -> None:
-        """Remove all batches from `offset` on. The caller must shorten the files before the next append."""
+        """Remove batches at or above `offset`. The caller must shorten the files before appending."""
         position = self.position_of(offset)
         assert position <= self.size, "truncation never makes a segment longer"
         self.index.truncate_to(offset)
         self.time_index.truncate_to(offset)
         self.transactions.truncate_to(offset)
         self.update_index_room()
+
         self.size = position
         self._bytes_since_index = 0
         self._positions = {}
         if position == 0:
             self.created_ms = now_ms
             self._first_timestamp = None
+
         self._largest = self._find_largest()
         self.read_timestamps()
 
     def _find_largest(self) -> TimestampOffset:
-        """Return the largest timestamp. The time index covers all batches up to the last offset entry."""
+        """Find the largest timestamp, scanning only the batches after the last offset index entry."""
         largest = self.time_index.last
         _, indexed_position = self.index.last
-        with suppress(CorruptBatch):  # reads report the damage
+        with suppress(CorruptBatch):  # a later read will report the corruption
             for _, header in self.batches_from(indexed_position):
                 if header.max_timestamp > largest.timestamp:
                     largest = TimestampOffset(header.max_timestamp, header.last_offset)
@@ -309,13 +316,13 @@ class Segment:
         assert self._largest.timestamp == NO_TIMESTAMP, "recovery uses no timestamp of the old index"
 
     def create_files(self, disk: Disk, config: LogConfig) -> None:
-        """Create the empty files of a new segment."""
+        """Create a new segment's empty files."""
         log, *_ = [disk.open(file.path) for file in self.files]
         if config.preallocate:
             log.truncate(config.segment_bytes)
 
     def pin_files(self) -> None:
-        """Keep the segment readable while a worker renames its files. `reopen_files` must follow."""
+        """Keep the segment readable while a worker renames its files. Call `reopen_files` afterwards."""
         self.file = self.file.pinned()
         self.index.file = self.index.file.pinned()
         self.time_index.file = self.time_index.file.pinned()
@@ -323,7 +330,7 @@ class Segment:
             self.transactions.file = self.transactions.file.pinned()
 
     def reopen_files(self) -> None:
-        """Use the files at `paths`, after `directory` or `suffix` has changed."""
+        """Reopen the files at their new paths, after `directory` or `suffix` has changed."""
         for file in self.files:
             file.close()
         *paths, self.transactions.path = self.paths
@@ -331,14 +338,14 @@ class Segment:
         if self.transactions.file is not None:
             self.transactions.file = self._disk.file(self.transactions.path)
 
-    # Finding
+    # Lookups
 
     def size_before(self, following: "Segment") -> int:
-        """Return the size of the batches that the next segment lacks. Only remote segments overlap."""
+        """Return the size up to where the next segment starts. Only remote segments can overlap."""
         return self.size
 
     def aborted(self, start: int) -> Iterable[AbortedTransaction]:
-        """Return the aborted transactions whose markers are in this segment, from the offset `start` on."""
+        """Return the aborted transactions whose markers are in this segment, at or after `start`."""
         return self.transactions.entries_from(start)
 
     def batch_at(self, position: int) -> BatchAt | None:
@@ -348,7 +355,7 @@ class Segment:
         return None if header is None else BatchAt(position, header)
 
     def batches_from(self, position: int, end: int | None = None) -> Iterator[BatchAt]:
-        """Yield the batches from `position` on. Headers of small batches are read in blocks."""
+        """Yield the batches starting at `position`. Small batches' headers are read in blocks."""
         end = self.size if end is None else min(end, self.size)
         block = b""
         start = position
@@ -363,23 +370,25 @@ class Segment:
             position += header.size
 
     def _header_at(self, position: int, block: bytes, at: int) -> BatchHeader | None:
-        """Return the header of the batch at `position`, whose bytes begin at `at` in `block`.
+        """Parse the header of the batch at file `position`, which starts at index `at` in `block`.
 
-        Return None if `block` ends before the header does. Raises CorruptBatch with the name of the file.
+        Return None if `block` doesn't hold the whole header. Raises CorruptBatch, with the file name in the
+        message.
         """
-        left = len(block) - at
-        header = read_header(block, at) if left >= HEADER_SIZE else None
+        available = len(block) - at
+        header = read_header(block, at) if available >= HEADER_SIZE else None
         if (
             header is not None
             and header.magic == MAGIC
             and HEADER_SIZE <= header.size <= self.size - position
         ):
             return header
+
         try:
-            if left >= MESSAGE_SIZE_MIN and block[at + MAGIC_AT] in LEGACY_MAGICS:
+            if available >= MESSAGE_SIZE_MIN and block[at + MAGIC_AT] in LEGACY_MAGICS:
                 size = min(batch_size(block, at), self.size - position)
                 return read_any_header(
-                    block[at : at + size] if size <= left else self.file.read(position, size)
+                    block[at : at + size] if size <= available else self.file.read(position, size)
                 )
             if header is None:
                 return None
@@ -389,10 +398,10 @@ class Segment:
             raise CorruptBatch(f"{damage} at position {position} in file {self.file.path}") from None
 
     def position_of(self, offset: int) -> int:
-        """Return the position of the batch with `offset` or the first one after it, or `size`."""
-        known = self._positions.get(offset)
-        if known is not None:
-            return known
+        """Return the position of the first batch that ends at or after `offset`, or else `size`."""
+        cached = self._positions.get(offset)
+        if cached is not None:
+            return cached
         for position, header in self.batches_from(self.index.lookup(offset)):
             if header.last_offset >= offset:
                 self.cache_position(offset, position)
@@ -400,7 +409,7 @@ class Segment:
         return self.size
 
     def cache_position(self, offset: int, position: int) -> None:
-        """Remember the position of an offset, so that the next read there needs no search."""
+        """Remember an offset's position, so that the next read from there doesn't need a search."""
         assert position <= self.size, "a reader continues inside the segment"
         if len(self._positions) >= _POSITIONS_KEPT:
             del self._positions[next(iter(self._positions))]
@@ -414,11 +423,12 @@ class Segment:
         return last
 
     def is_complete(self) -> bool:
-        """Return whether the file ends with a whole batch and no index has an entry after it."""
+        """Return whether the file ends with a complete batch, and no index entry points past it."""
         _, start = self.index.last
         end = start
         next_offset = self.base_offset
         last = None
+
         try:
             for last in self.batches_from(start):
                 end = last.position + last.header.size
@@ -427,6 +437,7 @@ class Segment:
                 validate(self.file.read(last.position, last.header.size), 0, last.header)
         except CorruptBatch:
             return False
+
         indexed = [self.index.last[0], self.time_index.last.offset]
         indexed += [aborted.last_offset for aborted in self.aborted(next_offset)]
         return end == self.size and max(indexed) < max(next_offset, self.base_offset + 1)

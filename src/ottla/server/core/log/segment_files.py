@@ -1,4 +1,4 @@
-"""Names of the files of a log (`LogFileUtils`)."""
+"""File names within a log's directory (`LogFileUtils`)."""
 
 LOG = ".log"
 OFFSET_INDEX = ".index"
@@ -9,12 +9,12 @@ DELETED = ".deleted"
 CLEANED = ".cleaned"
 SWAP = ".swap"
 REBUILDING = ".rebuilding"
-"""An empty file that says that the indexes of a segment may be incomplete."""
+"""An empty marker file, which indicates that a segment's indexes may be incomplete."""
 SEGMENT_SUFFIXES = (LOG, OFFSET_INDEX, TIME_INDEX, TRANSACTION_INDEX)
 
 
 def file_name(offset: int, suffix: str) -> str:
-    """Return a file name. The offset has twenty digits, so that names sort like offsets."""
+    """Return a file name, padding the offset to twenty digits so that names sort in offset order."""
     return f"{offset:020d}{suffix}"
 
 

@@ -1,4 +1,4 @@
-"""The segments of a log in order of their base offsets (`LogSegments`)."""
+"""A log's segments, ordered by base offset (`LogSegments`)."""
 
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterator
@@ -9,7 +9,7 @@ from ottla.server.core.log.transaction_index import AbortedTransaction, collect_
 
 
 class ReadableSegments(Protocol):
-    """What reads need from `Segments`. For a tiered log, it includes the segments in the store."""
+    """The part of `Segments` that reads need. For a tiered log, this includes remote segments."""
 
     @property
     def active(self) -> Segment: ...
@@ -24,7 +24,7 @@ class ReadableSegments(Protocol):
 
 
 class Segments:
-    """The segments of one log. The last one is active. An open log has at least one."""
+    """One log's segments. An open log always has at least one, and the last one is active."""
 
     __slots__ = ("_bases", "_by_base", "active", "version")
     active: Segment
@@ -33,7 +33,7 @@ class Segments:
         self._bases: list[int] = []
         self._by_base: dict[int, Segment] = {}
         self.version = 0
-        """Increases whenever a segment is added or removed."""
+        """A counter that is incremented whenever a segment is added or removed."""
 
     def __len__(self) -> int:
         return len(self._bases)
@@ -45,7 +45,7 @@ class Segments:
         return self._by_base.get(segment.base_offset) is segment
 
     def add(self, segment: Segment) -> None:
-        """Add a segment. It replaces any segment with the same base offset."""
+        """Add a segment, replacing any existing segment with the same base offset."""
         if segment.base_offset not in self._by_base:
             insort(self._bases, segment.base_offset)
         self._by_base[segment.base_offset] = segment
@@ -76,20 +76,20 @@ class Segments:
         return sum(segment.size for segment in self._by_base.values())
 
     def aborted_transactions(self, start: int, end: int) -> list[AbortedTransaction]:
-        """Return the aborted transactions with records from `start` up to `end`.
+        """Return the aborted transactions that overlap the offsets from `start` up to `end`.
 
         Their abort markers may lie after `end`.
         """
-        found: list[AbortedTransaction] = []
+        overlapping: list[AbortedTransaction] = []
         segment: Segment | None = self.floor(start) or self.first
         while segment is not None:
             aborted, complete = collect_aborted(segment.aborted(start), start, end)
-            found += aborted
+            overlapping += aborted
             segment = None if complete else self.higher(segment.base_offset)
-        return found
+        return overlapping
 
     def reaching(self, timestamp: int, start: int) -> Iterator[Segment]:
-        """Yield the segments from that of the offset `start` on that have `timestamp` or a later one."""
+        """Yield the segments, from offset `start` onwards, that contain `timestamp` or a later time."""
         later = self.between(start, self.active.base_offset + 1)
         return (segment for segment in later if segment.largest_timestamp >= timestamp)
 

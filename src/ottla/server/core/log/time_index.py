@@ -1,8 +1,8 @@
-"""The time index of a segment: maps timestamps to offsets (`TimeIndex`).
+"""A segment's time index, which maps timestamps to offsets (`TimeIndex`).
 
-An entry has 12 bytes: the timestamp as big-endian int64, and the offset relative to the segment's base offset
-as int32. Both are ascending. Searches read the file, instead of a cached copy, because searches are rare. New
-entries stay in memory until `write`.
+Each entry is 12 bytes: a big-endian int64 timestamp, and an int32 offset relative to the segment's base
+offset. Both are in ascending order. Searches are rare, so they read the file rather than a cached copy. New
+entries stay in memory until `write` is called.
 """
 
 from bisect import bisect_left, bisect_right
@@ -17,14 +17,14 @@ ENTRY_SIZE = _ENTRY.size
 
 
 class TimestampOffset(NamedTuple):
-    """The largest timestamp so far, and the last offset of the batch that has it."""
+    """The largest timestamp so far, and the last offset of the batch that contains it."""
 
     timestamp: int
     offset: int
 
 
 class TimeIndex:
-    """Entries in ascending order of timestamps and offsets."""
+    """Maps timestamps to offsets. Entries are in ascending order of both."""
 
     __slots__ = ("_last", "_new", "_written", "base_offset", "file", "max_entries")
 
@@ -33,16 +33,16 @@ class TimeIndex:
         self.base_offset = base_offset
         self.max_entries = max_bytes // ENTRY_SIZE
         self._new = bytearray()
-        """The unwritten entries, encoded as in the file."""
+        """Entries that haven't been written yet, already in their on-disk format."""
         self._written: int | None = 0 if empty else None
         self._last: TimestampOffset | None = TimestampOffset(NO_TIMESTAMP, base_offset) if empty else None
 
     def __len__(self) -> int:
-        return self._in_file() + len(self._new) // ENTRY_SIZE
+        return self._count_written() + len(self._new) // ENTRY_SIZE
 
     @property
     def room(self) -> int:
-        """Number of entries that can still be added. One more is reserved for the entry that a roll adds."""
+        """How many entries can still be added, excluding the slot that is reserved for the roll."""
         return self.max_entries - 1 - len(self)
 
     @property
@@ -55,7 +55,7 @@ class TimeIndex:
         return self._last
 
     def __getitem__(self, slot: int) -> TimestampOffset:
-        written = self._in_file()
+        written = self._count_written()
         if slot >= written:
             timestamp, relative = _ENTRY.unpack_from(self._new, ENTRY_SIZE * (slot - written))
         else:
@@ -70,14 +70,14 @@ class TimeIndex:
             self._new += _ENTRY.pack(timestamp, offset - self.base_offset)
 
     def lookup(self, timestamp: int) -> TimestampOffset:
-        """Return the last entry up to `timestamp`."""
+        """Return the last entry at or before `timestamp`."""
         slot = bisect_right(range(len(self)), timestamp, key=lambda slot: self[slot].timestamp)
         return self[slot - 1] if slot else TimestampOffset(NO_TIMESTAMP, self.base_offset)
 
     def truncate_to(self, offset: int) -> None:
-        """Keep the entries below `offset`."""
+        """Remove the entries at or above `offset`."""
         kept = bisect_left(range(len(self)), offset, key=lambda slot: self[slot].offset)
-        written = self._in_file()
+        written = self._count_written()
         del self._new[ENTRY_SIZE * max(kept - written, 0) :]
         self._written = min(written, kept)
         self._last = None
@@ -91,7 +91,7 @@ class TimeIndex:
 
     def write(self) -> None:
         """Write new entries to the file and set its exact size."""
-        written = self._in_file()
+        written = self._count_written()
         if self._new:
             self.file.write(ENTRY_SIZE * written, self._new)
             written = self._written = len(self)
@@ -101,8 +101,8 @@ class TimeIndex:
         if file_size != ENTRY_SIZE * written:
             self.file.truncate(ENTRY_SIZE * written)
 
-    def _in_file(self) -> int:
-        """Return the number of entries in the file. After a kill, it may end with unused entries of zeros."""
+    def _count_written(self) -> int:
+        """Count the entries in the file, ignoring any zero-filled tail left by a killed process."""
         if self._written is None:
             assert not self._new, "the entries of the file are counted before any is added"
             slots = range(self.file.size() // ENTRY_SIZE)

@@ -1,11 +1,12 @@
-"""The transaction index of a segment: aborted transactions whose markers are in it (`TransactionIndex`).
+"""A segment's index of the aborted transactions whose markers it contains (`TransactionIndex`).
 
-Consumers with `read_committed` get the entries for the records that they read, and skip the aborted ones. An
-entry has 34 bytes: version, producer id, first and last offset, and the last stable offset after the marker.
-The file exists only if it has entries. Aborts are rare, so each entry is written immediately.
+`read_committed` consumers receive the entries that cover the records they fetch, so that they can skip
+aborted records. Each entry is 34 bytes: a version, the producer id, the first and last offsets, and the last
+stable offset after the marker. The file is only created when the first entry is added. Aborts are rare, so
+each entry is written immediately.
 
-Entries aren't kept in memory. A reader finds its first entry with a binary search in the file, so it can get
-a ColdRead. Readers that are past the last abort don't read the file at all.
+Entries aren't kept in memory. A reader finds its first entry by binary search in the file, which may raise
+ColdRead. Readers that are past the last abort don't read the file at all.
 """
 
 from bisect import bisect_left
@@ -22,7 +23,7 @@ _READ_BYTES = 128 * ENTRY_SIZE
 
 
 class IndexDamaged(Exception):
-    """An index file is inconsistent. It is rebuilt from the log."""
+    """An index file is inconsistent, and must be rebuilt from the log."""
 
 
 class AbortedTransaction(NamedTuple):
@@ -35,7 +36,7 @@ class AbortedTransaction(NamedTuple):
 
 
 class TransactionIndex:
-    """Entries in ascending order of last offsets."""
+    """A segment's aborted transactions, in the order of their markers."""
 
     __slots__ = ("_disk", "_offset_max", "base_offset", "file", "path", "size")
 
@@ -46,9 +47,9 @@ class TransactionIndex:
         self.base_offset = base_offset
         self.file: File | None = disk.open(path) if not new and disk.exists(path) else None
         self.size = 0 if self.file is None else self.file.size()
-        """The number of bytes in use. During a truncation, the file is longer."""
+        """The number of bytes in use, which is less than the file's length during a truncation."""
         self._offset_max: int | None = None
-        """No marker has a higher offset. None if that is unknown."""
+        """An upper bound on the markers' offsets, or None if unknown."""
 
     @property
     def entries(self) -> list[AbortedTransaction]:
@@ -56,7 +57,7 @@ class TransactionIndex:
         return list(self.entries_from(0))
 
     def entries_from(self, offset: int) -> Iterable[AbortedTransaction]:
-        """Return the entries with markers from `offset` on, which are read lazily. Raises IndexDamaged."""
+        """Lazily read the entries whose markers are at or after `offset`. Raises IndexDamaged."""
         if self.file is None or (self._offset_max is not None and offset > self._offset_max):
             return ()
         return read_aborted(self.file, find_position(self.file, self.size, offset), self.size)
@@ -70,7 +71,7 @@ class TransactionIndex:
         self._offset_max = aborted.last_offset
 
     def truncate_to(self, offset: int) -> None:
-        """Keep the entries with markers below `offset`. The caller must shorten the file to `size`."""
+        """Drop entries with markers at or above `offset`. The caller must shorten the file to `size`."""
         if self.file is not None and (self._offset_max is None or offset <= self._offset_max):
             self.size = find_position(self.file, self.size, offset)
             self._offset_max = offset - 1
@@ -83,7 +84,7 @@ class TransactionIndex:
             assert self.file.size() == 0, "the next entry is written at the start of the file"
 
     def check(self) -> None:
-        """Raise IndexDamaged if entries can't be right, like Kafka's sanity check."""
+        """Run Kafka's sanity check on the entries, and raise IndexDamaged if it fails."""
         if self.file is None:
             return
         for entry in read_aborted(self.file, 0, self.size):
@@ -96,7 +97,7 @@ class TransactionIndex:
 
 
 def find_position(file: File, size: int, offset: int) -> int:
-    """Return the position after the entries with markers below `offset`, in an index of `size` bytes."""
+    """Return the position of the first entry at or above `offset`, in an index of `size` bytes."""
 
     def marker_offset(slot: int) -> int:
         _, _, _, last_offset, _ = _ENTRY.unpack(_read_exactly(file, ENTRY_SIZE * slot, ENTRY_SIZE))
@@ -106,7 +107,7 @@ def find_position(file: File, size: int, offset: int) -> int:
 
 
 def read_aborted(file: File, start: int, size: int) -> Iterator[AbortedTransaction]:
-    """Yield the entries from the position `start` on, in an index of `size` bytes. Raises IndexDamaged."""
+    """Yield the entries starting at position `start`, in an index of `size` bytes. Raises IndexDamaged."""
     if size % ENTRY_SIZE:
         raise IndexDamaged(f"{file.path} has {size} bytes, no multiple of {ENTRY_SIZE}")
 
@@ -128,14 +129,14 @@ def _read_exactly(file: File, position: int, size: int) -> bytes:
 def collect_aborted(
     entries: Iterable[AbortedTransaction], start: int, end: int
 ) -> tuple[list[AbortedTransaction], bool]:
-    """Return the entries of an index that overlap `start` to `end`, and whether the list is complete.
+    """Return the entries that overlap `start` to `end`, and whether that list is complete.
 
-    If it is not complete, later segments may have more.
+    If it isn't, later segments may contain more.
     """
-    found: list[AbortedTransaction] = []
+    overlapping: list[AbortedTransaction] = []
     for entry in entries:
         if entry.last_offset >= start and entry.first_offset < end:
-            found.append(entry)
+            overlapping.append(entry)
         if entry.last_stable_offset >= end:
-            return found, True
-    return found, False
+            return overlapping, True
+    return overlapping, False

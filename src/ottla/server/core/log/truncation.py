@@ -38,9 +38,9 @@ _COPY_BYTES = 1 << 20
 
 
 class Truncation:
-    """The preparation for removing all records from `offset` on.
+    """Prepares to remove all records at or above `offset`.
 
-    Pass `has_producers=False` for a log that never contains producer ids, which then needs no replay.
+    Pass `has_producers=False` to skip the replay for a log that never contains producer ids.
     """
 
     def __init__(
@@ -56,13 +56,14 @@ class Truncation:
 
     @property
     def is_stale(self) -> bool:
-        """Whether the segments have changed, so that neither `steps` nor the result may be used."""
+        """Whether the segments have changed, in which case neither `steps` nor its result may be used."""
         return self._segments.version != self._version
 
     def steps(self, now_ms: int) -> ReadSteps:
         """Replay the producers, and find the new end of the file.
 
-        Raises OSError, and CorruptBatch if damage just before the offset makes its position unknown.
+        Raises OSError, or CorruptBatch if corruption just before the offset makes it impossible to find its
+        position.
         """
         offset = self.offset
         segment = self._segments.floor(offset)
@@ -88,7 +89,7 @@ class Truncation:
         segment.cache_position(offset, position)
 
     def _repair_producers(self) -> ReadSteps:
-        """Restore the producers that the replay dropped at a corrupt batch, from the current state."""
+        """Use the current state to restore producers that the replay dropped at a corrupt batch."""
         offset = self.offset
         current = self._current.state
         entries = dict(self.producers.state.producers)
@@ -126,10 +127,11 @@ def _read_by_truncation(segment: Segment, offset: int) -> ReadSteps:
 
 
 def shortening_of(segment: Segment) -> Callable[[Disk], None]:
-    """Return the work that shortens the files of a segment after `Segment.truncate_to`.
+    """Return a function that shortens a segment's files after `Segment.truncate_to`.
 
-    `sendfile` lends pages of the cache to a socket, and shortening the file would fill them with zeros. Not
-    all consumers verify checksums. So if they were sent removed records, a shorter copy replaces the file.
+    `sendfile` lends page cache pages to a socket, and shortening the file would fill them with zeros. Because
+    not all consumers verify checksums, we replace the file with a shorter copy if any of the removed records
+    were sent that way.
     """
     log_path, *_, aborted_path = segment.paths
     size = segment.size
@@ -153,6 +155,7 @@ def _replace_by_prefix(disk: Disk, path: str, size: int) -> None:
     copy = disk.open(f"{path}.copy{DELETED}")  # after a crash, startup removes a file with this suffix
     for position in range(0, size, _COPY_BYTES):
         copy.write(position, original.read(position, min(_COPY_BYTES, size - position)))
+
     # Sync before renaming, or a power cut could replace durable records with an incomplete copy.
     copy.sync()
     disk.rename(copy.path, path)

@@ -15,17 +15,18 @@ _marker_offset = attrgetter("last_offset")
 
 
 class UnreplicatedTransactions:
-    """The completed transactions of one log that still hold back `read_committed` consumers."""
+    """A log's completed transactions that are still holding back `read_committed` consumers."""
 
     __slots__ = ("high_watermark", "transactions")
 
     def __init__(self, high_watermark: int = 0) -> None:
         self.high_watermark = high_watermark
-        """Markers below this offset are replicated. During a replay, it can be ahead of the markers."""
+        """Markers below this offset are replicated. During a replay, it can be ahead of the markers read so
+        far."""
         self.transactions: list[CompletedTransaction] = []
 
     def add(self, completed: CompletedTransaction) -> None:
-        """Add the transaction of the log's next marker, unless that marker is already replicated."""
+        """Add the transaction ended by the log's next marker, unless that is already replicated."""
         if completed.last_offset < self.high_watermark:
             return
 

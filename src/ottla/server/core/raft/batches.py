@@ -1,9 +1,8 @@
-"""Builds and reads the batches of the metadata log and of snapshots.
+"""Builds and reads the record batches in the metadata log and its snapshots.
 
-All records of a batch have the same timestamp and no headers. A data record has no key, and its value is one
-metadata record with its frame. The key of a control record contains its type. Batches are uncompressed and
-have no producer id. The leader sets the offset and epoch when it appends a batch. The checksum does not
-include them.
+All records in a batch share one timestamp and have no headers. A data record has no key, and its value is a
+single framed metadata record. A control record's key identifies its type. Batches are uncompressed and have
+no producer id. The leader sets the offset and epoch when it appends a batch; the checksum doesn't cover them.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -25,12 +24,12 @@ from ottla.protocol.wire.message import Message
 from ottla.protocol.wire.metadata_records import decode_metadata_record
 
 BATCH_BYTES_MAX = 8 * 1024 * 1024
-"""`KafkaRaftClient.MAX_BATCH_SIZE_BYTES`: the largest batch of the metadata log."""
+"""The maximum size of a batch in the metadata log (`KafkaRaftClient.MAX_BATCH_SIZE_BYTES`)."""
 _RECORD_OVERHEAD_MAX = 5 + 1 + 1 + 5 + 1 + 5 + 1
 
 
 class InvalidBatch(Exception):
-    """Bytes that are not a valid batch of the metadata log."""
+    """The bytes aren't a valid metadata log batch."""
 
 
 class RecordTooLarge(Exception):
@@ -38,13 +37,13 @@ class RecordTooLarge(Exception):
 
 
 class PreparedBatch(NamedTuple):
-    """An encoded batch whose base offset and epoch are still 0. The method `at` sets them."""
+    """An encoded batch whose base offset and epoch are still 0. Call `at` to set them."""
 
     data: bytearray
     record_count: int
 
     def at(self, base_offset: int, epoch: int) -> bytes:
-        """Return the batch at `base_offset`, written by the leader of `epoch`."""
+        """Return a copy of the batch, stamped with `base_offset` and the leader's `epoch`."""
         data = bytearray(self.data)
         set_base_offset(data, base_offset)
         set_leader_epoch(data, epoch)
@@ -88,9 +87,9 @@ def data_batch(values: Sequence[bytes], timestamp_ms: int) -> PreparedBatch:
 def data_batches(
     values: Iterable[bytes], timestamp_ms: int, bytes_max: int = BATCH_BYTES_MAX
 ) -> Iterator[PreparedBatch]:
-    """Return as few batches as possible with up to `bytes_max` each. Raises `RecordTooLarge`.
+    """Pack the records into as few batches of up to `bytes_max` as possible. Raises `RecordTooLarge`.
 
-    Use it for records that need not be appended together.
+    Use this for records that don't have to be appended atomically.
     """
     waiting: list[bytes] = []
     size = HEADER_SIZE
@@ -102,6 +101,7 @@ def data_batches(
             size = HEADER_SIZE
         waiting.append(value)
         size += needed
+
     if waiting:
         yield data_batch(waiting, timestamp_ms)
 
@@ -112,9 +112,9 @@ def control_batch(content: Sequence[tuple[bytes, bytes]], timestamp_ms: int) -> 
 
 
 def read_batches(data: bytes | bytearray | memoryview) -> Iterator[BatchView]:
-    """Yield the batches in `data` after checking them.
+    """Validate and yield the batches in `data`.
 
-    Ignores an incomplete last one. Raises `InvalidBatch`.
+    An incomplete final batch is ignored. Raises `InvalidBatch`.
     """
     view = memoryview(data)
     try:
@@ -144,10 +144,10 @@ def read_records(batch: BatchView) -> Iterator[tuple[bytes | None, bytes]]:
 
 
 def read_metadata_records(batch: BatchView) -> Iterator[Message]:
-    """Yield the metadata records of a data batch.
+    """Yield the metadata records in a data batch.
 
-    Raises `InvalidBatch`, `ProtocolError`, and `UnsupportedVersion` for unknown records, which can't be
-    ignored.
+    Raises `InvalidBatch` or `ProtocolError`. An unknown record can't safely be skipped, so it raises
+    `UnsupportedVersion`.
     """
     return (decode_metadata_record(value)[0] for _, value in read_records(batch))
 

@@ -1,4 +1,4 @@
-"""Requests in flight: at most one for each peer, with a timeout, and a backoff after a failure."""
+"""Tracks requests in flight: at most one per peer, with a timeout and a backoff after failures."""
 
 from dataclasses import dataclass, field
 
@@ -13,7 +13,7 @@ class _InFlight:
 
 @dataclass(slots=True)
 class Connections:
-    """Tracks which peers can't get a request now, because of a request in flight or a backoff."""
+    """Tracks which peers are busy, either with a request in flight or because we are backing off."""
 
     request_timeout_ms: int
     retry_backoff_ms: int
@@ -26,6 +26,7 @@ class Connections:
         """Record a request to a ready peer, and return its correlation id."""
         assert self.busy_until(destination.node_id, mono_ms) is None, "one request at a time"
         self.reset(destination.node_id)
+
         self._last_correlation_id += 1
         self._in_flight[destination.node_id] = _InFlight(
             self._last_correlation_id, mono_ms + self.request_timeout_ms
@@ -34,26 +35,27 @@ class Connections:
         return self._last_correlation_id
 
     def peer_of(self, correlation_id: int) -> int | None:
-        """Return the peer of a request, or None if its response is no longer expected."""
+        """Return the peer that a request was sent to, or None if we no longer expect its response."""
         return self._peers.get(correlation_id)
 
     def finish(self, correlation_id: int, mono_ms: int, *, succeeded: bool) -> None:
-        """Record the end of a request. After a failure, the backoff of the peer starts."""
+        """Record that a request has finished. If it failed, start backing off from its peer."""
         node_id = self._peers.get(correlation_id)
         if node_id is None:
             return
+
         self.reset(node_id)
         if not succeeded:
             self._backing_off_until[node_id] = mono_ms + self.retry_backoff_ms
 
     def busy_until(self, node_id: int, mono_ms: int) -> int | None:
-        """Return when the peer is ready again, or None if it is ready."""
+        """Return when the peer will be ready again, or None if it is ready now."""
         request = self._in_flight.get(node_id)
         until = request.deadline_ms if request is not None else self._backing_off_until.get(node_id, mono_ms)
         return until if until > mono_ms else None
 
     def has_timed_out(self, node_id: int, mono_ms: int) -> bool:
-        """Return whether the last request to the peer has timed out and was not reset yet."""
+        """Return whether the last request to the peer has timed out and hasn't been reset yet."""
         request = self._in_flight.get(node_id)
         return request is not None and request.deadline_ms <= mono_ms
 
@@ -61,14 +63,14 @@ class Connections:
         return self._backing_off_until.get(node_id, mono_ms) > mono_ms
 
     def in_flight_until(self, mono_ms: int) -> int | None:
-        """Return when the first request in flight times out, or None if there is none."""
+        """Return the earliest deadline among the requests in flight, or None if there are none."""
         deadlines = [
             request.deadline_ms for request in self._in_flight.values() if request.deadline_ms > mono_ms
         ]
         return min(deadlines, default=None)
 
     def reset(self, node_id: int) -> None:
-        """Make the peer ready. A response to an earlier request is ignored."""
+        """Mark the peer as ready, and ignore any response to its outstanding request."""
         request = self._in_flight.pop(node_id, None)
         if request is not None:
             del self._peers[request.correlation_id]
@@ -85,5 +87,5 @@ class Connections:
 
 
 def earliest_deadline(*deadlines: int | None) -> int | None:
-    """Return the first of the deadlines that are not None."""
+    """Return the earliest of the deadlines, ignoring any that are None."""
     return min((deadline for deadline in deadlines if deadline is not None), default=None)

@@ -1,8 +1,8 @@
-"""The control records of the metadata log (KIP-595, 630, 853).
+"""The metadata log's control records (KIP-595, 630, 853).
 
-They contain the leader, the voters, the kraft.version, and the start and end of snapshots. The key is a
-version and the type of the record. The value is a message whose first field is its version, which is always
-0.
+Control records announce the leader, the voters and the kraft.version, and mark the start and end of a
+snapshot. The key holds a version and the record type. The value is a message whose first field is its own
+version, which is always 0.
 """
 
 from collections.abc import Iterable, Sequence
@@ -42,21 +42,21 @@ _TYPES: dict[type[Message], ControlType] = {
 
 
 def control_records_batch(records: Sequence[Message], timestamp_ms: int) -> PreparedBatch:
-    """Return one control batch with `records`."""
+    """Build a control batch that contains `records`."""
     return control_batch([_encode(record) for record in records], timestamp_ms)
 
 
 def read_control_records(batch: BatchView) -> list[Message]:
-    """Return the records of a control batch.
+    """Decode the records in a control batch.
 
-    Raises `InvalidBatch`, and `UnsupportedVersion` for a type that Kafka lacks.
+    Raises `InvalidBatch`, or `UnsupportedVersion` for a record type that Kafka doesn't define.
     """
     assert batch.is_control, "only control batches contain control records"
     return [_decode(key, value) for key, value in read_records(batch)]
 
 
 def leader_change_record(leader_id: int, voter_ids: Sequence[int], granting: Sequence[int]) -> Message:
-    """Return the first record of an epoch."""
+    """Build the leader change record that starts every epoch."""
     return leader_change.LeaderChangeMessage(
         version=_VERSION,
         leader_id=leader_id,
@@ -80,9 +80,10 @@ def voter_set_of(record: voters_record.VotersRecord) -> VoterSet:
 
 
 def apply_control_records(history: VoterHistory, batch: BatchView, at_offset: int | None = None) -> None:
-    """Apply the voters and kraft.version in a control batch.
+    """Add a control batch's voter sets and kraft.version changes to `history`.
 
-    For the records of a snapshot, `at_offset` replaces their offsets: it is the last offset in the snapshot.
+    When reading a snapshot, pass its last offset as `at_offset`, which is used instead of the records' own
+    offsets.
     """
     for delta, record in enumerate(read_control_records(batch)):
         offset = batch.base_offset + delta if at_offset is None else at_offset
@@ -95,7 +96,7 @@ def apply_control_records(history: VoterHistory, batch: BatchView, at_offset: in
 def recover_voters(
     static_voters: VoterSet, snapshot: EpochAndOffset | None, first_batch: bytes, batches: Iterable[BatchView]
 ) -> VoterHistory:
-    """Return the voters in the first batch of the latest snapshot and in the log after it."""
+    """Rebuild the voter history from the latest snapshot's first batch and the log that follows it."""
     history = VoterHistory(static_voters)
     if snapshot is not None:
         for batch in read_batches(first_batch):

@@ -1,4 +1,4 @@
-"""The sans-IO core of one replica of the metadata log (Kafka's `KafkaRaftClient`)."""
+"""The sans-IO core of a metadata log replica (Kafka's `KafkaRaftClient`)."""
 
 from typing import assert_never
 
@@ -53,13 +53,13 @@ from ottla.server.core.raft.voter_history import VoterHistory
 from ottla.server.core.state_machine.now import Now
 
 _TRANSITIONS_MAX = 10
-"""Limit for role changes in one step, to detect an endless loop. A single voter needs three."""
+"""The most role changes allowed in one step, to catch infinite loops. A single-voter quorum needs three."""
 
 
 class RaftCore:
-    """The protocol of one replica. `step` takes an event and returns effects in order.
+    """Runs the Raft protocol for one replica. `step` takes an event and returns a list of effects.
 
-    If `step` raises an exception, the node must stop, because going on could break Raft's guarantees.
+    If `step` raises an exception, the node must stop, because continuing could break Raft's guarantees.
     """
 
     def __init__(
@@ -72,10 +72,10 @@ class RaftCore:
         quorum_state: bytes | None,
         committed: CommittedBatch | None = None,
     ) -> None:
-        """Create the core. `log` and `voters` must be recovered and synced.
+        """Create the core. `log` and `voters` must already be recovered and synced.
 
-        `quorum_state` is the content of the file `quorum-state`, or None. Raises `QuorumStateError` if it is
-        damaged. `committed` is a batch that the quorum must have.
+        `quorum_state` is the content of the `quorum-state` file, if there is one; `QuorumStateError` is
+        raised if it is corrupt. `committed` is a batch that the quorum's log must contain.
         """
         self._persisted = decode_quorum_state(quorum_state) if quorum_state is not None else ElectionState(0)
         self._deadline: int | None = None
@@ -97,7 +97,7 @@ class RaftCore:
 
     @property
     def high_watermark(self) -> int | None:
-        """Records below this offset are committed. None if unknown."""
+        """The offset below which all records are committed, or None if unknown."""
         return self.replica.high_watermark
 
     @property
@@ -110,7 +110,7 @@ class RaftCore:
 
     @property
     def leader_id(self) -> int | None:
-        """The leader of the epoch, or None if unknown."""
+        """The current epoch's leader, or None if unknown."""
         return self.replica.state.leader_id
 
     def step(self, event: Event, now: Now) -> list[Effect]:
@@ -118,25 +118,32 @@ class RaftCore:
         replica.now = now
         if replica.shutdown is not None and replica.shutdown.is_finished:
             return _after_shutdown(event)
+
         self._handle(event)
         self._act()
+
         effects = replica.effects
         replica.effects = []
         return effects
 
     def note_committed(self, batch: CommittedBatch | None) -> None:
-        """Replace the batch that the quorum must have with a later one."""
+        """Replace the batch that the quorum's log must contain with a more recent one."""
         self.replica.committed = batch
 
     def next_deadline(self) -> int | None:
-        """Return the monotonic time at which to pass `Ticked`. It may be too early, never too late."""
+        """Return the monotonic time at which to deliver `Ticked`. It may be early, but is never late."""
         replica = self.replica
         if replica.shutdown is not None and replica.shutdown.is_finished:
             return None
-        change = replica.voter_change.deadline_ms if replica.voter_change is not None else None
-        leave = replica.shutdown.deadline_ms if replica.shutdown is not None else None
+
+        change_deadline = replica.voter_change.deadline_ms if replica.voter_change is not None else None
+        shutdown_deadline = replica.shutdown.deadline_ms if replica.shutdown is not None else None
         return earliest_deadline(
-            self._deadline, replica.parked_deadline(), syncing.sync_deadline(replica), change, leave
+            self._deadline,
+            replica.parked_deadline(),
+            syncing.sync_deadline(replica),
+            change_deadline,
+            shutdown_deadline,
         )
 
     def _handle(self, event: Event) -> None:  # noqa: C901  one case for each event
@@ -180,7 +187,9 @@ class RaftCore:
             end_due_voter_change(replica)
             serve_parked_fetches(replica)
             return
-        # A leader that was removed resigns below. First complete the request that removed it.
+
+        # A leader that was removed from the voters resigns below, so first complete the request that removed
+        # it.
         end_due_voter_change(replica)
         for _ in range(_TRANSITIONS_MAX):
             due = replica.state.act(replica, self._peers)
@@ -190,6 +199,7 @@ class RaftCore:
             change_role(replica, due)
         else:
             raise AssertionError("a replica changes its role only a few times in one step")
+
         end_due_voter_change(replica)
         serve_parked_fetches(replica)
         syncing.start_sync_if_due(replica)
@@ -199,9 +209,10 @@ def _add_snapshot(replica: Replica, snapshot: EpochAndOffset, size: int) -> None
     assert snapshot.offset <= (replica.high_watermark or 0), "a snapshot contains only committed records"
     earliest = replica.log.earliest_snapshot
     if snapshot.offset < replica.log.start_offset and earliest is not None:
-        # A newer snapshot of the leader has replaced the log meanwhile.
+        # A newer snapshot from the leader has replaced the log in the meantime.
         replica.emit(DeleteBefore(earliest, (snapshot,)))
         return
+
     replica.log.snapshot_sizes[snapshot] = size
     replica.voters.truncate_before(snapshot.offset)
 
@@ -212,6 +223,7 @@ def _propose(replica: Replica, proposed: Proposed) -> None:
     if not isinstance(leader, Leader) or not may_write or leader.epoch != proposed.epoch:
         replica.emit(ProposalRefused(proposed.ticket, ErrorCode.NOT_CONTROLLER))
         return
+
     base_offset = replica.log.end_offset
     end_offset = base_offset + sum(batch.record_count for batch in proposed.batches)
     replica.emit(Accepted(proposed.ticket, base_offset, end_offset))
@@ -220,13 +232,14 @@ def _propose(replica: Replica, proposed: Proposed) -> None:
 
 
 def _shutdown_is_over(replica: Replica) -> bool:
-    """Return whether the replica can stop: another replica leads, or the timeout has passed."""
+    """Return whether the replica can stop, because another replica leads or the timeout has passed."""
     shutdown = replica.shutdown
     if shutdown is None:
         return False
     in_order = not replica.is_voter or replica.is_only_voter or replica.has_remote_leader
     if not in_order and shutdown.deadline_ms > replica.now.mono_ms:
         return False
+
     shutdown.is_finished = True
     if isinstance(replica.state, Leader) and replica.state.has_announced:
         replica.emit(LostLeadership(replica.state.epoch))

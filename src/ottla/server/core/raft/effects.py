@@ -1,8 +1,8 @@
-"""Effects of the core. The runtime applies them in order.
+"""The effects that the Raft core emits, which the runtime must apply in order.
 
-`PersistQuorumState` and `CompleteSnapshot` must be on disk before the next effect starts. This prevents a
-second vote in the same epoch after a crash. `SyncLog` runs in the background and is completed by the event
-`Fsynced`. All files are in the directory `__cluster_metadata-0`.
+`PersistQuorumState` and `CompleteSnapshot` must reach the disk before the next effect starts, which is what
+prevents a second vote in the same epoch after a crash. `SyncLog` runs in the background, and its completion
+is reported by an `Fsynced` event. All files are in the `__cluster_metadata-0` directory.
 """
 
 from types import MappingProxyType
@@ -18,7 +18,7 @@ from ottla.server.core.raft.voters import Endpoints, Node
 
 @distinct
 class PersistQuorumState(NamedTuple):
-    """Replace the file `quorum-state` and sync it."""
+    """Replace the `quorum-state` file and sync it."""
 
     content: bytes
 
@@ -43,14 +43,14 @@ class SyncLog(NamedTuple):
 
 @distinct
 class TruncateTo(NamedTuple):
-    """Remove all records from `offset` on. None of them was committed."""
+    """Remove all records at or above `offset`. None of them were committed."""
 
     offset: int
 
 
 @distinct
 class Accepted(NamedTuple):
-    """The records of a proposal have the offsets `[base_offset, end_offset)`.
+    """A proposal was accepted, and its records were assigned the offsets `[base_offset, end_offset)`.
 
     They commit when the high watermark passes `end_offset`.
     """
@@ -62,7 +62,7 @@ class Accepted(NamedTuple):
 
 @distinct
 class ProposalRefused(NamedTuple):
-    """A proposal was not appended, because this replica no longer leads its epoch."""
+    """A proposal was rejected, because this replica is no longer the leader for its epoch."""
 
     ticket: Ticket
     error: ErrorCode
@@ -77,14 +77,14 @@ class HighWatermarkAdvanced(NamedTuple):
 
 @distinct
 class LoadSnapshot(NamedTuple):
-    """Load this snapshot into the state machine, and apply the log from its end offset."""
+    """Load this snapshot into the state machine, then apply the log from the snapshot's end offset."""
 
     snapshot: EpochAndOffset
 
 
 @distinct
 class LeaderChanged(NamedTuple):
-    """The leader that this replica knows has changed. `endpoints` are its controller listeners."""
+    """This replica's view of the leader has changed. `endpoints` are the leader's controller listeners."""
 
     epoch: int
     leader_id: int | None
@@ -93,9 +93,9 @@ class LeaderChanged(NamedTuple):
 
 @distinct
 class BecameLeader(NamedTuple):
-    """This replica leads, and all records of earlier epochs are committed and applied.
+    """This replica is the leader, and all records from earlier epochs are committed and applied.
 
-    The controller may write.
+    The controller may now start writing.
     """
 
     epoch: int
@@ -103,16 +103,16 @@ class BecameLeader(NamedTuple):
 
 @distinct
 class LostLeadership(NamedTuple):
-    """This replica no longer leads `epoch`. Proposals that are not committed may be lost."""
+    """This replica is no longer the leader for `epoch`, so uncommitted proposals may be lost."""
 
     epoch: int
 
 
 @distinct
 class Send(NamedTuple):
-    """Send a request to a peer, in the highest version that both support.
+    """Send a request to a peer, using the highest version that both sides support.
 
-    The event `ResponseReceived` or `RequestFailed` follows.
+    The outcome is reported by a `ResponseReceived` or `RequestFailed` event.
     """
 
     correlation_id: int
@@ -130,9 +130,10 @@ class Respond(NamedTuple):
 
 @distinct
 class RespondFromLog(NamedTuple):
-    """Send this response to Fetch with records of the log.
+    """Send this Fetch response, filled in with records from the log.
 
-    The records are those from `offset` up to `end_offset`, `max_bytes` at most, but at least one batch.
+    The records run from `offset` up to `end_offset`. They are limited to `max_bytes`, but always include at
+    least one batch.
     """
 
     ticket: Ticket
@@ -144,7 +145,7 @@ class RespondFromLog(NamedTuple):
 
 @distinct
 class RespondFromSnapshot(NamedTuple):
-    """Send this response to FetchSnapshot, with up to `max_bytes` of the file from `position`."""
+    """Send this FetchSnapshot response, with up to `max_bytes` of the file starting at `position`."""
 
     ticket: Ticket
     response: Message
@@ -155,7 +156,7 @@ class RespondFromSnapshot(NamedTuple):
 
 @distinct
 class WriteSnapshotChunk(NamedTuple):
-    """Write `data` at `position` of the `.part` file of a snapshot. Position 0 starts a new file."""
+    """Write `data` at `position` in a snapshot's `.part` file. Position 0 starts a new file."""
 
     snapshot: EpochAndOffset
     position: int
@@ -164,7 +165,7 @@ class WriteSnapshotChunk(NamedTuple):
 
 @distinct
 class CompleteSnapshot(NamedTuple):
-    """Sync the `.part` file and rename it to the snapshot."""
+    """Sync a snapshot's `.part` file and give it its final name."""
 
     snapshot: EpochAndOffset
 
@@ -178,7 +179,7 @@ class DiscardSnapshot(NamedTuple):
 
 @distinct
 class RestartLogAt(NamedTuple):
-    """Remove all records and `older` snapshots. The empty log starts at the end offset of `snapshot`."""
+    """Remove all records and the `older` snapshots, and restart the log at `snapshot`'s end offset."""
 
     snapshot: EpochAndOffset
     older: tuple[EpochAndOffset, ...]
@@ -186,9 +187,9 @@ class RestartLogAt(NamedTuple):
 
 @distinct
 class DeleteBefore(NamedTuple):
-    """Start the log at the end offset of `snapshot`.
+    """Advance the log start offset to `snapshot`'s end offset.
 
-    Segments that end before it and the `older` snapshots can be deleted.
+    The `older` snapshots, and any segments that end before that offset, can then be deleted.
     """
 
     snapshot: EpochAndOffset
@@ -197,7 +198,7 @@ class DeleteBefore(NamedTuple):
 
 @distinct
 class LogMessage(NamedTuple):
-    """Log a message with Kafka's text."""
+    """Log a message, worded the same as in Kafka."""
 
     text: str
     is_error: bool = False
@@ -205,7 +206,7 @@ class LogMessage(NamedTuple):
 
 @distinct
 class BatchesRejected(NamedTuple):
-    """Log that a response of the leader contained batches that can't be appended. They are fetched again."""
+    """Log that the leader sent batches that can't be appended. They will be fetched again."""
 
     reason: str
 

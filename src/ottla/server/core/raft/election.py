@@ -1,4 +1,4 @@
-"""The votes of one election, pre-vote or real."""
+"""Vote counting for a single election or pre-vote."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -8,15 +8,15 @@ from ottla.server.core.raft.voters import ReplicaKey, VoterSet
 
 @dataclass(slots=True)
 class EpochElection:
-    """Counts the votes. If a voter responds twice, its last response counts."""
+    """Tallies an election's votes. If a voter responds twice, its latest response counts."""
 
     voters: VoterSet
     votes: dict[int, bool] = field(default_factory=dict)
-    """Whether each voter has granted its vote."""
+    """Whether the vote was granted, for each voter that has responded."""
 
     @classmethod
     def started_by(cls, node_id: int, voters: VoterSet) -> "EpochElection":
-        """Start an election with the vote of this replica."""
+        """Start an election in which this replica has already voted for itself."""
         assert node_id in voters.by_id, "only a voter stands for election"
         return cls(voters, {node_id: True})
 
@@ -30,7 +30,7 @@ class EpochElection:
 
     @property
     def is_lost(self) -> bool:
-        """Whether a majority is impossible, even with all outstanding votes."""
+        """Whether a majority is out of reach, even if every outstanding vote is granted."""
         refused = len(self.votes) - len(self.granting)
         return len(self.voters) - refused < self._majority
 

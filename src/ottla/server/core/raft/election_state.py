@@ -1,4 +1,4 @@
-"""The election state of a replica, which the file `quorum-state` preserves over restarts."""
+"""A replica's election state, which is preserved across restarts in the `quorum-state` file."""
 
 import json
 from collections.abc import Sequence
@@ -13,21 +13,21 @@ _VERSIONS = (0, 1)
 
 
 class QuorumStateError(Exception):
-    """The file `quorum-state` is damaged or has an unknown version.
+    """The `quorum-state` file is corrupt or has an unknown version.
 
     The node must not start, because it could vote twice.
     """
 
 
 class ElectionState(NamedTuple):
-    """The epoch, its leader if known, and the vote of this replica."""
+    """The current epoch, its leader (if known), and who this replica voted for."""
 
     epoch: int
     leader_id: int | None = None
     voted_key: ReplicaKey | None = None
 
     def voted_for(self, replica: ReplicaKey) -> bool:
-        """Return whether the vote is for `replica`. With kraft.version 0 it has no directory id."""
+        """Return whether we voted for `replica`. Under kraft.version 0, votes have no directory id."""
         voted = self.voted_key
         if voted is None or voted.node_id != replica.node_id:
             return False
@@ -35,13 +35,14 @@ class ElectionState(NamedTuple):
 
 
 def encode_quorum_state(election: ElectionState, kraft_version: int, voter_ids: Sequence[int]) -> bytes:
-    """Return the content of `quorum-state`, as Kafka writes it for this kraft.version.
+    """Serialize `quorum-state` the way Kafka does for this kraft.version.
 
-    Version 0 contains `voter_ids`. Its readers require the field, but do not use it.
+    Version 0 includes `voter_ids`, because its readers require that field even though they don't use it.
     """
     voted = election.voted_key or ReplicaKey(_NO_NODE)
     leader_id = election.leader_id if election.leader_id is not None else _NO_NODE
     fields: dict[str, Any] = {"leaderId": leader_id, "leaderEpoch": election.epoch, "votedId": voted.node_id}
+
     if kraft_version == 0:
         voters = [{"voterId": voter_id} for voter_id in voter_ids]
         fields = {"clusterId": "", **fields, "appliedOffset": 0, "currentVoters": voters}
@@ -60,10 +61,12 @@ def decode_quorum_state(content: bytes) -> ElectionState:
             f"data_version ({version}) is not within the min ({_VERSIONS[0]}) and max ({_VERSIONS[-1]}) "
             "supported version"
         )
+
     if version == 0:
         _field(fields, "clusterId", str)
         _field(fields, "appliedOffset", int)
         _field(fields, "currentVoters", list)
+
     leader_id = _field(fields, "leaderId", int)
     voted_id = _field(fields, "votedId", int)
     directory = parse_uuid(_field(fields, "votedDirectoryId", str)) if version == 1 else ZERO
@@ -83,10 +86,12 @@ def _read_object(content: bytes) -> dict[str, Any]:
     line = content.split(b"\n", 1)[0]
     if not line:
         raise QuorumStateError("File ended prematurely.")
+
     try:
         fields = json.loads(line)
     except ValueError as error:
         raise QuorumStateError(f"{QUORUM_STATE_FILE} is no JSON: {error}") from error
+
     if not isinstance(fields, dict):
         raise QuorumStateError(f"Deserialized node {fields} is not an object node")
     return fields

@@ -1,4 +1,4 @@
-"""Events of the core. The runtime passes each to `Quorum.step` with the current time."""
+"""The events that drive the Raft core. The runtime passes each one to `RaftCore.step`."""
 
 from typing import NamedTuple
 
@@ -12,25 +12,25 @@ from ottla.server.core.raft.typed_tuples import distinct
 
 @distinct
 class Started(NamedTuple):
-    """The first event, after the log is recovered and the listeners are open."""
+    """The first event, delivered once the log is recovered and the listeners are open."""
 
 
 @distinct
 class Ticked(NamedTuple):
-    """The time of `next_deadline` has passed."""
+    """The time returned by `next_deadline` has passed."""
 
 
 @distinct
 class Fsynced(NamedTuple):
     """All records that were appended before the last `SyncLog` are on disk.
 
-    A sync that fails stops the node instead.
+    If a sync fails, the node stops instead of delivering this event.
     """
 
 
 @distinct
 class Proposed(NamedTuple):
-    """The active controller of `epoch` proposes `batches`."""
+    """The active controller for `epoch` wants to append `batches`."""
 
     ticket: Ticket
     epoch: int
@@ -41,12 +41,12 @@ class Proposed(NamedTuple):
 class RequestReceived(NamedTuple):
     """A peer or client has sent a request.
 
-    The response is a `Respond` effect. For a parked fetch, it follows in a later step.
+    The core answers with a `Respond` effect. For a parked fetch, that happens in a later step.
     """
 
     ticket: Ticket
     listener: str
-    """Name of the listener, in upper case. Responses contain the leader's address on this listener."""
+    """The listener's name, in upper case. Responses give the leader's address on this listener."""
     version: int
     request: Message
 
@@ -61,7 +61,7 @@ class ResponseReceived(NamedTuple):
 
 @distinct
 class RequestFailed(NamedTuple):
-    """`Send(correlation_id)` got no response.
+    """The request from `Send(correlation_id)` failed without a response.
 
     `error` is BROKER_NOT_AVAILABLE if the connection failed, NETWORK_EXCEPTION if it was closed,
     REQUEST_TIMED_OUT if the peer did not respond, and UNSUPPORTED_VERSION if it does not support the request.
@@ -81,14 +81,14 @@ class SnapshotCreated(NamedTuple):
 
 @distinct
 class LogCleaned(NamedTuple):
-    """Snapshot retention allows deleting the log up to the end offset of `snapshot`."""
+    """Snapshot retention now allows the log to be deleted up to `snapshot`'s end offset."""
 
     snapshot: EpochAndOffset
 
 
 @distinct
 class ResignRequested(NamedTuple):
-    """The controller of `epoch` can't continue and resigns."""
+    """The controller for `epoch` can't continue, and wants to resign."""
 
     epoch: int
 
@@ -100,7 +100,7 @@ class UpgradeRequested(NamedTuple):
 
 @distinct
 class ShutdownRequested(NamedTuple):
-    """The node stops. A leader resigns and waits for its successor, for `timeout_ms` at most."""
+    """The node is shutting down. A leader resigns, then waits up to `timeout_ms` for a successor."""
 
     timeout_ms: int
 

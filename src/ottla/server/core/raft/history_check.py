@@ -1,9 +1,9 @@
-"""Checks that the quorum still has the metadata that this broker knows as committed.
+"""Checks that the quorum still has the metadata that this broker knows to be committed.
 
-Controllers that start with empty disks and the same cluster id count epochs and offsets from the beginning
-again, so Raft can't tell their log from the old one. A broker that followed them would give up all its
-partitions. So its first fetch asks for a committed batch that it has noted, and compares the checksum.
-A broker that is not a controller repeats this check after each failed request.
+If controllers start with empty disks and the same cluster id, their epochs and offsets start from zero again,
+so Raft can't tell their log from the old one. A broker that followed them would give up all its partitions.
+To prevent this, the broker's first fetch asks for a batch that it knows was committed, and compares the
+checksum. A broker that isn't also a controller repeats the check after every failed request.
 """
 
 from typing import NamedTuple
@@ -12,7 +12,7 @@ from ottla.server.core.raft.batches import BatchView
 
 
 class CommittedBatch(NamedTuple):
-    """Identifies a batch of the metadata log. The checksum covers its timestamp too."""
+    """Identifies a batch in the metadata log. The checksum also covers its timestamp."""
 
     offset: int
     epoch: int
@@ -23,14 +23,14 @@ class CommittedBatch(NamedTuple):
         return cls(batch.base_offset, batch.epoch, batch.header.crc)
 
     def is_confirmed_by(self, batches: list[BatchView], snapshot_end_offset: int) -> bool:
-        """Return whether a fetch at `offset` has returned this batch, or a snapshot that replaces it."""
+        """Return whether a fetch at `offset` returned this batch, or a snapshot that supersedes it."""
         if batches:
             return CommittedBatch.of(batches[0]) == self
         return snapshot_end_offset >= self.offset
 
 
 class LostMetadata(Exception):
-    """The quorum lacks a committed batch. The broker must not follow it."""
+    """The quorum is missing a committed batch, so the broker must not follow it."""
 
     def __init__(self, batch: CommittedBatch) -> None:
         super().__init__(

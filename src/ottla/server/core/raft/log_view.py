@@ -1,4 +1,4 @@
-"""The offsets, epochs and snapshots of a replica's log, without its records."""
+"""Tracks a replica's log offsets, epochs and snapshots, without holding any records."""
 
 from bisect import bisect_right
 from collections.abc import Iterable, Mapping
@@ -11,19 +11,19 @@ from ottla.server.core.raft.typed_tuples import distinct
 
 @dataclass(slots=True)
 class LogView:
-    """Start, end, epochs and snapshots of the log.
+    """What the core knows about the log: its start, end, epochs and snapshots.
 
-    `end_offset` changes when the core decides to append. `synced_offset` follows when the records are on
-    disk. A voter acknowledges only records below `synced_offset`.
+    `end_offset` advances as soon as the core decides to append, and `synced_offset` catches up once the
+    records are on disk. A voter only acknowledges records below `synced_offset`.
     """
 
     start_offset: int
     end_offset: int
     synced_offset: int
     epoch_starts: list[tuple[int, int]] = field(default_factory=list)
-    """The first offset of each epoch as pairs of epoch and offset, both ascending."""
+    """Each epoch's first offset, as (epoch, offset) pairs in ascending order."""
     snapshot_sizes: dict[EpochAndOffset, int] = field(default_factory=dict)
-    """Size in bytes of each complete snapshot."""
+    """The size of each complete snapshot, in bytes."""
 
     @classmethod
     def recovered(
@@ -33,17 +33,17 @@ class LogView:
         epoch_starts: Iterable[tuple[int, int]],
         snapshot_sizes: Mapping[EpochAndOffset, int],
     ) -> "LogView":
-        """Return the view of a log that was recovered and synced."""
+        """Create the view for a log that has been recovered and synced."""
         return cls(start_offset, end_offset, end_offset, list(epoch_starts), dict(snapshot_sizes))
 
     @property
     def end(self) -> EpochAndOffset:
-        """The end offset and the epoch of the last record, which elections compare."""
+        """The end offset and the last record's epoch, which elections use to compare logs."""
         return EpochAndOffset(self.last_epoch, self.end_offset)
 
     @property
     def last_epoch(self) -> int:
-        """Epoch of the last record, or of the latest snapshot if the log is empty, or 0 without either."""
+        """The last record's epoch. For an empty log, the latest snapshot's epoch, or else 0."""
         if self.epoch_starts:
             return self.epoch_starts[-1][0]
         latest = self.latest_snapshot
@@ -58,36 +58,35 @@ class LogView:
         return min(self.snapshot_sizes, default=None)
 
     def append(self, epoch: int, base_offset: int, end_offset: int) -> None:
-        """Record an append of `epoch`."""
+        """Record that a batch from `epoch` was appended."""
         assert base_offset == self.end_offset, "the log has no gaps"
         assert end_offset > base_offset, "an append has records"
         assert epoch >= self.last_epoch, "epochs never decrease along the log"
+
         if not self.epoch_starts or self.epoch_starts[-1][0] != epoch:
             self.epoch_starts.append((epoch, base_offset))
         self.end_offset = end_offset
 
     def truncate_to(self, offset: int) -> None:
-        """Remove everything from `offset` on."""
+        """Remove everything at or above `offset`."""
         assert self.start_offset <= offset <= self.end_offset, "truncation stays within the log"
         self.epoch_starts = [entry for entry in self.epoch_starts if entry[1] < offset]
         self.end_offset = offset
         self.synced_offset = min(self.synced_offset, offset)
 
     def restart_at(self, snapshot: EpochAndOffset, size: int) -> None:
-        """Remove all records and older snapshots.
-
-        The log continues after `snapshot`, which the leader sent.
-        """
+        """Remove all records and older snapshots, and restart the log after the leader's `snapshot`."""
         self.snapshot_sizes = {known: n for known, n in self.snapshot_sizes.items() if known >= snapshot}
         self.snapshot_sizes[snapshot] = size
         self.epoch_starts = []
         self.start_offset = self.end_offset = self.synced_offset = snapshot.offset
 
     def delete_before(self, snapshot: EpochAndOffset) -> list[EpochAndOffset]:
-        """Start the log at the end of `snapshot`. Remove and return the older snapshots."""
+        """Advance the log start to the end of `snapshot`, and remove and return the older snapshots."""
         assert snapshot in self.snapshot_sizes, "the log begins where a snapshot ends"
         self.start_offset = max(self.start_offset, snapshot.offset)
         self._drop_epochs_before(self.start_offset)
+
         older = sorted(known for known in self.snapshot_sizes if known < snapshot)
         for known in older:
             del self.snapshot_sizes[known]
@@ -98,14 +97,17 @@ class LogView:
         starts = self.epoch_starts
         if not starts or epoch > starts[-1][0]:
             return self.end
+
         if epoch == starts[-1][0]:
             end = EpochAndOffset(epoch, self.end_offset)
         else:
             index = bisect_right(starts, epoch, key=lambda entry: entry[0])
             floor = starts[index - 1][0] if index else epoch
             end = EpochAndOffset(floor, starts[index][1])
+
         earliest = self.earliest_snapshot
-        # The log has no records of this epoch. The last epoch before its start is that of the snapshot.
+        # The log has no records from this epoch, so use the snapshot's, which is the last epoch before the
+        # log start.
         if earliest is not None and end.offset == earliest.offset and end.epoch == epoch:
             return earliest
         return end
@@ -120,7 +122,7 @@ class LogView:
 
 @distinct
 class Matches(NamedTuple):
-    """The log of the follower is a prefix of this log."""
+    """The follower's log is a prefix of this log."""
 
 
 @distinct
@@ -146,10 +148,12 @@ def compare_position(log: LogView, offset: int, epoch: int) -> Matches | Diverge
         return NeedsSnapshot(latest)
     if offset == 0 and log.start_offset == 0:
         return Matches()
+
     if latest is not None and earliest is not None:
         before_start = offset < log.start_offset or (offset == log.start_offset and epoch != earliest.epoch)
         if before_start or epoch < earliest.epoch:
             return NeedsSnapshot(latest)
+
     end = log.end_of_epoch(epoch)
     if end.epoch != epoch or end.offset < offset:
         return Diverges(end)

@@ -1,7 +1,7 @@
-"""Requests to the other replicas of the metadata log. Each waits until its peer is ready.
+"""Sends requests to the metadata log's other replicas, once each peer is ready for one.
 
-The functions return the time at which the peer is ready again, in monotonic milliseconds, or None. Request
-types are imported on first use, because a quorum of one sends none.
+The methods return the time at which the peer will be ready again, in monotonic milliseconds, or None. Request
+types are imported on first use, because a single-voter quorum never sends any.
 """
 
 from collections.abc import Callable, Iterable
@@ -17,7 +17,7 @@ from ottla.server.core.raft.voters import Node, ReplicaKey
 
 
 class Peers:
-    """Sends requests for the role of this replica."""
+    """Sends requests on behalf of this replica's current role."""
 
     def __init__(self, replica: Replica) -> None:
         self._replica = replica
@@ -33,7 +33,7 @@ class Peers:
         )
 
     def announce_leader(self, voters: Iterable[ReplicaKey]) -> int | None:
-        """Send BeginQuorumEpoch to `voters`, because this replica leads."""
+        """Send BeginQuorumEpoch to tell `voters` that this replica is the leader."""
         from ottla.server.core.raft.rpcs import quorum_epoch
 
         return self._send_to_voters(
@@ -41,7 +41,7 @@ class Peers:
         )
 
     def announce_resignation(self, voters: Iterable[ReplicaKey], resigned: Resigned) -> int | None:
-        """Send EndQuorumEpoch to `voters`, because this replica has resigned."""
+        """Send EndQuorumEpoch to tell `voters` that this replica has resigned."""
         from ottla.server.core.raft.rpcs import quorum_epoch
 
         return self._send_to_voters(voters, lambda _: quorum_epoch.build_end_request(self._replica, resigned))
@@ -59,10 +59,10 @@ class Peers:
         return self._send(leader, lambda: snapshot_download.build_request(self._replica, fetching))
 
     def find_leader(self, silent: Node | None = None) -> int | None:
-        """Fetch from any bootstrap server, which may know the leader.
+        """Look for the leader by fetching from a random bootstrap server.
 
-        Does nothing while a response is outstanding. `silent` is a leader that does not respond. It is
-        skipped if there are other servers, because asking it again would cost another timeout.
+        This does nothing while a request is in flight. `silent` is a leader that has stopped responding. It
+        is skipped if there are other servers, because asking it again would cost another timeout.
         """
         replica = self._replica
         now_ms = replica.now.mono_ms
@@ -71,16 +71,18 @@ class Peers:
         servers = replica.identity.bootstrap_servers
         if in_flight is not None or not servers or not replica.may_fetch:
             return in_flight
+
         if silent is not None:
             address = (silent.host, silent.port)
             servers = tuple(server for server in servers if (server.host, server.port) != address) or servers
+
         first = replica.entropy.below(len(servers))
         for server in servers[first:] + servers[:first]:
             if connections.busy_until(server.node_id, now_ms) is None:
                 return self._send(server, self._fetch_request)
         return earliest_deadline(*(connections.busy_until(server.node_id, now_ms) for server in servers))
 
-    # Changes of the voters
+    # Voter changes
 
     def add_this_voter(self, leader: Node) -> int | None:
         """Ask the leader to add this replica to the voters."""
@@ -95,7 +97,7 @@ class Peers:
         return self._send(leader, lambda: remove_raft_voter.build_request(self._replica, voter))
 
     def update_this_voter(self, leader: Node) -> int | None:
-        """Send the endpoints and supported versions of this voter to the leader."""
+        """Send this voter's endpoints and supported versions to the leader."""
         from ottla.server.core.raft.rpcs import update_raft_voter
 
         return self._send(leader, lambda: update_raft_voter.build_request(self._replica))
@@ -112,7 +114,7 @@ class Peers:
     ) -> int | None:
         """Send to each voter that is ready and has a known address.
 
-        Return the earliest time to send again.
+        Return the earliest time at which any of them can be sent another request.
         """
         replica = self._replica
         deadlines = list[int | None]()
@@ -130,5 +132,6 @@ class Peers:
         until = connections.busy_until(destination.node_id, now_ms)
         if until is not None:
             return until
+
         self._replica.send(destination, request())
         return connections.busy_until(destination.node_id, now_ms)

@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 
 class EpochAndOffset(NamedTuple):
-    """The end of a log, or the id of a snapshot: an end offset and the epoch of the last record before it.
+    """A log's end or a snapshot's id: an end offset, and the epoch of the last record before it.
 
     The log with the greater value is more up to date, as in Raft and in Kafka's `OffsetAndEpoch`.
     """
@@ -17,4 +17,4 @@ class EpochAndOffset(NamedTuple):
 
 
 BOOTSTRAP_SNAPSHOT = EpochAndOffset(epoch=0, offset=0)
-"""The id of the snapshot that formatting writes for a dynamic quorum. Other replicas can't fetch it."""
+"""The id of the snapshot written when a dynamic quorum is formatted. Other replicas can't fetch it."""

@@ -1,6 +1,6 @@
-"""The state of one replica of the metadata log, and the effects that its current step has decided.
+"""A metadata log replica's state, including the effects emitted so far in the current step.
 
-`roles`, `transitions` and `rpcs` contain the rules and change this state.
+The rules that change this state live in `roles`, `transitions` and `rpcs`.
 """
 
 from dataclasses import dataclass, field
@@ -41,15 +41,15 @@ State = Unattached | Prospective | Candidate | Leader | Follower | Resigned
 
 
 class InconsistentQuorum(Exception):
-    """A peer contradicts this replica, which Raft rules out. The node must stop, as in Kafka."""
+    """A peer contradicts this replica in a way that Raft rules out. As in Kafka, the node must stop."""
 
 
 class DivergedHistory(InconsistentQuorum):
-    """A peer has another history of the quorum, as after a restore of only some nodes."""
+    """A peer's quorum history differs from ours, for example because only some nodes were restored."""
 
 
 class MissedRestore(InconsistentQuorum):
-    """Voters with empty logs would found a new cluster with the id of a restored one."""
+    """Voters with empty logs were about to start a new cluster under a restored cluster's id."""
 
     def __init__(self) -> None:
         super().__init__(
@@ -59,23 +59,23 @@ class MissedRestore(InconsistentQuorum):
 
 
 class Identity(NamedTuple):
-    """Values that do not change while the node runs."""
+    """Facts about this node that don't change while it is running."""
 
     key: ReplicaKey
-    """The node id, and the directory id of the metadata log."""
+    """The node id and the metadata log's directory id."""
     cluster_id: str
     listener: str
-    """The first of `controller.listener.names`, in upper case."""
+    """The first name in `controller.listener.names`, in upper case."""
     endpoints: Endpoints
-    """The controller listeners of this node. Empty for a broker."""
+    """This node's controller listeners. Empty for a broker."""
     bootstrap_servers: tuple[Node, ...]
     """Nodes that may know the leader: `controller.quorum.bootstrap.servers`, or the static voters."""
     can_become_voter: bool
-    """Whether `process.roles` contains `controller`. Then the log is synced before every fetch."""
+    """Whether `process.roles` includes `controller`, in which case the log is synced before every fetch."""
 
 
 class ParkedFetch(NamedTuple):
-    """A fetch that waits for new records."""
+    """A fetch that is waiting for new records."""
 
     ticket: Ticket
     listener: str
@@ -95,14 +95,14 @@ class VoterChange:
     """
 
     ticket: Ticket | None
-    """The ticket of the pending request, or None if the response was already sent."""
+    """The pending request's ticket, or None if the response has already been sent."""
     response: "type[AddRaftVoterResponse] | type[RemoveRaftVoterResponse]"
     deadline_ms: int
     added: Voter | None = None
     """The new voter, until it has reported the kraft.versions that it supports."""
     acknowledge_when_committed: bool = True
     end_offset: int | None = None
-    """The offset after the record of the new voter set, or None until it is written."""
+    """The offset that follows the new voter set's record, or None until that record is written."""
 
 
 @dataclass(slots=True)
@@ -115,7 +115,7 @@ class Shutdown:
 
 @dataclass(slots=True)
 class Replica:
-    """A replica of the metadata log in memory. `now` and `effects` belong to the current step."""
+    """A metadata log replica's in-memory state. `now` and `effects` belong to the current step."""
 
     identity: Identity
     config: QuorumConfig
@@ -125,22 +125,22 @@ class Replica:
     state: State
     connections: Connections
     persisted: bytes | None
-    """The content of `quorum-state`."""
+    """The last content written to the `quorum-state` file."""
     now: Now
     effects: list[Effect] = field(default_factory=list)
     high_watermark: int | None = None
-    """The highest high watermark that this replica knows. It never decreases."""
+    """The highest high watermark that this replica has seen. It never decreases."""
     parked: list[ParkedFetch] = field(default_factory=list)
     is_syncing: bool = False
     syncing_to: int = 0
-    """The end of the log when the running sync started, or less after a truncation."""
+    """The log end offset when the running sync started, lowered if the log has since been truncated."""
     linger_deadline_ms: int | None = None
     voter_change: VoterChange | None = None
     shutdown: Shutdown | None = None
     committed: CommittedBatch | None = None
-    """The batch that this broker has noted as committed."""
+    """A batch that this broker knows to be committed."""
     unconfirmed: CommittedBatch | None = None
-    """A batch that a leader must show before this replica copies from it. See `history_check`."""
+    """A batch that a leader must prove it has before this replica will follow it. See `history_check`."""
 
     @property
     def node_id(self) -> int:
@@ -160,7 +160,7 @@ class Replica:
 
     @property
     def must_sync(self) -> bool:
-        """Whether other replicas rely on the log of this one, so that it must be synced."""
+        """Whether this replica's log must be synced, because other replicas rely on it."""
         return self.is_voter or self.identity.can_become_voter
 
     @property
@@ -179,7 +179,7 @@ class Replica:
         self.effects.append(effect)
 
     def persist(self) -> None:
-        """Write the current state to `quorum-state` before the effects that follow."""
+        """Write the current state to `quorum-state` before any later effects are applied."""
         content = encode_quorum_state(
             self.state.election_state(), self.voters.kraft_version, self.voter_set.ids
         )
@@ -193,7 +193,7 @@ class Replica:
         self.emit(Send(correlation_id, destination, request))
 
     def election_deadline(self) -> int:
-        """Return a new election deadline. It is random, so that elections rarely collide."""
+        """Return a new election deadline, randomized so that elections rarely collide."""
         timeout_ms = self.config.election_timeout_ms
         jitter_ms = self.entropy.below(timeout_ms) if timeout_ms else 0
         return self.now.mono_ms + timeout_ms + jitter_ms
@@ -208,7 +208,7 @@ class Replica:
 
     @property
     def may_fetch(self) -> bool:
-        """Whether the log is synced, or needs no sync. A fetch acknowledges all records to the leader."""
+        """Whether it is safe to fetch. A fetch acknowledges every record, so any sync must come first."""
         return not (self.must_sync and self.has_unsynced())
 
     def has_unsynced(self) -> bool:
@@ -217,11 +217,11 @@ class Replica:
     def _drop_unneeded_persist(self) -> None:
         """Remove an earlier write of `quorum-state` if no other effect depends on it.
 
-        This saves two syncs at start.
+        This saves two syncs at startup.
         """
-        for at in range(len(self.effects) - 1, -1, -1):
-            if isinstance(self.effects[at], PersistQuorumState):
-                del self.effects[at]
+        for index in range(len(self.effects) - 1, -1, -1):
+            if isinstance(self.effects[index], PersistQuorumState):
+                del self.effects[index]
                 return
-            if not isinstance(self.effects[at], LogMessage | LeaderChanged):
+            if not isinstance(self.effects[index], LogMessage | LeaderChanged):
                 return

@@ -7,15 +7,15 @@ from typing import NamedTuple
 from ottla.server.core.raft.positions import EpochAndOffset
 
 RETENTION_CHECK_MS = 60_000
-"""How often Kafka checks the retention."""
+"""How often to check snapshot retention (the same interval as in Kafka)."""
 
 
 @dataclass(slots=True)
 class SnapshotSchedule:
-    """Counts the records since the last snapshot.
+    """Decides when a snapshot is due, from the bytes applied and the time since the last one.
 
-    `bytes_max` is `metadata.log.max.record.bytes.between.snapshots`, `interval_max_ms` is
-    `metadata.log.max.snapshot.interval.ms`, where 0 means no limit.
+    `bytes_max` is `metadata.log.max.record.bytes.between.snapshots`. `interval_max_ms` is
+    `metadata.log.max.snapshot.interval.ms`, or 0 for no limit.
     """
 
     bytes_max: int
@@ -24,7 +24,7 @@ class SnapshotSchedule:
     _bytes: int = 0
 
     def applied(self, size: int, mono_ms: int) -> str | None:
-        """Count committed batches of `size` bytes. Return the reason for a snapshot, or None."""
+        """Count `size` more committed bytes. If a snapshot is now due, return the reason."""
         self._bytes += size
         if self._bytes >= self.bytes_max:
             return f"we have replayed at least {self.bytes_max} bytes"
@@ -33,13 +33,13 @@ class SnapshotSchedule:
         return None
 
     def restart(self, mono_ms: int) -> None:
-        """Restart the counts, because a snapshot was started or loaded."""
+        """Reset the counters after a snapshot has been started or loaded."""
         self._bytes = 0
         self.last_mono_ms = mono_ms
 
 
 class SnapshotRetention(NamedTuple):
-    """`metadata.max.retention.bytes` and `.ms`. Negative values mean no limit."""
+    """The `metadata.max.retention.bytes` and `.ms` limits. A negative value means no limit."""
 
     bytes_max: int
     ms_max: int
@@ -53,8 +53,8 @@ class SnapshotRetention(NamedTuple):
     ) -> EpochAndOffset | None:
         """Return the second oldest snapshot if retention allows deleting the oldest, else None.
 
-        Call it again after the deletion. One snapshot always stays. `oldest_timestamp_ms` is the time of the
-        last record in the oldest snapshot.
+        Call this again after each deletion. At least one snapshot is always kept. `oldest_timestamp_ms` is
+        the timestamp of the oldest snapshot's last record.
         """
         snapshots = sorted(sizes)
         if len(snapshots) < 2:

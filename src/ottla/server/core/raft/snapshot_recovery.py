@@ -1,4 +1,4 @@
-"""Decides which snapshots a starting node keeps (Kafka's `KafkaRaftLog`)."""
+"""Decides which snapshots to keep at startup (Kafka's `KafkaRaftLog`)."""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -8,7 +8,7 @@ from ottla.server.core.raft.snapshots import parse_snapshot_name
 
 
 class InconsistentSnapshots(Exception):
-    """The first records of the metadata log are deleted, and no snapshot contains them.
+    """The start of the metadata log has been deleted, and no snapshot covers the missing records.
 
     For example, the log starts at offset 500, and the latest snapshot ends at 300. The node must not start.
     """
@@ -18,22 +18,22 @@ class RecoveredSnapshots(NamedTuple):
     """What to do with the snapshot files."""
 
     kept: tuple[EpochAndOffset, ...]
-    """The complete snapshots from the start of the log on, in order."""
+    """The complete snapshots at or after the log start offset, in order."""
     unneeded: tuple[str, ...]
     """Files to remove: incomplete and deleted snapshots, and those older than the log."""
     restart_at: EpochAndOffset | None
     """The snapshot at which the caller must restart the log, or None.
 
-    It is set if the node crashed after it fetched a snapshot, but before it emptied its log.
+    This is set if the node crashed after fetching a snapshot, but before emptying its log.
     """
 
 
 def recover_snapshots(
     names: Iterable[str], log_start_offset: int, log_end: EpochAndOffset
 ) -> RecoveredSnapshots:
-    """Check the files of a directory.
+    """Decide what to do with each snapshot file in the directory listing `names`.
 
-    `log_end` has epoch 0 if the log is empty. Raises `InconsistentSnapshots`.
+    If the log is empty, `log_end` has epoch 0. Raises `InconsistentSnapshots`.
     """
     kept: list[EpochAndOffset] = []
     unneeded: list[str] = []
@@ -45,6 +45,7 @@ def recover_snapshots(
             kept.append(file.snapshot)
         else:
             unneeded.append(name)
+
     kept.sort()
     latest = kept[-1] if kept else None
     if log_start_offset > 0 and latest is None:
@@ -52,6 +53,7 @@ def recover_snapshots(
             "Inconsistent snapshot state: there must be a snapshot at an offset larger then the current log "
             f"start offset {log_start_offset}, but the latest snapshot is {latest}"
         )
+
     restart_at = latest if latest is not None and latest > log_end else None
     if restart_at is not None:
         unneeded += [name for name in sorted(names) if _is_older(name, restart_at) and name not in unneeded]

@@ -1,7 +1,8 @@
-"""Snapshots of the metadata (KIP-630): their names, and their content as batches.
+"""Names, writes and reads metadata snapshots (KIP-630).
 
-A snapshot is a file of batches whose offsets count from 0 and whose epoch is the snapshot's: a control batch
-with the header (and, from kraft.version 1 on, the voters), data batches, and a control batch with the footer.
+A snapshot is a file of batches whose offsets start at 0 and which all carry the snapshot's epoch. It consists
+of a control batch with the header (and, since kraft.version 1, the voters), then the data batches, and
+finally a control batch with the footer.
 """
 
 from collections.abc import Iterable, Iterator
@@ -32,13 +33,13 @@ SUFFIX = ".checkpoint"
 PART_SUFFIX = ".checkpoint.part"
 DELETED_SUFFIX = ".checkpoint.deleted"
 SNAPSHOT_BATCH_BYTES = 256 * 1024
-"""Maximum batch size. Kafka's is 8 MiB, but smaller batches block the event loop for less time."""
+"""The maximum batch size. Kafka uses 8 MiB, but smaller batches block the event loop for less time."""
 _OFFSET_WIDTH = 20
 _EPOCH_WIDTH = 10
 
 
 class SnapshotFile(NamedTuple):
-    """A snapshot file in the directory of the metadata log."""
+    """A snapshot file in the metadata log's directory."""
 
     name: str
     snapshot: EpochAndOffset
@@ -51,14 +52,15 @@ def snapshot_name(snapshot: EpochAndOffset) -> str:
 
 
 def part_name(snapshot: EpochAndOffset) -> str:
-    """Return the name of a snapshot while it is written or fetched."""
+    """Return a snapshot's temporary file name, used while it is being written or fetched."""
     return _stem(snapshot) + PART_SUFFIX
 
 
 def parse_snapshot_name(name: str) -> SnapshotFile | None:
-    """Parse the name of a snapshot file. Kafka adds a random part before `.part`."""
+    """Parse a snapshot's file name, allowing for the random suffix that Kafka adds before `.part`."""
     if not name.endswith((SUFFIX, PART_SUFFIX, DELETED_SUFFIX)):
         return None
+
     offset = name[:_OFFSET_WIDTH]
     epoch = name[_OFFSET_WIDTH + 1 : _OFFSET_WIDTH + 1 + _EPOCH_WIDTH]
     if not (offset.isdecimal() and epoch.isdecimal()):
@@ -76,15 +78,16 @@ def snapshot_content(
     voters: VoterSet | None = None,
     batch_bytes: int = SNAPSHOT_BATCH_BYTES,
 ) -> Iterator[bytes]:
-    """Yield the content of a snapshot file batch by batch, so that at most one batch is in memory.
+    """Yield a snapshot file's content batch by batch, so that only one batch is in memory at a time.
 
-    `records` are metadata records with their versions. `kraft_version` and `voters` are those at the end
-    offset of the snapshot.
+    `records` are (metadata record, version) pairs. `kraft_version` and `voters` are the values as of the
+    snapshot's end offset.
     """
     offset = 0
     values = (encode_metadata_record(record, version) for record, version in records)
     header = _header(last_contained_log_timestamp_ms, kraft_version, voters)
     footer = SnapshotFooterRecord(version=0)
+
     for batch in chain(
         [control_records_batch(header, now_ms)],
         data_batches(values, now_ms, batch_bytes),
@@ -95,21 +98,21 @@ def snapshot_content(
 
 
 class SnapshotReader:
-    """Parses and checks a snapshot file that is read in pieces of any size.
+    """Incrementally parses and validates a snapshot file, which can be fed in chunks of any size.
 
-    Call `feed` for each piece, then `finish`. Both raise `InvalidBatch`, and `UnsupportedVersion` for unknown
-    records.
+    Call `feed` with each chunk, and then `finish`. Both raise `InvalidBatch`, or `UnsupportedVersion` for an
+    unknown record.
     """
 
     def __init__(self) -> None:
         self.last_contained_log_timestamp_ms: int | None = None
         self.control_records: list[Message] = []
-        """The records of the first batch: the header, and the kraft.version and voters if there are any."""
+        """The first batch's records: the header, followed by the kraft.version and voters if present."""
         self._rest = bytearray()
         self._has_footer = False
 
     def feed(self, data: bytes) -> Iterator[list[Message]]:
-        """Return the metadata records of each batch that is complete now."""
+        """Add a chunk, and yield the metadata records from each batch that it completes."""
         self._rest += data
         consumed = 0
         for batch in read_batches(bytes(self._rest)):
@@ -130,6 +133,7 @@ class SnapshotReader:
             if self.last_contained_log_timestamp_ms is None:
                 raise InvalidBatch("First batch is not a control batch with at least one record")
             return list(read_metadata_records(batch))
+
         records = read_control_records(batch)
         if self.last_contained_log_timestamp_ms is None:
             first = records[0]

@@ -1,4 +1,4 @@
-"""Describes roles with the names and fields of Kafka's log messages."""
+"""Formats roles using the same names and fields as Kafka's log messages."""
 
 from typing import TYPE_CHECKING, assert_never
 
@@ -14,24 +14,24 @@ if TYPE_CHECKING:
 
 
 def state_text(replica: "Replica", state: "State") -> str:
-    """Describe the role of the replica in one line."""
-    known = f"voters={replica.voter_set.ids}, highWatermark={replica.high_watermark}"
+    """Describe the replica's role in one line."""
+    quorum = f"voters={replica.voter_set.ids}, highWatermark={replica.high_watermark}"
     epoch = f"epoch={state.epoch}"
     leader = f"leaderId={state.leader_id}, votedKey={state.voted_key}"
     match state:
         case Leader():
-            begun = f"epochStartOffset={state.start_offset}"
-            return f"Leader(localVoterNode={state.local.key}, {epoch}, {begun}, {known})"
+            epoch_start = f"epochStartOffset={state.start_offset}"
+            return f"Leader(localVoterNode={state.local.key}, {epoch}, {epoch_start}, {quorum})"
         case Follower():
             timeout = f"fetchTimeoutMs={replica.config.fetch_timeout_ms}"
             where = f"leader={state.leader_id}, leaderEndpoints={_endpoints(state)}"
-            return f"FollowerState({timeout}, {epoch}, {where}, votedKey={state.voted_key}, {known})"
+            return f"FollowerState({timeout}, {epoch}, {where}, votedKey={state.voted_key}, {quorum})"
         case Unattached():
-            return f"UnattachedState({epoch}, {leader}, {known})"
+            return f"UnattachedState({epoch}, {leader}, {quorum})"
         case Prospective():
-            return f"ProspectiveState({epoch}, {leader}, {known})"
+            return f"ProspectiveState({epoch}, {leader}, {quorum})"
         case Candidate():
-            return f"CandidateState(localId={replica.node_id}, {epoch}, {known})"
+            return f"CandidateState(localId={replica.node_id}, {epoch}, {quorum})"
         case Resigned():
             successors = [key.node_id for key in state.preferred_successors]
             return f"ResignedState(localId={replica.node_id}, {epoch}, preferredSuccessors={successors})"

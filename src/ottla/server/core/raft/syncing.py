@@ -1,7 +1,7 @@
-"""Syncs of the log.
+"""Schedules the metadata log's fsyncs.
 
-A fetch of a voter acknowledges only synced records, and the leader counts only the synced part of its own
-log. There is one sync at a time. Records that are appended meanwhile wait for the next sync.
+A voter's fetch only acknowledges synced records, and the leader only counts the synced part of its own log.
+One sync runs at a time, and records that are appended during it wait for the next one.
 """
 
 from ottla.server.core.raft.effects import SyncLog
@@ -10,12 +10,13 @@ from ottla.server.core.raft.roles.leader import Leader
 
 
 def start_sync_if_due(replica: Replica) -> None:
-    """Start a sync. A leader waits for the linger time first, a follower does not."""
+    """Start a sync if one is due. A leader waits for the linger time first; a follower doesn't."""
     if replica.is_syncing or not replica.must_sync or not replica.has_unsynced():
         return
     due_ms = replica.linger_deadline_ms
     if isinstance(replica.state, Leader) and due_ms is not None and due_ms > replica.now.mono_ms:
         return
+
     replica.linger_deadline_ms = None
     replica.syncing_to = replica.log.end_offset
     replica.is_syncing = True
@@ -29,7 +30,7 @@ def complete_sync(replica: Replica) -> None:
 
 
 def sync_deadline(replica: Replica) -> int | None:
-    """Return when the linger time of a leader ends, or None."""
+    """Return when the leader's linger time ends, or None if it isn't lingering."""
     waits = isinstance(replica.state, Leader) and replica.has_unsynced() and not replica.is_syncing
     return replica.linger_deadline_ms if waits else None
 

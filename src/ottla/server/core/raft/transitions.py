@@ -1,7 +1,7 @@
-"""Changes of role. `quorum-state` is written before any effect that relies on it.
+"""Role transitions. `quorum-state` is always written before any effect that relies on it.
 
-Kafka's `QuorumState` has the same methods. Each change resets all pending requests and back-offs, so that the
-new role can send at once.
+These mirror the methods of Kafka's `QuorumState`. Every transition resets all pending requests and backoffs,
+so that the new role can start sending immediately.
 """
 
 from typing import assert_never
@@ -34,28 +34,31 @@ def become_unattached(replica: Replica, epoch: int, leader_id: int | None = None
     """Enter a newer epoch without a leader, or keep the current epoch and vote after a lost pre-vote."""
     before = replica.state
     assert epoch > before.epoch or isinstance(before, Prospective), "epochs never decrease"
+
     voted = before.voted_key if epoch == before.epoch else None
-    deadline = _election_deadline_kept(replica, before)
+    deadline = _carry_over_election_deadline(replica, before)
     enter(replica, Unattached(epoch, leader_id, voted, deadline))
 
 
 def become_follower(replica: Replica, epoch: int, leader_id: int, endpoints: Endpoints) -> None:
-    """Follow the leader of `epoch`. The fetch timeout starts again."""
+    """Follow the leader of `epoch`, and restart the fetch timeout."""
     before = replica.state
     assert endpoints, "a leader has an address"
     assert leader_id != replica.node_id, "a replica does not follow itself"
     assert epoch >= before.epoch, "epochs never decrease"
     assert epoch > before.epoch or not isinstance(before, Leader), "an epoch has one leader"
+
     voted = before.voted_key if epoch == before.epoch else None
     deadline = replica.now.mono_ms + replica.config.fetch_timeout_ms
     enter(replica, Follower(epoch, leader_id, dict(endpoints), voted, deadline, deadline))
 
 
 def become_prospective(replica: Replica) -> None:
-    """Start a pre-vote. A quorum of one leads immediately."""
+    """Start a pre-vote. In a single-voter quorum, the replica becomes leader immediately."""
     before = replica.state
     assert replica.is_voter, "only a voter stands for election"
     assert not isinstance(before, Leader | Prospective), "a pre-vote starts only from another role"
+
     election = EpochElection.started_by(replica.node_id, replica.voter_set)
     prospective = Prospective(
         epoch=before.epoch,
@@ -66,6 +69,7 @@ def become_prospective(replica: Replica) -> None:
         election_deadline_ms=replica.election_deadline(),
         fetch_deadline_ms=before.fetch_deadline_ms if isinstance(before, Follower) else 0,
     )
+
     enter(replica, prospective)
     if election.is_won:
         become_candidate(replica)
@@ -77,6 +81,7 @@ def become_candidate(replica: Replica) -> None:
     assert isinstance(before, Prospective), "a pre-vote precedes each election"
     if is_restored(replica.identity.cluster_id) and not replica.log.end_offset:
         raise MissedRestore
+
     election = EpochElection.started_by(replica.node_id, replica.voter_set)
     enter(replica, Candidate(before.epoch + 1, replica.identity.key, election, replica.election_deadline()))
     if election.is_won:
@@ -84,10 +89,11 @@ def become_candidate(replica: Replica) -> None:
 
 
 def become_leader(replica: Replica) -> None:
-    """Lead with the votes of a majority, and append the first records of the epoch."""
+    """Take over as leader after winning an election, and append the epoch's first records."""
     before = replica.state
     assert isinstance(before, Candidate), "only a candidate is elected"
     assert before.election.is_won, "a majority has voted"
+
     now_ms = replica.now.mono_ms
     leader = Leader(
         epoch=before.epoch,
@@ -101,17 +107,21 @@ def become_leader(replica: Replica) -> None:
     leader.update_voters_and_observers(replica.voter_set)
     if replica.voters.kraft_version == 0:
         leader.volatile_voters = replica.voter_set.updated(leader.local, ignoring_directory=True)
+
     enter(replica, leader)
     append_as_leader(
-        replica, leader, control_records_batch(_epoch_start(replica, leader), replica.now.wall_ms)
+        replica,
+        leader,
+        control_records_batch(_build_epoch_start_records(replica, leader), replica.now.wall_ms),
     )
     replica.linger_deadline_ms = now_ms
 
 
 def become_resigned(replica: Replica) -> None:
-    """Stop leading before the next leader is known."""
+    """Step down as leader before a successor is known."""
     before = replica.state
     assert isinstance(before, Leader), "only a leader resigns"
+
     unacknowledged = set(replica.voter_set.ids) - {replica.node_id}
     deadline = replica.election_deadline()
     endpoints = before.leader_endpoints
@@ -122,7 +132,7 @@ def become_resigned(replica: Replica) -> None:
 
 
 def change_role(replica: Replica, next_role: NextRole) -> None:
-    """Change to the role that the current one has requested."""
+    """Switch to the role that the current role asked for."""
     state = replica.state
     match next_role:
         case NextRole.PROSPECTIVE:
@@ -141,22 +151,23 @@ def change_role(replica: Replica, next_role: NextRole) -> None:
 
 
 def add_vote(replica: Replica, candidate: ReplicaKey) -> None:
-    """Vote for `candidate`, and restart the election timeout. A replica has one vote in each epoch."""
+    """Cast this epoch's only vote for `candidate`, and restart the election timeout."""
     state = replica.state
     assert isinstance(state, Unattached | Prospective), "replicas in other roles don't vote for others"
     assert state.voted_key is None, "a replica has one vote in each epoch"
     assert candidate.node_id != replica.node_id, "a replica votes for itself by becoming a candidate"
+
     state.voted_key = candidate
     state.election_deadline_ms = replica.election_deadline()
     replica.persist()
 
 
 def after_lost_pre_vote(replica: Replica, prospective: Prospective) -> None:
-    """Follow the known leader again, if there is one.
+    """Go back to following the known leader, if there is one.
 
-    If the fetch deadline from before the pre-vote has not passed, the replica keeps that deadline. With a new
-    deadline it could never win an election: Apache Kafka's voters wait only for their fetch timeout, so they
-    would always start first.
+    If the fetch deadline from before the pre-vote hasn't passed yet, the replica keeps it. With a fresh
+    deadline it could never win an election, because Apache Kafka's voters only wait for their fetch timeout
+    and would always start first.
     """
     if prospective.leader_id is not None and prospective.leader_endpoints:
         become_follower(replica, prospective.epoch, prospective.leader_id, prospective.leader_endpoints)
@@ -168,9 +179,10 @@ def after_lost_pre_vote(replica: Replica, prospective: Prospective) -> None:
 
 
 def maybe_transition(replica: Replica, leader_id: int | None, epoch: int, endpoints: Endpoints) -> None:
-    """Apply the leader and epoch in a request or response, if they are newer."""
+    """Adopt the leader and epoch from a request or response, if they are newer than ours."""
     state = replica.state
     _check_consistent(replica, leader_id, epoch)
+
     reachable = leader_id is not None and bool(endpoints)
     if epoch > state.epoch:
         if reachable and leader_id is not None:
@@ -178,12 +190,13 @@ def maybe_transition(replica: Replica, leader_id: int | None, epoch: int, endpoi
         else:
             become_unattached(replica, epoch)
     elif epoch == state.epoch and reachable and leader_id is not None and leader_id != replica.node_id:
-        # The voter set may lack the leader's address on the listener that this node uses since its restart.
+        # This node may have switched listeners when it restarted, and the voter set may not have the leader's
+        # address for the new one.
         listener = replica.identity.listener
-        known, given = [
+        known_rank, new_rank = [
             (listener in addresses, len(addresses)) for addresses in (state.leader_endpoints, endpoints)
         ]
-        if state.leader_id is None or given > known:
+        if state.leader_id is None or new_rank > known_rank:
             become_follower(replica, epoch, leader_id, endpoints)
 
 
@@ -207,25 +220,28 @@ def _check_consistent(replica: Replica, leader_id: int | None, epoch: int) -> No
 
 
 def enter(replica: Replica, after: State) -> None:
-    """Complete a change of role: write `quorum-state` first, then notify others."""
+    """Complete a role transition: write `quorum-state` first, and then notify others."""
     before = replica.state
     replica.state = after
     replica.persist()
     replica.connections.reset_all()
+
     if isinstance(before, Follower) and before.fetching_snapshot is not None:
         replica.emit(DiscardSnapshot(before.fetching_snapshot.snapshot))
     if isinstance(before, Leader) and before.has_announced:
         replica.emit(LostLeadership(before.epoch))
+
     was = state_text(replica, before)
     is_now = state_text(replica, after)
     replica.emit(LogMessage(f"Completed transition to {is_now} from {was}"))
-    # A new leader is announced later, when it can write. The other two roles don't change the known leader.
+
+    # A new leader is only announced once it can write, and the other two roles don't change the known leader.
     if not isinstance(after, Leader | Resigned | Prospective):
         replica.emit(LeaderChanged(after.epoch, after.leader_id, dict(after.leader_endpoints)))
 
 
-def _election_deadline_kept(replica: Replica, before: State) -> int | None:
-    """Return the election deadline of an earlier epoch, so that new epochs can't delay elections forever."""
+def _carry_over_election_deadline(replica: Replica, before: State) -> int | None:
+    """Carry over the previous election deadline, so that new epochs can't delay elections forever."""
     if not replica.is_voter:
         return None
     if isinstance(before, Candidate | Resigned | Unattached) and before.election_deadline_ms is not None:
@@ -235,12 +251,13 @@ def _election_deadline_kept(replica: Replica, before: State) -> int | None:
     return replica.election_deadline()
 
 
-def _epoch_start(replica: Replica, leader: Leader) -> list[Message]:
-    """Return the LeaderChange record, and the voter set if the log's is missing or out of date."""
+def _build_epoch_start_records(replica: Replica, leader: Leader) -> list[Message]:
+    """Return the LeaderChange record, plus the voter set if the log's copy is missing or outdated."""
     history = replica.voters
     records = [leader_change_record(leader.leader_id, sorted(leader.voters), leader.granting)]
     if history.kraft_version == 0:
         return records
+
     assert history.last_offset is not None, "with kraft.version 1 the log or a snapshot contains the voters"
     if history.last_offset == BOOTSTRAP_OFFSET or history.last.needs_update(leader.local):
         voters = history.last.updated(leader.local)

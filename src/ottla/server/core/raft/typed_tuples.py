@@ -1,6 +1,6 @@
 """Named tuples whose equality includes their type.
 
-Defining such a class is ten times faster than defining a frozen dataclass.
+Defining one of these is ten times faster than defining a frozen dataclass.
 """
 
 from typing import TypeVar
@@ -9,7 +9,7 @@ Kind = TypeVar("Kind")
 
 
 def distinct(kind: type[Kind]) -> type[Kind]:
-    """Make a named tuple equal only to tuples of its own type, because effects can have the same fields."""
+    """Make a named tuple compare equal only to its own type, since effects can have identical fields."""
 
     def is_equal(one: tuple[object, ...], other: object) -> bool:
         return type(one) is type(other) and tuple(one) == tuple(other)
@@ -17,7 +17,8 @@ def distinct(kind: type[Kind]) -> type[Kind]:
     def is_unequal(one: tuple[object, ...], other: object) -> bool:
         return not is_equal(one, other)
 
-    setattr(kind, "__eq__", is_equal)  # noqa: B010  mypy would want `object` for `tuple`
+    # Direct assignment would fail mypy, which expects `object` rather than `tuple`.
+    setattr(kind, "__eq__", is_equal)  # noqa: B010
     setattr(kind, "__ne__", is_unequal)  # noqa: B010
     setattr(kind, "__hash__", tuple.__hash__)  # noqa: B010
     return kind

@@ -1,7 +1,8 @@
-"""Turns a static quorum into a dynamic one: the upgrade of kraft.version from 0 to 1 (KIP-853).
+"""Upgrades kraft.version from 0 to 1, which turns a static quorum into a dynamic one (KIP-853).
 
-The leader writes the voters into the log, with the directories and endpoints that they have sent with
-UpdateRaftVoter. Afterwards the log names the voters, not `controller.quorum.voters`.
+The leader writes the voters into the log, along with the directory ids and endpoints that they reported in
+UpdateRaftVoter requests. From then on, the log defines the voters and `controller.quorum.voters` no longer
+does.
 """
 
 from ottla.server.core.raft.control_records import (
@@ -18,7 +19,7 @@ _DYNAMIC = 1
 
 
 def upgraded_voters(replica: Replica) -> VoterSet | None:
-    """Return the voters after an upgrade. None unless this replica leads, and all voters support it."""
+    """Return the upgraded voter set, or None unless we are the leader and every voter supports it."""
     leader = replica.state
     if not isinstance(leader, Leader) or replica.voters.kraft_version >= _DYNAMIC:
         return None
@@ -27,7 +28,7 @@ def upgraded_voters(replica: Replica) -> VoterSet | None:
 
 
 def upgrade(replica: Replica) -> None:
-    """Append the new level and the voters, if the upgrade is possible. Both apply immediately."""
+    """Append the new kraft.version and voter set, if possible. Both take effect immediately."""
     leader = replica.state
     voters = upgraded_voters(replica)
     if isinstance(leader, Leader) and voters is not None:

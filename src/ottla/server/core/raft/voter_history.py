@@ -1,7 +1,7 @@
-"""The voter sets and kraft.versions in the log, by offset (KIP-853).
+"""The history of voter sets and kraft.versions in the log, by offset (KIP-853).
 
-A voter set applies as soon as it is appended. After a truncation, the previous voter set applies again. With
-kraft.version 0 the log has no voter sets, and the configured voters apply.
+A voter set takes effect as soon as it is appended, and if it is truncated, the previous one takes effect
+again. Under kraft.version 0, the log has no voter sets and the configured voters are used instead.
 """
 
 from dataclasses import dataclass, field
@@ -12,12 +12,12 @@ from ottla.server.core.raft.voters import VoterSet
 T = TypeVar("T")
 
 BOOTSTRAP_OFFSET = -1
-"""The offset of entries in the first snapshot, 0-0, which is before the log."""
+"""The offset assigned to entries from the bootstrap snapshot (0-0), which precedes the log."""
 
 
 @dataclass(slots=True)
 class LogHistory(Generic[T]):
-    """Values by the offset of their record, in ascending order."""
+    """A series of values, each paired with its record's offset, in ascending order."""
 
     entries: list[tuple[int, T]] = field(default_factory=list)
 
@@ -30,15 +30,15 @@ class LogHistory(Generic[T]):
         return self.entries[-1] if self.entries else None
 
     def at_or_before(self, offset: int) -> T | None:
-        found = [value for at, value in self.entries if at <= offset]
-        return found[-1] if found else None
+        earlier = [value for entry_offset, value in self.entries if entry_offset <= offset]
+        return earlier[-1] if earlier else None
 
     def truncate_from(self, offset: int) -> None:
-        """Remove the values from `offset` on after a truncation."""
+        """Remove the values at or above `offset`, after the log has been truncated."""
         self.entries = [entry for entry in self.entries if entry[0] < offset]
 
     def truncate_before(self, offset: int) -> None:
-        """Remove the values before `offset`, the start of the log, except for the one that applies there."""
+        """Remove the values below the new log start `offset`, except the one still in effect there."""
         older = [entry for entry in self.entries if entry[0] <= offset]
         self.entries = older[-1:] + self.entries[len(older) :]
 
@@ -48,7 +48,7 @@ class VoterHistory:
     """The current voter set, and the earlier voter sets that a new snapshot may still need."""
 
     static_voters: VoterSet
-    """The voters of `controller.quorum.voters`. Empty for a dynamic quorum."""
+    """The voters listed in `controller.quorum.voters`. Empty for a dynamic quorum."""
     voter_sets: LogHistory[VoterSet] = field(default_factory=LogHistory)
     kraft_versions: LogHistory[int] = field(default_factory=LogHistory)
 
@@ -59,7 +59,7 @@ class VoterHistory:
 
     @property
     def last_offset(self) -> int | None:
-        """The offset of the last voter set, or None if the log has none."""
+        """The latest voter set's offset, or None if the log doesn't contain one."""
         entry = self.voter_sets.last()
         return entry[0] if entry is not None else None
 
@@ -72,7 +72,7 @@ class VoterHistory:
         return self.kraft_versions.at_or_before(offset) or 0
 
     def voters_at(self, offset: int) -> VoterSet | None:
-        """Return the voters at `offset`, or None if the log has none there."""
+        """Return the voter set in effect at `offset`, or None if the log has none by then."""
         return self.voter_sets.at_or_before(offset)
 
     def truncate_from(self, offset: int) -> None:
@@ -84,6 +84,6 @@ class VoterHistory:
         self.kraft_versions.truncate_before(offset)
 
     def clear(self) -> None:
-        """Remove all values before a snapshot is loaded."""
+        """Remove all values, in preparation for loading a snapshot."""
         self.voter_sets.entries.clear()
         self.kraft_versions.entries.clear()

@@ -1,4 +1,4 @@
-"""Voters of the metadata quorum: their ids, directories and endpoints (KIP-853)."""
+"""The metadata quorum's voters, with their ids, directories and endpoints (KIP-853)."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -8,20 +8,20 @@ from ottla.protocol.uuid import ZERO, Uuid, uuid_text
 
 
 class Address(NamedTuple):
-    """The address of a listener."""
+    """A listener's host and port."""
 
     host: str
     port: int
 
 
 Endpoints = Mapping[str, Address]
-"""Addresses by listener name in upper case."""
+"""Addresses, keyed by upper-case listener name."""
 
 
 class Node(NamedTuple):
     """The destination of a request.
 
-    Bootstrap servers, whose ids are unknown, have the ids -2, -3 and so on.
+    Bootstrap servers' real ids are unknown, so they are numbered -2, -3 and so on.
     """
 
     node_id: int
@@ -30,9 +30,9 @@ class Node(NamedTuple):
 
 
 class ReplicaKey(NamedTuple):
-    """One copy of the log: the node and its directory.
+    """Identifies one replica of the log by its node id and directory id.
 
-    The directory is `ZERO` if unknown, as with static voters.
+    The directory id is `ZERO` if it is unknown, as it is for static voters.
     """
 
     node_id: int
@@ -44,7 +44,7 @@ class ReplicaKey(NamedTuple):
 
 
 class VersionRange(NamedTuple):
-    """The levels of `kraft.version` that a replica supports."""
+    """The range of `kraft.version` levels that a replica supports."""
 
     lowest: int
     highest: int
@@ -54,7 +54,7 @@ SUPPORTED_KRAFT_VERSIONS = VersionRange(0, 1)
 
 
 class Voter(NamedTuple):
-    """One voter."""
+    """A voter's identity, endpoints and supported kraft.versions."""
 
     key: ReplicaKey
     endpoints: Endpoints
@@ -63,7 +63,7 @@ class Voter(NamedTuple):
     def is_replica(self, replica: ReplicaKey) -> bool:
         """Return whether `replica` is this voter.
 
-        For a voter without a directory, only the node id counts.
+        If the voter has no directory id, only the node ids are compared.
         """
         if self.key.node_id != replica.node_id:
             return False
@@ -86,7 +86,7 @@ class VoterSet:
 
     @classmethod
     def static(cls, listener: str, addresses: Mapping[int, Address]) -> "VoterSet":
-        """Return the voters of `controller.quorum.voters`, without directories and with kraft.version 0."""
+        """Build the voter set for `controller.quorum.voters`: no directory ids, and kraft.version 0."""
         return cls.of(
             *(
                 Voter(ReplicaKey(node_id), {listener: address}, VersionRange(0, 0))
@@ -102,7 +102,7 @@ class VoterSet:
         return len(self.by_id)
 
     def voters(self) -> list[Voter]:
-        """Return all voters in order of their ids."""
+        """Return all voters, sorted by id."""
         return [self.by_id[node_id] for node_id in self.ids]
 
     def is_voter(self, replica: ReplicaKey) -> bool:
@@ -122,20 +122,20 @@ class VoterSet:
         return voter is not None and voter.is_replica(updated.key) and voter != updated
 
     def updated(self, voter: Voter, *, ignoring_directory: bool = False) -> "VoterSet | None":
-        """Return the set with new data of `voter`, or None if it is not a voter."""
+        """Return a copy with `voter`'s details updated, or None if it isn't in the set."""
         known = self.by_id.get(voter.key.node_id)
         if known is None or not (ignoring_directory or known.is_replica(voter.key)):
             return None
         return VoterSet({**self.by_id, voter.key.node_id: voter})
 
     def added(self, voter: Voter) -> "VoterSet | None":
-        """Return the set with `voter` added, or None if its node is a voter already."""
+        """Return a copy with `voter` added, or None if its node is already a voter."""
         if voter.key.node_id in self.by_id:
             return None
         return VoterSet({**self.by_id, voter.key.node_id: voter})
 
     def removed(self, replica: ReplicaKey) -> "VoterSet | None":
-        """Return the set without `replica`, or None if it is not a voter or is the only voter."""
+        """Return a copy without `replica`, or None if it isn't a voter or is the only one."""
         voter = self.by_id.get(replica.node_id)
         if voter is None or voter.key != replica or len(self) == 1:
             return None

@@ -1,7 +1,7 @@
-"""Produce requests with acks=all that wait until their records are committed. Kafka's produce purgatory.
+"""Holds acks=all produce requests until their records are committed (Kafka's produce purgatory).
 
-`step` takes an event and the time, and returns the responses in order. The runtime calls it again at
-`next_deadline`. A request whose records are already committed does not wait.
+`step` takes an event and the current time, and returns the responses to send, in order. The runtime calls it
+again at `next_deadline`. A request whose records are already committed never waits here.
 """
 
 from dataclasses import dataclass, field
@@ -28,7 +28,7 @@ class Committed(NamedTuple):
 
 
 class Deposed(NamedTuple):
-    """This broker no longer leads the partition."""
+    """This broker is no longer the partition's leader."""
 
 
 class Ticked(NamedTuple):
@@ -44,7 +44,7 @@ class Respond(NamedTuple):
 
 @dataclass(slots=True)
 class AckWaiters:
-    """The waiting produce requests of one partition."""
+    """The produce requests that are waiting on one partition."""
 
     high_watermark: Offset
     _by_offset: list[tuple[int, Ticket]] = field(default_factory=list)
@@ -74,7 +74,7 @@ class AckWaiters:
                 assert_never(event)
 
     def next_deadline(self) -> int | None:
-        """Return the monotonic time of the next timeout. The time may be too early, but never too late."""
+        """Return the monotonic time of the next timeout. It may be early, but is never late."""
         return self._by_deadline[0][0] if self._by_deadline else None
 
     def _respond(self, tickets: list[Ticket], error: ErrorCode) -> list[Respond]:
@@ -84,7 +84,7 @@ class AckWaiters:
         return replies
 
     def _remove_completed(self) -> None:
-        """Remove completed tickets when they are more than half of a heap."""
+        """Purge completed tickets from a heap once they make up more than half of it."""
         for heap in (self._by_offset, self._by_deadline):
             if len(heap) > 2 * len(self._waiting):
                 heap[:] = [entry for entry in heap if entry[1] in self._waiting]

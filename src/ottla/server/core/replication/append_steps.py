@@ -1,6 +1,6 @@
-"""Divides a fetch response into appends that don't block the event loop.
+"""Splits a fetch response into appends that are small enough not to block the event loop.
 
-A response of 10 MiB can contain ten batches or 150,000, and the cost of appending depends on their number.
+A 10 MiB response can contain ten batches or 150,000, and the cost of appending it depends on that number.
 """
 
 from collections.abc import Iterator
@@ -16,7 +16,7 @@ _BASE_OFFSET = Struct(">q")
 
 
 class Part(NamedTuple):
-    """Complete batches for one append."""
+    """A run of complete batches to write in one append."""
 
     records: memoryview
     last_batch_offset: int
@@ -24,7 +24,7 @@ class Part(NamedTuple):
 
 
 class AppendSteps:
-    """Counts the batches of one response, across all of its partitions."""
+    """Splits one response into steps, counting batches across all of its partitions."""
 
     _batches = 0
     """The number of batches since the last pause."""
@@ -32,7 +32,7 @@ class AppendSteps:
     def split(self, records: Buffer, bytes_max: int) -> Iterator[Part]:
         """Yield one partition's complete batches, in parts that fit into a step. Raises CorruptBatch.
 
-        A part has at most `bytes_max` bytes, unless it is a single batch.
+        A part is never larger than `bytes_max`, unless it is a single batch.
         """
         remaining = memoryview(records)
         while len(remaining) >= LOG_OVERHEAD:

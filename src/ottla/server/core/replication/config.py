@@ -1,4 +1,4 @@
-"""The configuration of replication."""
+"""Replication settings."""
 
 from typing import NamedTuple
 
@@ -6,7 +6,7 @@ RACK_AWARE = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 
 
 class ReplicationConfig(NamedTuple):
-    """Fields have the names of Kafka's settings. Sizes are in bytes, times in milliseconds."""
+    """The broker's replication settings, named as in Kafka. Sizes are in bytes, times in milliseconds."""
 
     replica_lag_time_max_ms: int = 30_000
     replica_fetch_wait_max_ms: int = 500
@@ -17,7 +17,7 @@ class ReplicationConfig(NamedTuple):
     replica_socket_timeout_ms: int = 30_000
     num_replica_fetchers: int = 1
     replica_selector_class: str | None = None
-    """RACK_AWARE, or None if consumers read only from leaders."""
+    """Either RACK_AWARE, or None if consumers only read from leaders."""
     replication_quota_window_num: int = 11
     replication_quota_window_size_seconds: int = 1
     alter_log_dirs_replication_quota_window_num: int = 11

@@ -1,10 +1,10 @@
-"""Decides when producers are refused, so that full disks cost at most one broker.
+"""Decides when to reject producers, so that full disks take down at most one broker.
 
-A log directory is *short* if its free bytes are below its reserve (`protocol/disk_reserve.py`).
+A log directory is *short* of space if its free bytes are below its reserve (see `protocol/disk_reserve.py`).
 
-Replicas get the same records, so their disks fill together. A leader therefore refuses producers as soon as
-any in-sync replica is short. The exception is a single short broker that the cluster can spare: it halts when
-its disk is full, and the other brokers go on.
+Replicas receive the same records, so their disks fill up together. A leader therefore rejects producers as
+soon as any in-sync replica is short. The exception is when only one broker is short and the cluster can spare
+it: that broker halts when its disk is full, and the others continue.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -24,38 +24,40 @@ _CHECK_INTERVAL_S_MAX: Final = 15.0
 
 
 class DirectorySpace(NamedTuple):
-    """One measurement of a log directory."""
+    """A measurement of one log directory's disk usage."""
 
     path: str
     free_bytes: int
     sizes: Mapping[TopicPartition, int]
-    """The bytes of each log. May be empty if at least RESERVE_BYTES_MAX are free."""
+    """Each log's size in bytes. This may be empty if at least RESERVE_BYTES_MAX are free."""
 
 
 class LowSpace(NamedTuple):
-    """A short log directory."""
+    """A log directory that is short of space."""
 
     space: DirectorySpace
     reserve_bytes: int
-    """Does not shrink while the directory is short: logs get smaller before their files are removed."""
+    """The reserve, which never shrinks while the directory is short, because a log's size drops before its
+    files are removed."""
 
 
 class DiskSpace:
-    """The short log directories of all brokers, according to their last responses."""
+    """Tracks which log directories are short of space on each broker, as of its last response."""
 
     __slots__ = ("_assigned", "_image", "_scanned", "low_space")
 
     def __init__(self, image: Callable[[], MetadataImage]) -> None:
-        """`image` returns the current metadata."""
+        """Create the tracker. `image` is a function that returns the current metadata."""
         self._image = image
         self._scanned: TopicsImage | None = None
         self._assigned: set[int] = set()
-        """The brokers that have a replica in the topics `_scanned`."""
+        """The brokers that host at least one replica, as of the `_scanned` topics image."""
         self.low_space: dict[int, dict[str, LowSpace]] = {}
-        """By broker and path. A broker without a short directory has no entry."""
+        """The short directories, keyed by broker and then by path. Brokers with enough space have no
+        entry."""
 
     def update(self, broker: int, directories: Sequence[DirectorySpace]) -> None:
-        """Replace the measurements of one broker."""
+        """Replace one broker's measurements."""
         before = self.low_space.pop(broker, {})
         for space in directories:
             reserve = reserve_bytes(sum(space.sizes.values()))
@@ -65,13 +67,14 @@ class DiskSpace:
                 self.low_space.setdefault(broker, {})[space.path] = LowSpace(space, reserve)
 
     def is_low_on_space(self, broker: int, partition: TopicPartition) -> bool:
-        """Return whether the broker's replica of the partition is in a short directory."""
+        """Return whether the broker's replica of `partition` is in a directory that is short of space."""
         return any(partition in low.space.sizes for low in self.low_space.get(broker, {}).values())
 
     def check_room(self, partition: TopicPartition, leader: LeaderReplica) -> None:
-        """Raise AppendRefused if the leader must refuse the records of producers."""
+        """Raise AppendRefused if the leader must reject produce requests for lack of disk space."""
         short = sorted(broker for broker in leader.isr if self.is_low_on_space(broker, partition))
-        is_exempt = partition.topic.startswith("__")  # tiered storage needs its topic to make room
+        # Tiered storage must write to its topic in order to free space.
+        is_exempt = partition.topic.startswith("__")
         if short and not is_exempt and not self._can_spare_one(leader):
             raise AppendRefused(
                 ErrorCode.KAFKA_STORAGE_ERROR,
@@ -84,7 +87,7 @@ class DiskSpace:
         return len(impaired) == 1 and len(leader.isr) > leader.min_isr
 
     def _has_replicas(self, broker: int) -> bool:
-        """Return whether the cluster needs a broker. An emptied broker stays registered when it stops."""
+        """Return whether a broker hosts any replicas. A drained broker stays registered after it stops."""
         topics = self._image().topics
         if topics is not self._scanned:
             self._scanned = topics
@@ -98,6 +101,6 @@ class DiskSpace:
 
 
 def check_interval_s(directories: Sequence[DirectorySpace]) -> float:
-    """Return when to measure a broker again: before its fullest directory can have reached a reserve."""
+    """Return how long to wait before measuring again, so that no directory can reach its reserve first."""
     spare_bytes = min((space.free_bytes for space in directories), default=0) - RESERVE_BYTES_MAX
     return max(CHECK_INTERVAL_S_MIN, min(_CHECK_INTERVAL_S_MAX, spare_bytes / _FILL_BYTES_PER_S_MAX))

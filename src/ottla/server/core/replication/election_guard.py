@@ -1,8 +1,9 @@
-"""Decides whether a starting broker withholds a replica from elections.
+"""Decides whether a broker should withhold a replica from elections at startup.
 
-A log is *shortened* if it ends below its checkpointed recovery point: it has lost records that were on disk.
-If it became the leader, the intact replicas would truncate their logs to match it. So its broker *withholds*
-it, by assigning it to LOST_DIRECTORY, until another broker leads. Controllers elect no such replica.
+A log is *shortened* if it ends below its checkpointed recovery point, which means that it has lost records
+that were on disk. If it became the leader, the intact replicas would truncate their logs to match. Its broker
+therefore *withholds* it, by assigning it to LOST_DIRECTORY, until another broker is the leader. Controllers
+never elect such a replica.
 """
 
 from ottla.protocol.uuid import LOST_DIRECTORY
@@ -22,10 +23,11 @@ def must_withhold(
     is_shortened: bool,
     has_crashed: bool,
 ) -> bool:
-    """Return whether `broker` withholds its replica of `partition` at this start.
+    """Return whether `broker` must withhold its replica of `partition` during this startup.
 
-    Only the metadata remembers that an earlier start has withheld the replica. An operator releases it with a
-    clean restart while no other replica can lead. A second crash or a rolling restart does not release it.
+    The metadata is the only record that an earlier startup withheld the replica. An operator can release it
+    by restarting the broker cleanly while no other replica is able to lead. A second crash or a rolling
+    restart doesn't release it.
     """
     others = [replica for replica in partition.replicas if replica != broker]
     if not others or has_other_leader(broker, partition):

@@ -1,7 +1,7 @@
-"""Decides how a replica responds to a fetch of one partition (`Partition.fetchRecords`).
+"""Decides how a replica responds to a fetch for one partition (`Partition.fetchRecords`).
 
-Call `refuse_read` first. If it allows the read, call `read_end`. In between the leader may record the
-progress of a follower, which can advance the high watermark.
+Call `refuse_read` first, and then `read_end` if the read is allowed. Between the two calls, the leader may
+record a follower's progress, which can advance the high watermark.
 """
 
 from typing import NamedTuple
@@ -24,7 +24,7 @@ _LASTING_ERRORS = (
 
 
 class FetchingFollower(NamedTuple):
-    """The broker that sent the request, in one incarnation.
+    """The broker that sent a fetch, identified by its id and broker epoch.
 
     `epoch` is -1 if the request does not include it.
     """
@@ -34,16 +34,16 @@ class FetchingFollower(NamedTuple):
 
 
 class FetchParams(NamedTuple):
-    """What applies to all partitions of one fetch request. Sizes are in bytes."""
+    """The parameters that apply to every partition in a fetch request. Sizes are in bytes."""
 
     min_bytes: int
     max_bytes: int
     max_wait_ms: int
     read_committed: bool
     follower: FetchingFollower | None = None
-    """The follower that copies the log, or None for a consumer."""
+    """The follower that sent the fetch, or None for a consumer."""
     rack: str | None = None
-    """The rack of a consumer that can read from followers (KIP-392), or None if it can't."""
+    """The consumer's rack, or None if it can't read from followers (KIP-392)."""
     uses_topic_ids: bool = False
 
 
@@ -64,7 +64,7 @@ def refuse_read(
     params: FetchParams,
     config: ReplicationConfig,
 ) -> FetchResult | None:
-    """Return the result if the reader gets no records, or None if it may read."""
+    """Return the result to send instead of records, or None if the read may go ahead."""
     error = epoch_error(requested.current_leader_epoch, replica.epoch)
     if not error and isinstance(replica, LeaderReplica):
         if params.follower is not None:
@@ -75,6 +75,7 @@ def refuse_read(
                 return FetchResult(requested, preferred_replica=preferred)
     if error:
         return FetchResult(requested, error)
+
     refusal = None if requested.last_fetched_epoch < 0 else _divergence(log, requested)
     if refusal is None and params.follower is not None and _is_remote(log, requested.fetch_offset):
         return FetchResult(
@@ -109,13 +110,14 @@ def read_end(
     throttle: Throttle | None,
     now_ms: int,
 ) -> Offset | None:
-    """Return the offset below which the reader gets records, or None if a follower must wait.
+    """Return the offset up to which the reader may read, or None if a throttled follower must wait.
 
     `throttle` is None if the partition is not throttled.
     """
     if params.follower is None:
         high_watermark = replica.high_watermark
         return log.last_stable_offset(high_watermark) if params.read_committed else high_watermark
+
     assert isinstance(replica, LeaderReplica), "followers copy only from the leader"
     if throttle is not None and params.follower.broker not in replica.isr and throttle.is_exceeded(now_ms):
         return None
@@ -123,10 +125,10 @@ def read_end(
 
 
 def awaited_results(results: list[FetchResult], params: FetchParams) -> list[FetchResult]:
-    """Select the partition results that decide between responding now and waiting for records.
+    """Select the partition results that determine whether to respond now or wait for records.
 
-    An error normally causes an immediate response. For consumers, unknown and unauthorized topics are left
-    out, because the consumer would repeat its fetch in a busy loop. A follower backs off by itself.
+    An error normally triggers an immediate response. For consumers, unknown and unauthorized topics are
+    ignored, because the consumer would otherwise retry in a busy loop. Followers back off on their own.
     """
     if params.follower is None:
         for result in results:
@@ -136,7 +138,7 @@ def awaited_results(results: list[FetchResult], params: FetchParams) -> list[Fet
 
 
 def awaits_isr_change(replica: LeaderReplica | FollowerReplica, params: FetchParams) -> bool:
-    """Return whether the reader is a follower that may join the ISR with a later fetch of an idle log."""
+    """Return whether the reader is a follower that could join the ISR by fetching an idle log again."""
     follower = params.follower
     return follower is not None and not (
         isinstance(replica, LeaderReplica) and replica.has_in_sync(follower.broker)

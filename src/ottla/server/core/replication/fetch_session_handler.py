@@ -1,8 +1,8 @@
-"""Builds the fetch requests for all partitions that are copied from one leader over one connection.
+"""Builds the fetch requests for all partitions replicated from one leader over one connection.
 
-It uses an incremental fetch session (KIP-227): after the first request, requests and responses
-contain only partitions that have changed. There is one request at a time. A session with many
-partitions grows over several requests, so that none of them blocks the event loop of either broker.
+We use an incremental fetch session (KIP-227), so after the first request, both sides only mention the
+partitions that have changed. Only one request is in flight at a time. A session with many partitions is built
+up over several requests, so that no single request blocks either broker's event loop.
 """
 
 from collections.abc import Callable
@@ -26,7 +26,7 @@ from ottla.server.core.replication.throttle import Throttle
 from ottla.server.core.state_machine.now import Now
 
 Key = tuple[bytes, int]
-"""Topic id and partition."""
+"""A (topic id, partition) pair."""
 _SESSION_LOST = frozenset(
     {
         ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
@@ -36,9 +36,9 @@ _SESSION_LOST = frozenset(
 )
 _EPOCH_MAX = 2**31 - 1
 _THROTTLED_MS = 100
-"""Pause before a throttled partition is fetched again."""
+"""How long to wait before fetching a throttled partition again."""
 ADDITIONS_PER_REQUEST_MAX = 250
-"""Partitions that one request adds to a session."""
+"""The most partitions that one request may add to a session."""
 
 
 class _PartitionFetch(NamedTuple):
@@ -47,7 +47,7 @@ class _PartitionFetch(NamedTuple):
 
 
 class PartitionEffects(NamedTuple):
-    """The effects of a response on one partition, decided by `replica`."""
+    """The effects that `replica` decided on for one partition in a response."""
 
     key: Key
     replica: FollowerReplica
@@ -55,10 +55,11 @@ class PartitionEffects(NamedTuple):
 
 
 class FetchSessionHandler:
-    """The fetch session with one leader.
+    """A follower's side of its fetch session with one leader.
 
-    Send `next_request`, then call `handle_response` or `disconnected`. Idle partitions cost nothing, because
-    a request only considers partitions that have changed since the last one.
+    Send the result of `next_request`, and then call either `handle_response` or `disconnected`. Idle
+    partitions cost nothing, because each request only considers the partitions that have changed since the
+    previous one.
     """
 
     def __init__(
@@ -77,13 +78,14 @@ class FetchSessionHandler:
         self._replicas: dict[Key, FollowerReplica] = {}
         self._changed: dict[Key, None] = {}
         self._to_add: dict[Key, None] = {}
-        """Partitions that wait for a request that adds them to the session, the longest wait first."""
+        """Partitions that are waiting to be added to the session, oldest first."""
         self._is_sessionless = False
-        """Whether the leader has refused the last session. Each request must then contain all partitions."""
+        """Whether the leader declined to create a session, in which case every request must list all
+        partitions."""
         self._backing_off: list[tuple[int, Key]] = []
-        """A heap of partitions by the monotonic time at which they are fetched again."""
+        """A heap of backed-off partitions, ordered by the monotonic time of their next fetch."""
         self._in_session: dict[Key, _PartitionFetch] = {}
-        """The partitions in the leader's session after the last request."""
+        """The partitions that are in the leader's copy of the session, as of the last request."""
         self._session_id = INVALID_SESSION
         self._session_epoch = INITIAL_EPOCH
         self._not_before_ms = 0
@@ -92,14 +94,14 @@ class FetchSessionHandler:
         return len(self._replicas)
 
     def add(self, key: Key, replica: FollowerReplica) -> None:
-        """Start copying a partition. Replaces the replica of an earlier leader epoch."""
+        """Start replicating a partition, replacing any replica from an earlier leader epoch."""
         known = self._replicas.get(key)
         assert known is None or known.epoch <= replica.epoch, "leader epochs do not decrease"
         self._replicas[key] = replica
         self._changed[key] = None
 
     def remove(self, key: Key) -> None:
-        """Stop copying a partition."""
+        """Stop replicating a partition."""
         if self._replicas.pop(key, None) is not None:
             self._changed[key] = None
         assert key in self._changed or key not in self._in_session, (
@@ -110,6 +112,7 @@ class FetchSessionHandler:
         """Return the next request, or None if there is nothing to fetch until `next_deadline`."""
         if now.mono_ms < self._not_before_ms:
             return None
+
         requested, forgotten = self._session_changes(now)
         if not self._in_session:
             self._session_epoch = INITIAL_EPOCH
@@ -117,6 +120,7 @@ class FetchSessionHandler:
         assert self._session_epoch == INITIAL_EPOCH or self._session_id != INVALID_SESSION, (
             "only a session that the leader has opened continues"
         )
+
         return FetchRequest(
             replica_state=ReplicaState(replica_id=self._broker, replica_epoch=self._broker_epoch()),
             max_wait_ms=0 if self._to_add else self._config.replica_fetch_wait_max_ms,
@@ -129,14 +133,15 @@ class FetchSessionHandler:
         )
 
     def next_deadline(self) -> int | None:
-        """Return the monotonic time of the next request, or None if a partition must change first."""
+        """Return the monotonic time of the next request, or None if we must wait for a change."""
         if self._changed or self._to_add:
             return self._not_before_ms
         return self._backing_off[0][0] if self._backing_off else None
 
     def handle_response(self, response: FetchResponse, now: Now) -> list[PartitionEffects]:
-        """Return the effects of a response. Apply them before the next request."""
+        """Return a response's effects, which the caller must apply before the next request."""
         assert self._in_session, "each response belongs to a request"
+
         error = ErrorCode(response.error_code)
         if error is not ErrorCode.NONE:
             self._session_id = INVALID_SESSION
@@ -144,9 +149,11 @@ class FetchSessionHandler:
             if error not in _SESSION_LOST:
                 self._back_off(now)
             return []
+
         self._count_throttled_bytes(response, now)
         effects, is_missed = self._apply_response(response, now)
         self._changed |= dict.fromkeys(effect.key for effect in effects)
+
         self._session_id = response.session_id
         self._is_sessionless = response.session_id == INVALID_SESSION
         if is_missed or self._is_sessionless:
@@ -156,7 +163,7 @@ class FetchSessionHandler:
         return effects
 
     def disconnected(self, now: Now) -> None:
-        """Handle a missing response. The next request closes the session and opens a new one."""
+        """Handle a lost response. The next request will close the session and open a new one."""
         self.reset_session()
         self._back_off(now)
 
@@ -168,14 +175,15 @@ class FetchSessionHandler:
         self._session_epoch = INITIAL_EPOCH
         self._in_session.clear()
         self._changed.clear()
-        # Partitions that were not added yet stay at the front of the queue, so that frequent resets can't
+        # Partitions that haven't been added yet stay at the front of the queue, so that frequent resets can't
         # starve them.
         self._to_add |= dict.fromkeys(self._replicas)
 
     def _apply_response(self, response: FetchResponse, now: Now) -> tuple[list[PartitionEffects], bool]:
-        """Return the effects, and whether the response was for a replica of an earlier leader epoch.
+        """Return the effects, and whether any data was for a replica from an earlier leader epoch.
 
-        The leader sends each change once in a session, so the replica of the new epoch would miss it.
+        The leader only sends each change once per session, so the new epoch's replica would never see that
+        data.
         """
         effects = []
         is_missed = False
@@ -198,16 +206,17 @@ class FetchSessionHandler:
         self._not_before_ms = now.mono_ms + self._config.replica_fetch_backoff_ms
 
     def _count_throttled_bytes(self, response: FetchResponse, now: Now) -> None:
-        """Count the bytes of throttled partitions."""
+        """Count the bytes received for throttled partitions against the throttle."""
         for topic in response.responses:
             for data in topic.partitions:
                 if data.records and self._is_throttled((topic.topic_id, data.partition_index)):
                     self._throttle.record(len(data.records), now.mono_ms)
 
     def _session_changes(self, now: Now) -> tuple[dict[Key, _PartitionFetch], list[Key]]:
-        """Return the partitions to add to the session or change, and those to remove."""
+        """Return the partitions to add or update in the session, and the partitions to remove."""
         while self._backing_off and self._backing_off[0][0] <= now.mono_ms:
             self._changed[heappop(self._backing_off)[1]] = None
+
         requested: dict[Key, _PartitionFetch] = {}
         forgotten: list[Key] = []
         for key in self._changed:
@@ -219,20 +228,23 @@ class FetchSessionHandler:
             elif fetch != self._in_session[key]:
                 self._in_session[key] = requested[key] = fetch
         self._changed.clear()
+
         for key in list(islice(self._to_add, None if self._is_sessionless else ADDITIONS_PER_REQUEST_MAX)):
             del self._to_add[key]
             if (fetch := self._next_fetch(key, now)) is not None:
                 self._in_session[key] = requested[key] = fetch
+
         assert len(self._in_session) <= len(self._replicas), (
             "the leader sends only partitions that are copied"
         )
         return requested, forgotten
 
     def _next_fetch(self, key: Key, now: Now) -> _PartitionFetch | None:
-        """Return what to fetch, or None for a partition that must wait or is no longer copied."""
+        """Return what to fetch, or None if the partition must wait or is no longer replicated."""
         replica = self._replicas.get(key)
         if replica is None:
             return None
+
         position = replica.position(now)
         due_ms = replica.next_deadline()
         if position is not None:
@@ -241,6 +253,7 @@ class FetchSessionHandler:
             ):
                 return _PartitionFetch(replica, position)
             due_ms = now.mono_ms + _THROTTLED_MS
+
         if due_ms is not None:
             assert due_ms > now.mono_ms, "a partition that waits is fetched later, not in a busy loop"
             heappush(self._backing_off, (due_ms, key))

@@ -1,7 +1,7 @@
-"""Incremental fetch sessions (KIP-227): a client names its partitions once, then only what changes.
+"""Incremental fetch sessions (KIP-227): a client lists its partitions once, then only sends changes.
 
-The broker keeps the list of partitions, reads only those that may have something to send, and returns
-those that do. The sessions are a bounded cache. A session in use is never evicted for another of the same
+The broker remembers the partitions, reads only the ones that may have something to send, and returns only the
+ones that do. Sessions are kept in a bounded cache. An active session is never evicted for another of the same
 kind, and a follower's session is never evicted for a consumer's.
 """
 
@@ -21,9 +21,10 @@ UNKNOWN = -1
 _EPOCH_MAX = 2**31 - 1
 _EVICTION_MS = 120_000
 RECHECKS_PER_REQUEST_MAX = 250
-"""Limit for the idle partitions that one request reads again.
+"""The most idle partitions that one request will recheck.
 
-A restarted follower is out of sync in all partitions, and reading all at once would block the event loop.
+A restarted follower is out of sync in every partition, and reading them all at once would block the event
+loop.
 """
 
 
@@ -35,7 +36,7 @@ class Watched(Protocol):
 
 @dataclass(slots=True)
 class RequestedPartition:
-    """One partition of a fetch request or session, and what the client was last sent about it."""
+    """A partition in a fetch request or session, and what the client was last told about it."""
 
     topic: str
     topic_id: bytes
@@ -48,7 +49,7 @@ class RequestedPartition:
     sent_high_watermark: int = UNKNOWN
     sent_log_start: int = UNKNOWN
     watched: Watched | None = None
-    """The partition that notifies the session, or None until it is found."""
+    """The partition that notifies the session of changes, or None until it has been looked up."""
 
     @property
     def key(self) -> "Key":
@@ -65,26 +66,28 @@ class FetchResult:
     requested: RequestedPartition
     error: ErrorCode = ErrorCode.NONE
     diverging: tuple[int, int] | None = None
-    """The largest epoch up to the follower's last one, and its end offset: the follower must truncate."""
+    """Set if the follower must truncate: the largest epoch that isn't above the follower's last epoch, and
+    its end offset."""
     preferred_replica: int | None = None
-    """A follower in the consumer's rack, from which the consumer should read."""
+    """A follower in the consumer's rack that the consumer should read from instead."""
     high_watermark: int = UNKNOWN
     last_stable_offset: int = UNKNOWN
     log_start_offset: int = UNKNOWN
     slice: Slice | None = None
     """The records, or None if there are none."""
     size: int = 0
-    """Bytes of records."""
+    """The size of the records, in bytes."""
     aborted: Sequence[tuple[int, int]] | None = None
-    """Producer id and first offset of each aborted transaction, or None unless the reader asks for them."""
+    """The (producer id, first offset) of each aborted transaction, or None if the reader didn't ask for
+    them."""
     is_throttled: bool = False
     """Whether the records count against the leader's replication throttle."""
     traffic: TopicTraffic | None = None
-    """The counters of the topic, if there are records for a consumer."""
+    """The topic's traffic counters, if records are being returned to a consumer."""
 
     @property
     def is_urgent(self) -> bool:
-        """Whether the response must not wait for more records."""
+        """Whether the response must be sent now, without waiting for more records."""
         return bool(self.error) or self.diverging is not None or self.preferred_replica is not None
 
     @property
@@ -105,7 +108,7 @@ class FetchResult:
 
 @dataclass(slots=True, eq=False)
 class FetchSession:
-    """The partitions of one consumer or follower."""
+    """The state of one consumer's or follower's fetch session."""
 
     session_id: int
     privileged: bool
@@ -117,23 +120,24 @@ class FetchSession:
     is_suspended: bool = False
     partitions: dict[Key, RequestedPartition] = field(default_factory=dict)
     due: dict[Key, None] = field(default_factory=dict)
-    """Partitions that may have something to send, the one that has waited longest first."""
+    """Partitions that may have something to send, longest-waiting first."""
     rechecks: dict[Key, None] = field(default_factory=dict)
-    """FIFO queue of idle partitions to read again, a few with each request."""
+    """A FIFO queue of idle partitions to recheck, a few per request."""
     on_due: Callable[[], None] | None = None
-    """Called when a partition becomes due while a request waits for it."""
+    """Called when a partition becomes due while a request is waiting."""
 
     def update(self, changed: Mapping[Key, RequestedPartition], forgotten: Iterable[Key]) -> None:
-        """Apply the changes that a request contains."""
+        """Apply the partition changes from an incremental request."""
         for key in forgotten:
             self._forget(key)
+
         for key, new in changed.items():
-            known = self.partitions.setdefault(key, new)
-            known.max_bytes = new.max_bytes
-            known.fetch_offset = new.fetch_offset
-            known.current_leader_epoch = new.current_leader_epoch
-            known.log_start_offset = new.log_start_offset
-            known.last_fetched_epoch = new.last_fetched_epoch
+            current = self.partitions.setdefault(key, new)
+            current.max_bytes = new.max_bytes
+            current.fetch_offset = new.fetch_offset
+            current.current_leader_epoch = new.current_leader_epoch
+            current.log_start_offset = new.log_start_offset
+            current.last_fetched_epoch = new.last_fetched_epoch
             self.due.setdefault(key)
         assert len(self.due) <= len(self.partitions), "only partitions of the session are due"
 
@@ -148,7 +152,7 @@ class FetchSession:
         return [self.partitions[key] for key in self.due]
 
     def mark_idle(self, result: FetchResult, *, needs_recheck: bool) -> None:
-        """Skip the result's partition until it changes. With `needs_recheck`, also add it to `rechecks`."""
+        """Skip the result's partition until it changes. If `needs_recheck`, also queue a recheck."""
         key = result.requested.key
         assert key in self.partitions, "only partitions of the session are due"
         del self.due[key]
@@ -156,36 +160,38 @@ class FetchSession:
             self.rechecks.setdefault(key)
 
     def mark_due(self, key: Key) -> None:
-        """Read the partition with the next request."""
+        """Mark the partition to be read by the next request."""
         assert key in self.partitions, "only partitions of the session are due"
         self.due.setdefault(key)
 
     def notify(self, key: Key) -> None:
-        """Read the partition now if a request waits, else with the next request."""
+        """Mark the partition as due, and wake the waiting request if there is one."""
         assert key in self.partitions, "a partition that left the session is not watched"
         self.due.setdefault(key)
         if self.on_due is not None:
             self.on_due()
 
     def record_sent(self, results: Iterable[FetchResult]) -> None:
-        """Remember what the next response contains, so that later ones contain only changes."""
+        """Remember what is about to be sent, so that later responses only contain changes."""
         for result in results:
             sent = result.requested
             sent.sent_high_watermark = result.high_watermark
             sent.sent_log_start = result.log_start_offset
             if result.diverging is not None:
                 assert not result.size, "a follower whose log diverges gets no records"
-                # The follower only truncates its log now, and needs the high watermark afterwards.
+                # For now the follower will only truncate, so send the high watermark again afterwards.
                 sent.sent_high_watermark = UNKNOWN
             if result.size and (key := sent.key) in self.due:
-                # A partition with records moves to the end of the queue, so that none starves.
+                # Move a partition that returned records to the back of the queue, so that the others don't
+                # starve.
                 del self.due[key]
                 self.due[key] = None
 
     def suspend(self) -> None:
-        """Stop watching the partitions. If the client returns, its next request reads and watches them all.
+        """Stop watching the partitions. If the client returns, its next request watches them again.
 
-        Otherwise the session of a vanished client slows down each commit, and keeps deleted logs in memory.
+        Without this, a vanished client's session would slow down every commit and keep deleted logs in
+        memory. All partitions are marked as due, so that no change is missed.
         """
         self.is_suspended = True
         for key, requested in self.partitions.items():
@@ -210,7 +216,7 @@ class FetchSession:
 
 
 class FetchSessions:
-    """All sessions of a broker, at most `slots` (`max.incremental.fetch.session.cache.slots`)."""
+    """A broker's cache of up to `slots` sessions (`max.incremental.fetch.session.cache.slots`)."""
 
     def __init__(self, slots: int) -> None:
         self._slots = slots
@@ -220,9 +226,9 @@ class FetchSessions:
         return len(self._sessions)
 
     def find(self, session_id: int, epoch: int, *, uses_topic_ids: bool, now_ms: int) -> FetchSession:
-        """Return the session of an incremental request.
+        """Look up the session for an incremental request, and advance its epoch.
 
-        Raises ApiError if it is unknown or does not match.
+        Raises ApiError if the session is unknown or doesn't match the request.
         """
         session = self._sessions.get(session_id)
         if session is None:
@@ -231,6 +237,7 @@ class FetchSessions:
             raise ApiError(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR)
         if session.epoch != epoch:
             raise ApiError(ErrorCode.INVALID_FETCH_SESSION_EPOCH)
+
         session.epoch = 1 if epoch == _EPOCH_MAX else epoch + 1
         assert 0 < session.epoch <= _EPOCH_MAX, "epochs 0 and -1 are reserved to open and close sessions"
         session.used_ms = now_ms
@@ -247,30 +254,33 @@ class FetchSessions:
     def open(
         self, session_id: int, size: int, *, privileged: bool, uses_topic_ids: bool, now_ms: int
     ) -> FetchSession | None:
-        """Open a session for `size` partitions, and suspend the sessions that are no longer used.
+        """Open a session for `size` partitions, and suspend any sessions that have fallen out of use.
 
-        Return None if the cache is full or the random id is taken.
+        Return None if the cache is full, or if the randomly chosen id is already taken.
         """
         if session_id == INVALID_SESSION or session_id in self._sessions:
             return None
+
         for other in self._sessions.values():
             if now_ms - other.used_ms > _EVICTION_MS and other.on_due is None and not other.is_suspended:
                 other.suspend()
         if len(self._sessions) >= self._slots and not self._evict(size, privileged, now_ms):
             return None
+
         session = FetchSession(session_id, privileged, uses_topic_ids, now_ms, now_ms)
         self._sessions[session_id] = session
         assert len(self._sessions) <= self._slots, "the cache never has more sessions than slots"
         return session
 
     def _evict(self, size: int, privileged: bool, now_ms: int) -> bool:
-        """Evict a session by the rules of KIP-227: idle ones first, then unprivileged and smaller ones."""
+        """Evict a session following KIP-227: idle ones first, then unprivileged and smaller ones."""
         stalest = min(self._sessions.values(), key=lambda session: session.used_ms, default=None)
         if stalest is None:
             return False
         if now_ms - stalest.used_ms > _EVICTION_MS:
             self.close(stalest.session_id)
             return True
+
         weakest = min(self._sessions.values(), key=lambda s: (s.privileged, len(s.partitions), s.session_id))
         settled = now_ms - weakest.created_ms > _EVICTION_MS
         if (privileged and not weakest.privileged) or (

@@ -35,7 +35,7 @@ NO_EPOCH = -1
 
 
 class CopiedLog(Protocol):
-    """The part of `PartitionLog` that a follower reads."""
+    """The part of `PartitionLog` that a follower needs to read."""
 
     @property
     def log_start_offset(self) -> Offset: ...
@@ -43,7 +43,7 @@ class CopiedLog(Protocol):
     def log_end_offset(self) -> Offset: ...
     @property
     def latest_epoch(self) -> int:
-        """The epoch of the last record, or -1 if unknown."""
+        """The last record's epoch, or -1 if unknown."""
 
     def end_offset_for_epoch(self, epoch: LeaderEpoch) -> tuple[int, int]:
         """Return the largest known epoch up to `epoch` and its end offset, or (-1, -1) if unknown."""
@@ -53,7 +53,7 @@ Records = bytes | bytearray | memoryview
 
 
 class Position(NamedTuple):
-    """The offsets and the epoch in a fetch request."""
+    """The offsets and epoch to send in a fetch request."""
 
     offset: int
     last_epoch: int
@@ -61,7 +61,7 @@ class Position(NamedTuple):
 
 
 class OffsetSpec(IntEnum):
-    """The special timestamps of ListOffsets."""
+    """The special timestamps that a ListOffsets request can ask for."""
 
     LATEST = -1
     EARLIEST = -2
@@ -77,7 +77,7 @@ class LeaderResponse(NamedTuple):
     high_watermark: int = -1
     log_start: int = -1
     diverging: tuple[int, int] | None = None
-    """The leader's largest epoch up to the follower's last one, and its end offset."""
+    """The leader's largest epoch that isn't above the follower's last epoch, and its end offset."""
 
 
 class Located(NamedTuple):
@@ -89,7 +89,7 @@ class Located(NamedTuple):
 
 
 class AppendFailed(NamedTuple):
-    """The records could not be appended. They are fetched again."""
+    """The records couldn't be appended, so they must be fetched again."""
 
 
 class Append(NamedTuple):
@@ -105,21 +105,21 @@ class TruncateTo(NamedTuple):
 
 
 class TruncateFullyAndStartAt(NamedTuple):
-    """Effect: remove all records. The log is then empty and starts at `offset`."""
+    """Effect: remove all records, leaving an empty log that starts at `offset`."""
 
     offset: Offset
 
 
 class AdvanceLogStart(NamedTuple):
-    """Effect: delete records before `offset`, as the leader did, up to the high watermark at most."""
+    """Effect: follow the leader in deleting records below `offset`, but not past the high watermark."""
 
     offset: Offset
 
 
 class Locate(NamedTuple):
-    """Effect: request the start or end offset of the leader's log.
+    """Effect: ask the leader for its log's start or end offset.
 
-    For EARLIEST_LOCAL, also continue the log after the remote records.
+    For EARLIEST_LOCAL, the local log is also restarted where the remote records end.
     """
 
     spec: OffsetSpec
@@ -130,7 +130,7 @@ Effect = Append | TruncateTo | TruncateFullyAndStartAt | AdvanceLogStart | Locat
 
 
 class FollowerReplica:
-    """The state of the follower. Each leader epoch has its own object."""
+    """A follower's replication state. A new instance is created for each leader epoch."""
 
     __slots__ = (
         "_backoff_ms",
@@ -150,10 +150,10 @@ class FollowerReplica:
         """Start following `leader`, which is -1 while the partition has no leader.
 
         Args:
-            leader: the broker to copy from.
-            epoch: its leader epoch.
-            log: the log of the follower, which the effects change.
-            high_watermark: the high watermark that this broker knows.
+            leader: The broker to replicate from.
+            epoch: The leader's epoch.
+            log: The follower's own log, to which the effects are applied.
+            high_watermark: The latest high watermark known to this broker.
             backoff_ms: `replica.fetch.backoff.ms`.
         """
         self.leader = leader
@@ -165,16 +165,16 @@ class FollowerReplica:
         self._is_locating = False
         self._is_stopped = False
         self.is_truncating = False
-        """Set by the runtime while it truncates in the background. Nothing is fetched meanwhile."""
+        """Set by the runtime during a background truncation, which suspends fetching."""
 
     @property
     def high_watermark(self) -> Offset:
-        """The leader's high watermark, limited to the records in this log."""
+        """The leader's high watermark, clamped to the offsets in this log."""
         return max(min(self._committed, self._log.log_end_offset), self._log.log_start_offset)
 
     @property
     def is_behind(self) -> bool:
-        """Whether this log lacks committed records."""
+        """Whether this log is missing any committed records."""
         return self._committed > self._log.log_end_offset
 
     def position(self, now: Now) -> Position | None:
@@ -189,7 +189,7 @@ class FollowerReplica:
         return None if self._is_stopped or self._is_locating or self.is_truncating else self._not_before_ms
 
     def skip_to(self, offset: Offset) -> None:
-        """Note that the log now continues after remote records, which are all committed."""
+        """Record that the log now resumes after the remote records, which are all committed."""
         self._committed = max(self._committed, offset)
 
     def stop(self) -> None:
@@ -202,7 +202,7 @@ class FollowerReplica:
             case LeaderResponse():
                 return self._handle_response(event, now)
             case Located(spec, offset, error):
-                return self._located(spec, offset, error, now)
+                return self._handle_located(spec, offset, error, now)
             case AppendFailed():
                 return self._back_off(now)
             case _:
@@ -210,7 +210,8 @@ class FollowerReplica:
 
     def _handle_response(self, response: LeaderResponse, now: Now) -> list[Effect]:
         if response.offset != self._log.log_end_offset or self._is_locating:
-            return []  # the response to an earlier fetch
+            return []  # a stale response to an earlier fetch
+
         match response.error:
             case ErrorCode.NONE:
                 # Check this first: the leader's high watermark doesn't apply to diverged records.
@@ -222,7 +223,7 @@ class FollowerReplica:
             case ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE:
                 return self._locate(OffsetSpec.EARLIEST_LOCAL)
             case ErrorCode.FENCED_LEADER_EPOCH:
-                self.stop()  # the metadata will contain the new epoch
+                self.stop()  # wait for the metadata to deliver the new epoch
                 return []
             case _:
                 return self._back_off(now)
@@ -238,17 +239,19 @@ class FollowerReplica:
     def _truncate_to_common_offset(
         self, leader_epoch: int, leader_end: int, leader_start: int
     ) -> list[Effect]:
-        """Truncate to the last offset that both logs can share.
+        """Truncate to the last offset at which the two logs can agree.
 
-        The leader can't compare records that it has deleted. They may have diverged too, and may open a
-        transaction that no marker ends, so the follower removes them all. A follower that has deleted the
-        same records knew them as committed, and keeps the state of their producers.
+        The leader can't compare records that it has deleted. Those may have diverged too, and may open a
+        transaction that no marker will ever end, so the follower removes them all. The exception is a
+        follower that has deleted the same records: it knew that they were committed, so it keeps their
+        producer state.
         """
         epoch, end = self._log.end_offset_for_epoch(LeaderEpoch(leader_epoch))
         if epoch == leader_epoch:
             end = min(end, leader_end)
         elif epoch == NO_EPOCH:
             end = leader_end
+
         if end <= leader_start and self._log.log_start_offset != leader_start:
             return self._truncate_fully(leader_start)
         return self._truncate(end)
@@ -268,13 +271,15 @@ class FollowerReplica:
         self._is_locating = True
         return [Locate(spec)]
 
-    def _located(self, spec: OffsetSpec, offset: int, error: ErrorCode, now: Now) -> list[Effect]:
+    def _handle_located(self, spec: OffsetSpec, offset: int, error: ErrorCode, now: Now) -> list[Effect]:
         assert self._is_locating, "the leader's offsets are used only if they were requested"
         self._is_locating = False
+
         if error is not ErrorCode.NONE:
             return self._back_off(now)
         if spec is OffsetSpec.EARLIEST_LOCAL:
-            return []  # the log continues at `offset` already
+            return []  # the log has already been restarted at `offset`
+
         own_end = self._log.log_end_offset
         if spec is OffsetSpec.LATEST:
             return self._truncate(offset) if offset < own_end else self._locate(OffsetSpec.EARLIEST)

@@ -45,11 +45,11 @@ _OVERTAKEN = frozenset(
         ErrorCode.NEW_LEADER_ELECTED,
     }
 )
-"""Errors that mean that the partition has changed. The metadata will contain its new state."""
+"""Errors that indicate that the partition has changed. Its new state will arrive in the metadata."""
 
 
 class Fetched(NamedTuple):
-    """A fetch of a valid follower from `offset`. The follower's log does not diverge from the leader's."""
+    """A valid follower fetched from `offset`, and its log doesn't diverge from the leader's."""
 
     follower: int
     broker_epoch: int
@@ -58,7 +58,7 @@ class Fetched(NamedTuple):
 
 
 class StateChanged(NamedTuple):
-    """The metadata contains a new state of the partition in the same leader epoch."""
+    """The partition's state in the metadata has changed within the same leader epoch."""
 
     state: PartitionRegistration
 
@@ -66,7 +66,7 @@ class StateChanged(NamedTuple):
 class ProposeIsr(NamedTuple):
     """Effect: propose this ISR to the controller (AlterPartition).
 
-    `members` are broker ids with their epochs.
+    `members` are (broker id, broker epoch) pairs.
     """
 
     members: tuple[tuple[int, int], ...]
@@ -78,7 +78,7 @@ class ProposeIsr(NamedTuple):
 
 
 class IsrResponse(NamedTuple):
-    """The controller's response to `proposal`. The epochs and `isr` are only valid without an error."""
+    """The controller's response to `proposal`. The epochs and `isr` are only valid on success."""
 
     proposal: ProposeIsr
     error: ErrorCode
@@ -88,7 +88,7 @@ class IsrResponse(NamedTuple):
 
 
 class LowWatermarkMoved(NamedTuple):
-    """Effect: the smallest log start offset of the replicas may have changed."""
+    """Effect: the lowest log start offset among the replicas may have changed."""
 
 
 Event = Fetched | StateChanged | IsrResponse | Ticked
@@ -96,7 +96,7 @@ Effect = Committed | ProposeIsr | LowWatermarkMoved
 
 
 class LeaderReplica:
-    """The state of the leader. Each leader epoch has its own object."""
+    """A leader's replication state. A new instance is created for each leader epoch."""
 
     __slots__ = (
         "_brokers",
@@ -130,18 +130,18 @@ class LeaderReplica:
         last_fetch_ms: Mapping[int, int],
         now: Now,
     ) -> None:
-        """Start leading with the log as it is.
+        """Take over as leader, starting from the log's current state.
 
         Args:
-            broker: this broker.
-            state: the state of the partition in the metadata.
-            high_watermark: the high watermark that this broker knows.
-            log_end: the end offset of its log.
+            broker: This broker's id.
+            state: The partition's state in the metadata.
+            high_watermark: The latest high watermark known to this broker.
+            log_end: This broker's log end offset.
             min_insync_replicas: `min.insync.replicas`.
             lag_max_ms: `replica.lag.time.max.ms`.
-            brokers: returns the brokers in the current metadata.
-            last_fetch_ms: monotonic time of each broker's last fetch, of any partition.
-            now: the time.
+            brokers: A function that returns the brokers in the current metadata.
+            last_fetch_ms: The monotonic time of each broker's last fetch, for any partition.
+            now: The current time.
         """
         self.broker = broker
         self.epoch = LeaderEpoch(state.leader_epoch)
@@ -150,11 +150,13 @@ class LeaderReplica:
         self.high_watermark = high_watermark
         self.log_end = log_end
         self.epoch_start = log_end
+
         self._lag_max_ms = lag_max_ms
         self._brokers = brokers
         self._state = state
         self._last_fetch_ms = last_fetch_ms
         self._proposal: ProposeIsr | None = None
+
         self._check_ms = now.mono_ms + lag_max_ms // 2
         self._followers = {
             replica: FollowerState(replica, now.mono_ms if replica in self.isr else NEVER_MS)
@@ -178,17 +180,17 @@ class LeaderReplica:
     def has_reached_epoch_start(self) -> bool:
         """Whether the high watermark has reached the first offset of this leader epoch.
 
-        Before that, this leader may not know which records are committed. It learns that when all of the ISR
-        have fetched.
+        Until then, this leader may not know which records are committed. It finds out once every ISR member
+        has fetched.
         """
         return self.high_watermark >= self.epoch_start
 
     def has_in_sync(self, follower: int) -> bool:
-        """Return whether the follower is in the ISR and no change of the ISR is proposed."""
+        """Return whether the follower is in the ISR, with no ISR change pending."""
         return follower in self.isr and self._proposal is None
 
     def followers_are_ahead(self, recovery_point: Offset, now: Now) -> bool:
-        """Return whether there are in-sync followers, and all fetch records beyond those on this disk."""
+        """Return whether there are in-sync followers, all actively fetching past `recovery_point`."""
         in_sync = [follower for follower in self._followers.values() if follower.broker_id in self.isr]
         return bool(in_sync) and all(
             follower.log_end_offset > recovery_point
@@ -197,9 +199,9 @@ class LeaderReplica:
         )
 
     def appended(self, log_end: Offset, now: Now) -> bool:
-        """Record that the leader's log ends at `log_end`. Return whether the high watermark advanced.
+        """Record that the leader's log now ends at `log_end`. Return whether the high watermark moved.
 
-        Called for every produce request.
+        This is called for every produce request.
         """
         assert log_end >= self.log_end, "a leader never truncates"
         if self._followers:
@@ -208,6 +210,7 @@ class LeaderReplica:
                 follower.before_append(self.log_end, self._last_fetch_ms.get(follower.broker_id, NEVER_MS))
             self.log_end = log_end
             return self._advance(now.mono_ms)
+
         self.log_end = log_end
         has_advanced = log_end > self.high_watermark
         if has_advanced:
@@ -215,16 +218,22 @@ class LeaderReplica:
         return has_advanced
 
     def follower_error(self, follower: int, broker_epoch: int, leader_epoch: int) -> ErrorCode:
-        """Return the error for a broker that is not a replica, or whose incarnation has ended.
+        """Return the error for a fetch from a broker that isn't a replica, or has since restarted.
 
-        If the request contains the `leader_epoch`, the broker may know a newer assignment, so the error is
-        retriable.
+        If the request includes a `leader_epoch`, the broker may know about a newer assignment, so the error
+        is retriable.
         """
         if follower not in self._followers:
             has_epoch = leader_epoch != _ANY_EPOCH
             return ErrorCode.UNKNOWN_LEADER_EPOCH if has_epoch else ErrorCode.NOT_LEADER_OR_FOLLOWER
-        known = self._brokers().get(follower)
-        if broker_epoch != _ANY_EPOCH and known and not known.fenced and known.epoch > broker_epoch:
+
+        registration = self._brokers().get(follower)
+        if (
+            broker_epoch != _ANY_EPOCH
+            and registration
+            and not registration.fenced
+            and registration.epoch > broker_epoch
+        ):
             return ErrorCode.NOT_LEADER_OR_FOLLOWER
         return ErrorCode.NONE
 
@@ -251,16 +260,17 @@ class LeaderReplica:
     def preferred_read_replica(self, rack: str, offset: int) -> int | None:
         """Return the follower in `rack` that has the most records after `offset` (KIP-392).
 
-        Return None if the leader is in the rack too, or no follower is.
+        Return None if the leader is in that rack too, or if no follower is.
         """
         brokers = self._brokers()
 
         def is_in_rack(broker: int) -> bool:
-            known = brokers.get(broker)
-            return known is not None and not known.fenced and known.rack == rack
+            registration = brokers.get(broker)
+            return registration is not None and not registration.fenced and registration.rack == rack
 
         if is_in_rack(self.broker):
             return None
+
         candidates = [
             follower
             for follower in self._followers.values()
@@ -276,12 +286,12 @@ class LeaderReplica:
         return None if best is None else best.broker_id
 
     def low_watermark(self, log_start: Offset) -> int:
-        """Return the smallest log start offset of the leader, `log_start`, and its live followers."""
+        """Return the lowest log start offset among the leader (`log_start`) and its live followers."""
         brokers = self._brokers()
         starts = [
             follower.log_start_offset
             for follower in self._followers.values()
-            if (known := brokers.get(follower.broker_id)) is not None and not known.fenced
+            if (registration := brokers.get(follower.broker_id)) is not None and not registration.fenced
         ]
         return min([log_start, *starts])
 
@@ -294,10 +304,12 @@ class LeaderReplica:
         assert self.high_watermark <= self.log_end, "only records of the log are committed"
         if len(self.isr) < self.min_isr:
             return False
+
         lowest: int = self.log_end
         for follower in self._followers.values():
             if follower.log_end_offset < lowest and self._is_in_maximal_isr(follower, now_ms):
                 lowest = follower.log_end_offset
+
         if lowest <= self.high_watermark:
             return False
         self.high_watermark = Offset(lowest)
@@ -312,7 +324,7 @@ class LeaderReplica:
     # The ISR
 
     def _add(self, follower: FollowerState) -> list[ProposeIsr]:
-        """Propose to add the follower if it is in sync but not in the ISR."""
+        """Propose adding the follower to the ISR if it has caught up."""
         if (
             follower.broker_id in self.isr
             or self._proposal is not None
@@ -334,9 +346,9 @@ class LeaderReplica:
         return self._propose(self.isr - lagging) if lagging and self._proposal is None else []
 
     def _is_eligible(self, follower: FollowerState) -> bool:
-        """Return whether the controller accepts the follower: it is eligible and has not restarted."""
-        known = self._brokers().get(follower.broker_id)
-        is_current = known is not None and follower.broker_epoch in (_ANY_EPOCH, known.epoch)
+        """Return whether the controller would accept the follower: it is eligible and hasn't restarted."""
+        registration = self._brokers().get(follower.broker_id)
+        is_current = registration is not None and follower.broker_epoch in (_ANY_EPOCH, registration.epoch)
         return is_current and self._brokers().is_eligible(follower.broker_id, self._state)
 
     def _propose(self, isr: frozenset[int]) -> list[ProposeIsr]:
@@ -347,10 +359,10 @@ class LeaderReplica:
         return [self._proposal]
 
     def _epoch_of(self, member: int) -> int:
-        """Return the epoch of the broker that is in sync, or -1 if it has not fetched from this leader."""
+        """Return an in-sync broker's epoch, or -1 if it hasn't fetched from this leader yet."""
         if member == self.broker:
-            known = self._brokers().get(member)
-            return _ANY_EPOCH if known is None else known.epoch
+            registration = self._brokers().get(member)
+            return _ANY_EPOCH if registration is None else registration.epoch
         epoch = self._followers[member].broker_epoch
         return _ANY_EPOCH if epoch is None else epoch
 
@@ -361,9 +373,10 @@ class LeaderReplica:
             self._proposal = None
             return []
         if response.error is not ErrorCode.NONE:
-            return [response.proposal]  # it is unknown whether the controller applied it
+            return [response.proposal]  # retry, since we don't know whether the controller applied it
         if response.leader_epoch != self.epoch:
             return []
+
         self._proposal = None
         assert response.partition_epoch >= self.partition_epoch, "an older ISR never replaces a newer one"
         self.isr = frozenset(response.isr)
@@ -371,11 +384,12 @@ class LeaderReplica:
         return [*self._commit(now)]
 
     def _apply_state(self, state: PartitionRegistration, now: Now) -> list[Effect]:
-        """Apply a state from the metadata if it is newer than the last response of the controller."""
+        """Apply the state from the metadata, if it is newer than the controller's last response."""
         assert state.leader_epoch == self.epoch, "each leader epoch has its own leader"
         self._state = state
         if state.partition_epoch <= self.partition_epoch:
             return []
+
         self.isr = frozenset(state.isr)
         self.partition_epoch = state.partition_epoch
         self._proposal = None
@@ -385,4 +399,5 @@ class LeaderReplica:
             if replica != self.broker
         }
         self.set_min_insync_replicas(self._min_insync)
+
         return [*self._commit(now), LowWatermarkMoved()]

@@ -1,7 +1,7 @@
-"""Replication throttles (KIP-73): limit the bytes per second of replicas that catch up.
+"""Replication throttles (KIP-73), which limit the bandwidth of replicas that are catching up.
 
-A throttle applies only to replicas that the topic's configuration names, and never to replicas in sync. The
-rate is measured over the last windows, like Kafka's `SimpleRate`.
+A throttle only applies to the replicas listed in the topic's configuration, and never to in-sync replicas.
+The rate is measured over several recent windows, like Kafka's `SimpleRate`.
 """
 
 from collections import deque
@@ -14,14 +14,14 @@ EVERY_REPLICA: Final = "*"
 
 
 class Throttle:
-    """The throttle for one direction, leader or follower."""
+    """A rate limit for replication traffic in one direction, either as leader or as follower."""
 
     def __init__(self, windows: int, window_ms: int) -> None:
         self.bytes_per_s = UNLIMITED
         self._windows = windows
         self._window_ms = window_ms
         self._samples: deque[tuple[int, int]] = deque()
-        """The monotonic start time and the bytes of each window."""
+        """Each window's monotonic start time and byte count."""
 
     def record(self, size: int, now_ms: int) -> None:
         """Count bytes that were transferred for throttled replicas."""
@@ -37,9 +37,11 @@ class Throttle:
         """Return whether the rate is above the limit."""
         if self.bytes_per_s == UNLIMITED:
             return False
+
         self._drop_expired(now_ms)
         if not self._samples:
             return False
+
         assert now_ms >= self._samples[-1][0], "samples have monotonic times"
         measured_ms = max(now_ms - self._samples[0][0], self._window_ms)
         return sum(size for _, size in self._samples) * 1000 > self.bytes_per_s * measured_ms
@@ -50,7 +52,7 @@ class Throttle:
 
 
 class Throttles(NamedTuple):
-    """The throttles of one broker."""
+    """A broker's replication throttles."""
 
     leader: Throttle
     follower: Throttle
@@ -64,7 +66,7 @@ def is_throttled(replicas: frozenset[str], partition: int, broker: int) -> bool:
 
 
 def throttles(config: ReplicationConfig) -> Throttles:
-    """Create the throttles of a broker. They have no rate limit at first."""
+    """Create a broker's throttles, initially with no rate limits."""
     windows = config.replication_quota_window_num
     window_ms = 1000 * config.replication_quota_window_size_seconds
     between_directories = Throttle(

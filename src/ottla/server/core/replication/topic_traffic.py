@@ -1,8 +1,8 @@
-"""Counts the writes and reads of one topic on one broker (Kafka's `BrokerTopicMetrics`)."""
+"""Counts one topic's produce and fetch traffic on a broker (Kafka's `BrokerTopicMetrics`)."""
 
 
 class TopicTraffic:
-    """Totals since this broker got its first partition of the topic. A request counts once per partition."""
+    """Totals since the broker started hosting the topic. A request counts once per partition."""
 
     __slots__ = (
         "bytes_in",
@@ -18,10 +18,10 @@ class TopicTraffic:
         self.produces = self.failed_produces = self.records_in = self.bytes_in = 0
         self.fetches = self.failed_fetches = 0
         self.bytes_out = 0
-        """Bytes of records for consumers. Replication does not count."""
+        """Record bytes sent to consumers. Replication traffic isn't included."""
 
     def plus(self, other: "TopicTraffic") -> "TopicTraffic":
-        """Return a new object with the sums of these counters and the counters of `other`."""
+        """Return a new object whose counters are the sum of this one's and `other`'s."""
         total = TopicTraffic()
         for name in self.__slots__:
             setattr(total, name, getattr(self, name) + getattr(other, name))

@@ -1,10 +1,10 @@
-"""Commands and decisions of the replicated state machines: the controller and the coordinators.
+"""Commands and decisions for the replicated state machines: the controller and the coordinators.
 
-- The method `decide` of a command reads the state, adds records, timers and log lines to its context, and
-  returns the response. It changes nothing else.
-- Durable state changes only when records are applied, both in a running machine and while it is loaded.
-- `server/runtime/machine_runner.py` runs a machine. It appends the records of a decision, all or none, and
-  sends the response when they are committed.
+- A command's `decide` method reads the state, adds records, timers and log lines to its context, and returns
+  the response. It has no other side effects.
+- Durable state only changes when records are applied, whether the machine is running or still loading.
+- Machines are driven by `server/runtime/machine_runner.py`, which appends each decision's records atomically
+  and sends the response once they are committed.
 """
 
 from collections.abc import Hashable
@@ -20,7 +20,7 @@ ContextType = TypeVar("ContextType", contravariant=True)
 ResponseType = TypeVar("ResponseType", covariant=True)
 
 NO_TICKET = Ticket(0)
-"""The placeholder ticket for events, because events get no response."""
+"""The placeholder ticket for events, which don't need a response."""
 
 
 class Command(Protocol[ContextType, ResponseType]):
@@ -29,7 +29,7 @@ class Command(Protocol[ContextType, ResponseType]):
     def decide(self, context: ContextType) -> ResponseType | None:
         """Return the response, or None if it is sent with `context.respond`, now or later.
 
-        Raises ApiError to refuse the command.
+        Raises ApiError to reject the command.
         """
 
     def refused(self, error: ApiError) -> ResponseType:
@@ -37,7 +37,7 @@ class Command(Protocol[ContextType, ResponseType]):
 
 
 class Event(Protocol[ContextType]):
-    """A command without a response, for example from a timer."""
+    """A command that doesn't have a response, such as a timer firing."""
 
     def decide(self, context: ContextType) -> None: ...
 
@@ -65,33 +65,33 @@ class Response(NamedTuple):
 
 
 class Timer(NamedTuple):
-    """An event at the monotonic time `deadline_ms`, unless the timer is reset or cancelled before."""
+    """An event that fires at monotonic time `deadline_ms`, unless it is reset or cancelled first."""
 
     deadline_ms: int
     event: Any
     awaits_commit: bool = False
-    """Whether the event also waits for the commit of all appends before the one that set the timer."""
+    """Whether the event must also wait until every append before the one that set the timer is committed."""
 
 
 class Context(Generic[Record, SoftState]):
-    """The input and the results of one decision. Subclasses add the state of the machine."""
+    """Holds a decision's inputs and collects its results. Subclasses add the machine's state."""
 
     __slots__ = ("effects", "log_lines", "now", "records", "responses", "soft", "ticket", "timers")
 
     def __init__(self, soft: SoftState, ticket: Ticket, now: Now) -> None:
         self.soft = soft
-        """Immutable state that is not in the log, so it is lost when the leader changes."""
+        """Immutable state that isn't stored in the log, and is therefore lost when the leader changes."""
         self.ticket = ticket
         """Identifies the command, so that a later decision can respond to it."""
         self.now = now
         self.records: list[Record] = []
         self.responses: list[Response] = []
         self.timers: dict[Hashable, Timer | None] = {}
-        """Timers by key. A timer replaces the earlier timer with the same key, and None cancels it."""
+        """Timer changes, by key. A timer replaces any earlier one with the same key, and None cancels it."""
         self.effects: list[Any] = []
-        """Requests to other nodes. They are sent when the records of this decision are committed."""
+        """Requests to other nodes, which are sent once this decision's records are committed."""
         self.log_lines: list[str] = []
-        """Messages for the log of the node, with Kafka's texts."""
+        """Messages for the node's log, worded the same as in Kafka."""
 
     def write(self, *records: Record) -> None:
         """Append `records` to the log."""
@@ -120,8 +120,10 @@ class Context(Generic[Record, SoftState]):
             self.soft = soft
             for collected in (self.records, self.responses, self.timers, self.effects, self.log_lines):
                 collected.clear()
-            self.respond(self.ticket, command.refused(error))  # type: ignore[union-attr]  # it has a ticket
+            # Only commands have tickets.
+            self.respond(self.ticket, command.refused(error))  # type: ignore[union-attr]
             return error
+
         if response is not None:
             self.responses.append(Response(self.ticket, response))
         return None

@@ -1,4 +1,4 @@
-"""Results that are available later. Pure: without an event loop, callbacks run where the result is set."""
+"""Deferred results. There is no event loop involved: callbacks run as soon as the result is set."""
 
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -14,13 +14,13 @@ def _raise(fault: Exception) -> None:
 
 
 class Deferred(Generic[T]):
-    """A result that will be available later. Settled once, read by one callback.
+    """A result that will be available later. It is settled once, and read by a single callback.
 
-    The code that creates a Deferred is responsible for timing it out. The callback must only note the result,
-    because it runs in the middle of the step that settles it.
+    The code that creates a Deferred is responsible for timing it out. The callback must do no more than
+    record the result, because it runs in the middle of the step that settles it.
 
-    An exception in a transformation goes to the reader. The code that settles the result, such as a commit
-    that completes the requests of many clients, does not notice it.
+    If a transformation raises an exception, it is passed to the reader. The code that settles the result,
+    such as a commit that completes many clients' requests, never sees it.
     """
 
     __slots__ = ("_callback", "_fault", "_on_fault", "_settled", "_transformations", "_value")
@@ -39,7 +39,7 @@ class Deferred(Generic[T]):
         try:
             for transform in self._transformations:
                 value = transform(value)
-        except Exception as fault:  # noqa: BLE001  the reader gets it
+        except Exception as fault:  # noqa: BLE001  # passed on to the reader
             self.fail(fault)
         else:
             self._settled = True
@@ -47,7 +47,7 @@ class Deferred(Generic[T]):
             self._notify()
 
     def fail(self, fault: Exception) -> None:
-        """Give the reader an exception in place of the result. Only the first exception is kept."""
+        """Deliver an exception instead of the result. Only the first exception is kept."""
         if self._fault is None:
             self._fault = fault
             if self._callback is not None:
@@ -59,7 +59,7 @@ class Deferred(Generic[T]):
         return self._value if self._settled else None
 
     def on_result(self, callback: Callable[[T], None], on_fault: OnFault = _raise) -> None:
-        """Call `callback` with the result or `on_fault` with the exception, as soon as it exists."""
+        """Call `callback` with the result, or `on_fault` with the exception, once either is available."""
         assert self._callback is None, "a result is read once"
         self._callback = callback
         self._on_fault = on_fault
@@ -69,13 +69,14 @@ class Deferred(Generic[T]):
             on_fault(self._fault)
 
     def abandon(self) -> None:
-        """Drop the callback, because the connection that waited for the result is closed."""
+        """Drop the callback, because the connection that was waiting for the result has closed."""
         self._callback = _delivered
 
     def then(self, transform: "Callable[[T], U]") -> "Deferred[U]":
         """Transform the result when it arrives.
 
-        Returns self, not a new object, because each request has several transformations. They run in order.
+        Transformations run in the order in which they were added. Because each request has several, this
+        returns self instead of allocating a new object.
         """
         assert self._callback is None, "a result is read once"
         if self._settled:
@@ -85,39 +86,39 @@ class Deferred(Generic[T]):
         return self  # type: ignore[return-value]
 
     def and_then(self, start: "Callable[[T], Deferred[U]]") -> "Deferred[U]":
-        """Pass the result to `start` when it arrives, and return the result of the started operation."""
+        """Pass the result to `start` when it arrives, and return the result of that second operation."""
         last: Deferred[U] = Deferred()
         self.then(start).on_result(lambda started: started.on_result(last.settle, last.fail), last.fail)
         return last
 
     def recover(self, replace: Callable[[Exception], T]) -> "Deferred[T]":
-        """Return the result, or what `replace` returns for the exception."""
+        """Return a Deferred for the result that turns an exception into a value by calling `replace`."""
         recovered: Deferred[T] = Deferred()
         self.on_result(recovered.settle, lambda fault: recovered.settle(replace(fault)))
         return recovered
 
     def _notify(self) -> None:
         if self._callback is not None:
-            # Break the reference cycle from the callback through its request to this object. Both are then
-            # freed immediately, and no garbage collection delays the event loop.
+            # Break the reference cycle from the callback, through its request, back to this object. Both are
+            # then freed immediately, without a garbage collection that would delay the event loop.
             callback = self._callback
             self._callback = _delivered
             callback(self._value)
 
 
 def _delivered(value: object) -> None:
-    """Do nothing. This function takes the place of a callback that was already called."""
+    """Do nothing. This replaces a callback that has already been called."""
 
 
 def settled(value: T) -> Deferred[T]:
-    """Return a result that is available already."""
+    """Return a Deferred that is already settled with `value`."""
     deferred: Deferred[T] = Deferred()
     deferred.settle(value)
     return deferred
 
 
 def all_of(deferreds: Sequence[Deferred[T]]) -> Deferred[list[T]]:
-    """Return all results, in the order of `deferreds`, when the last is available."""
+    """Return a Deferred for all the results, in order, which settles when the last one arrives."""
     together: Deferred[list[T]] = Deferred()
     results: dict[int, T] = {}
 

@@ -1,7 +1,7 @@
-"""Persistent maps. Keeping an old state costs nothing, and restoring it is one assignment.
+"""Persistent maps, which make it free to keep an old state and trivial to restore it.
 
-The library orders its entries by hash, which differs between processes. So each iteration is
-sorted: the results of a core must not depend on the process.
+The underlying library orders entries by hash, which varies between processes. Because a core's results must
+be deterministic, iteration is always sorted.
 """
 
 from collections.abc import Callable, Iterable
@@ -61,24 +61,24 @@ class PersistentMap(Generic[K, V]):
         return PersistentMap(_set(self._map, key, value))
 
     def remove(self, key: K) -> "PersistentMap[K, V]":
-        """Return the map without `key`, or this map if it does not have it."""
+        """Return a copy of the map without `key`, or this map if `key` isn't in it."""
         return PersistentMap(_delete(self._map, key)) if key in self._map else self
 
     def updated(self, items: Iterable[tuple[K, V]]) -> "PersistentMap[K, V]":
-        """Return the map with all `items` set. Faster than single calls of `set`."""
+        """Return a copy of the map with all `items` set. This is faster than calling `set` repeatedly."""
         return PersistentMap(self._map.update(items))
 
     def sorted_items(self, order: Callable[[tuple[K, V]], Any] | None = None) -> list[tuple[K, V]]:
-        """Return all entries, ordered by key or by `order`, which is necessary for keys without an order."""
+        """Return all entries sorted by key, or by `order`, which is required for unorderable keys."""
         return sorted(self._map.items(), key=order if order is not None else _by_key)
 
     def sorted_keys_where(self, condition: Callable[[V], bool]) -> list[K]:
-        """Return the keys whose values meet `condition`, in order. Faster than a search of `sorted_items`."""
+        """Return the sorted keys whose values meet `condition`, faster than filtering `sorted_items`."""
         keys: list[Any] = [key for key, value in self._map.items() if condition(value)]
         return sorted(keys)
 
     def unordered(self) -> Iterable[V]:
-        """Return the values in an order that differs between processes. Only for sums, counts and sets."""
+        """Return the values in a nondeterministic order. Only use this for sums, counts and sets."""
         return self._map.values()
 
 

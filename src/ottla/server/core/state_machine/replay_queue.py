@@ -1,7 +1,7 @@
-"""Records that wait to be replayed, without those that a later record overwrites.
+"""A queue of records to replay, which skips any that a later record overwrites.
 
-Until a log is compacted, most of its records are old offsets of the same few partitions. Finding the key of a
-record costs a small part of decoding and applying it.
+Until a log is compacted, most of its records are outdated offsets for the same few partitions. Extracting a
+record's key is much cheaper than decoding and applying the record.
 """
 
 from typing import Final, final
@@ -10,9 +10,9 @@ from ottla.protocol.records.batch import NO_PRODUCER_ID, BatchHeader
 from ottla.protocol.records.record_spans import RecordSpan
 
 Queued = tuple[BatchHeader, int, bytes, bytes | None]
-"""The header of a record's batch, and the record's offset, key and value."""
+"""A record's batch header, offset, key and value."""
 _BYTES_MAX: Final = 4 * 1024 * 1024
-"""Size limit of one queue. It is small, because a broker may load many partitions at the same time."""
+"""The size limit for one queue. It is small because a broker may be loading many partitions at once."""
 _ENTRY_BYTES: Final = 256
 _COMMIT_KEY: Final = b"\0\0\0\1"
 """The key of a commit marker: version 0 and `ControlType.COMMIT`."""
@@ -20,22 +20,24 @@ _COMMIT_KEY: Final = b"\0\0\0\1"
 
 @final
 class LogReplayQueue:
-    """A queue in the order of the log. A record is dropped only where compaction could have removed it."""
+    """Queues records in log order, dropping only those that compaction could have removed."""
 
     def __init__(self, overwriting_types: frozenset[int], committed_end: int) -> None:
         """Create an empty queue.
 
-        Records from `committed_end` on never replace earlier records, because the committed state is built
+        Records at or above `committed_end` never replace earlier ones, because the committed state is built
         from those earlier records.
         """
         self._overwriting_types = overwriting_types
         self._committed_end = committed_end
         self._records: dict[int, Queued] = {}
-        """The queued records by offset."""
+        """The queued records, keyed by offset."""
         self._latest: dict[bytes, int] = {}
-        """By key, the offset of the last queued record that is in effect and may be overwritten."""
+        """For each key, the offset of the latest queued record that has taken effect and may be
+        overwritten."""
         self._pending: dict[int, list[tuple[bytes, int]]] = {}
-        """By producer id, the keys and offsets that overwrite others if the open transaction commits."""
+        """For each producer id, the keys and offsets that will overwrite others if its open transaction
+        commits."""
         self._bytes = 0
 
     @property
@@ -43,7 +45,7 @@ class LogReplayQueue:
         return self._bytes >= _BYTES_MAX
 
     def add(self, header: BatchHeader, data: bytes, spans: list[RecordSpan], start: int) -> None:
-        """Add records of one batch, except for those before the offset `start`."""
+        """Add a batch's records, skipping any below offset `start`."""
         base_offset = header.base_offset
         producer_id = header.producer_id
         is_control = header.is_control
@@ -51,11 +53,13 @@ class LogReplayQueue:
             offset = base_offset + int(span.offset_delta)
             if offset < start:
                 continue
+
             key = span.key_in(data) or b""
             value = span.value_in(data)
             record = (header, offset, key, value)
             self._records[offset] = record
             self._bytes += _size(record)
+
             if offset >= self._committed_end:
                 continue
             if is_control:

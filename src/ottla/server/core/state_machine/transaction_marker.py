@@ -1,4 +1,4 @@
-"""The marker that ends a transaction in the log of a coordinator."""
+"""The marker that ends a transaction in a coordinator's log."""
 
 from typing import NamedTuple
 
@@ -6,11 +6,11 @@ from ottla.protocol.ids import ProducerIdAndEpoch
 
 
 class TransactionMarker(NamedTuple):
-    """An entry in a log that commits or aborts the transaction of a producer."""
+    """A log entry that commits or aborts a producer's transaction."""
 
     producer: ProducerIdAndEpoch
     coordinator_epoch: int
-    """Leader epoch of the transaction coordinator. The log refuses markers of older coordinators."""
+    """The transaction coordinator's leader epoch. The log rejects markers from older coordinators."""
     is_commit: bool
     transaction_version: int
-    """The `transaction.version` of the transaction."""
+    """The `transaction.version` that the transaction uses."""

@@ -1,4 +1,4 @@
-"""The copies that one partition of `__remote_log_metadata` lists (`RemoteLogMetadataCache`)."""
+"""The remote segments listed in one `__remote_log_metadata` partition (`RemoteLogMetadataCache`)."""
 
 from collections import defaultdict
 from typing import Final
@@ -26,13 +26,17 @@ _TRANSITIONS: Final = {
 
 
 class Catalog:
-    """A state machine. All brokers apply the same records, and ignore the same invalid transitions."""
+    """A state machine that tracks remote segments by applying metadata records.
+
+    All brokers apply the same records, and ignore the same invalid transitions.
+    """
 
     def __init__(self) -> None:
         self.next_offset = 0
-        """The offset of the first record that is not applied yet."""
+        """The offset of the next record to apply."""
         self.interrupted: dict[RemoteSegmentMetadata, int] = {}
-        """Copies that were deleted unfinished, and when, in ms since 1970. The caller may remove entries."""
+        """Remote segments whose deletion started before their upload finished, and when it started (in ms
+        since 1970). The caller may remove entries."""
         self._lists = defaultdict[PartitionId, CopyList](CopyList)
 
     @property
@@ -40,11 +44,11 @@ class Catalog:
         return [partition for partition, copies in self._lists.items() if copies.by_id]
 
     def list_of(self, partition: PartitionId) -> CopyList:
-        """Return the list that `apply` keeps current."""
+        """Return the partition's live list of remote segments, which `apply` keeps up to date."""
         return self._lists[partition]
 
     def copies(self, partition: PartitionId) -> list[RemoteSegmentMetadata]:
-        """Return the copies that may have objects, in the order of their offsets."""
+        """Return the remote segments that may have objects in the store, in offset order."""
         return sorted(self._lists[partition].by_id.values(), key=lambda copy: copy.base_offset)
 
     def state_of(self, copy: RemoteSegmentMetadata) -> CopyState:
@@ -52,7 +56,7 @@ class Catalog:
         return CopyState.DELETED if known is None else known.state
 
     def apply(self, record: Message) -> None:
-        """Apply a record. Apache Kafka defines records that delete a partition, but writes none."""
+        """Apply a record. Partition deletion records are ignored, since Kafka never writes them."""
         if isinstance(record, RemoteLogSegmentMetadataRecord):
             copy = copy_of(record)
             copies = self._lists[copy.partition]

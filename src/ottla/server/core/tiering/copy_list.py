@@ -1,4 +1,4 @@
-"""The copies of one partition, sorted so that no periodic work needs to visit all of them."""
+"""A partition's remote segments, kept sorted so that periodic work never has to visit them all."""
 
 from bisect import bisect_right
 from collections.abc import Iterable
@@ -7,31 +7,35 @@ from ottla.server.core.tiering.records import CopyState, RemoteSegmentMetadata
 
 
 class CopyList:
-    """The copies that may have objects. Normally, they finish at the end and expire at the start."""
+    """The remote segments that may have objects in the store.
+
+    Normally, new segments are added at the end of the list and expire from the start.
+    """
 
     def __init__(self, copies: Iterable[RemoteSegmentMetadata] = ()) -> None:
         self.by_id: dict[bytes, RemoteSegmentMetadata] = {}
         self.finished: list[RemoteSegmentMetadata] = []
-        """In the order of their end offsets."""
+        """The fully uploaded segments, sorted by end offset."""
         self.unfinished: dict[bytes, RemoteSegmentMetadata] = {}
-        """The copies that are being uploaded or deleted, by id."""
+        """The segments that are being uploaded or deleted, keyed by id."""
         self.expired_until = 0
-        """The largest end offset of a finished copy that a leader has deleted."""
+        """The highest end offset of any finished segment that a leader has deleted."""
         self.revision = 0
-        """Counts the changes of `finished` that are not in the order of the end offsets."""
+        """Incremented whenever `finished` changes out of end offset order."""
         for copy in copies:
             self.put(copy)
 
     def count_until(self, offset: int) -> int:
-        """Return how many finished copies end at or before `offset`."""
+        """Return how many finished segments end at or before `offset`."""
         return bisect_right(self.finished, offset, key=lambda copy: copy.end_offset)
 
     def put(self, copy: RemoteSegmentMetadata) -> None:
-        """Add a copy, or change its state."""
+        """Add a remote segment, or update its state."""
         if copy.id in self.by_id:
             self._remove(self.by_id.pop(copy.id))
         if copy.state is CopyState.DELETED:
             return
+
         self.by_id[copy.id] = copy
         if copy.state is not CopyState.FINISHED:
             self.unfinished[copy.id] = copy

@@ -1,8 +1,9 @@
-"""The objects of a copy, in the layout of Aiven's plug-in for Apache Kafka.
+"""The objects that make up a remote segment, in the layout of Aiven's plug-in for Apache Kafka.
 
-`.log` has the segment in chunks, `.indexes` has its indexes, and `.rsm-manifest` says where each part is.
-Chunks and indexes are encrypted one by one, if at all. After the indexes, Ottla adds checksums, which the
-plug-in does not read: the CRC-32C of each stored chunk, and then that of all bytes before it in `.indexes`.
+`.log` stores the segment in chunks, `.indexes` stores its indexes, and `.rsm-manifest` records where each
+part is. If encryption is enabled, each chunk and index is encrypted separately. Ottla appends checksums to
+`.indexes`, which the plug-in ignores: a CRC-32C for each stored chunk, followed by a CRC-32C of all the
+preceding bytes in that object.
 """
 
 from collections.abc import Mapping, Sequence
@@ -21,23 +22,23 @@ LOG: Final = ".log"
 INDEXES: Final = ".indexes"
 MANIFEST: Final = ".rsm-manifest"
 OWNER: Final = "owner"
-"""The object that names the only cluster, or backup, that may change the store."""
+"""The object that identifies the only cluster or backup that is allowed to modify the store."""
 BLOCK_BYTES: Final = 1024 * 1024
-"""A download has whole chunks of about this size in all."""
+"""The target download size, rounded to whole chunks."""
 _CHECKSUM: Final = Struct(">I")
 _Size = Annotated[int, msgspec.Meta(ge=0)]
 
 
 class CorruptRemoteSegment(CorruptBatch):
-    """An object or the record of a copy is missing or damaged. The message names it."""
+    """A remote segment's object or metadata record is missing or corrupt. The message says which."""
 
 
 class UndecryptableCopy(CorruptRemoteSegment):
-    """The reader lacks the key pair of a copy, which may be intact."""
+    """The reader doesn't have the key pair for a remote segment, which may well be intact."""
 
 
 class Indexes(NamedTuple):
-    """The content of the files that belong to a segment. `transaction` is empty without aborts."""
+    """The contents of a segment's auxiliary files. `transaction` is empty if there were no aborts."""
 
     offset: bytes
     timestamp: bytes
@@ -68,14 +69,14 @@ class _IndexRanges(msgspec.Struct, rename="camel"):
 
 
 class WrappedKey(msgspec.Struct, rename="camel"):
-    """The key of one copy, as `KEY_PAIR_ID:BASE64`, and the associated data of its ciphertexts."""
+    """A remote segment's data key, as `KEY_PAIR_ID:BASE64`, and its ciphertexts' associated data."""
 
     data_key: str
     aad: bytes
 
 
 class Manifest(msgspec.Struct, rename="camel", omit_defaults=True):
-    """The content of `.rsm-manifest`."""
+    """The contents of a `.rsm-manifest` object."""
 
     version: Literal["1"]
     chunk_index: _Chunks
@@ -90,7 +91,7 @@ class Manifest(msgspec.Struct, rename="camel", omit_defaults=True):
 
     @property
     def block_bytes(self) -> int:
-        """The bytes of the segment in each block but the last."""
+        """The number of segment bytes in each block, except the last."""
         return self._chunks_per_block * self.chunk_index.original_chunk_size
 
     @property
@@ -98,7 +99,7 @@ class Manifest(msgspec.Struct, rename="camel", omit_defaults=True):
         return -(-self.chunk_count // self._chunks_per_block)
 
     def chunks_of(self, block: int) -> dict[int, range]:
-        """Return the positions in `.log` of the chunks in a block, by their numbers."""
+        """Return the byte range in `.log` for each of a block's chunks, keyed by chunk number."""
         size = self.chunk_index.transformed_chunk_size
         end = (self.chunk_count - 1) * size + self.chunk_index.final_transformed_chunk_size
         numbers = range(self.chunk_count)[block * self._chunks_per_block :][: self._chunks_per_block]
@@ -118,12 +119,17 @@ def object_key(prefix: str, copy: RemoteSegmentMetadata, suffix: str) -> str:
 def new_manifest(
     copy: RemoteSegmentMetadata, stored: Indexes, chunk_bytes: int, overhead: int, key: WrappedKey | None
 ) -> Manifest:
-    """Describe a copy. `stored` are its indexes as they are stored. Encryption adds `overhead` bytes."""
+    """Build the manifest for a remote segment.
+
+    `stored` holds its indexes in their stored form, and `overhead` is the number of bytes that encryption
+    adds to each chunk.
+    """
     ranges = [_Range(sum(map(len, stored[:count])), len(index)) for count, index in enumerate(stored)]
     offset, timestamp, snapshot, epochs, aborts = ranges
     last_bytes = (copy.size - 1) % chunk_bytes + 1 + overhead if copy.size else 0
     topic, topic_id, index = copy.partition
     partition = {"topicId": uuid_text(topic_id), "topicPartition": {"topic": topic, "partition": index}}
+
     return Manifest(
         version="1",
         chunk_index=_Chunks("fixed", chunk_bytes, copy.size, chunk_bytes + overhead, last_bytes),
@@ -142,11 +148,15 @@ def new_manifest(
 
 
 def decode_manifest(content: bytes, copy: RemoteSegmentMetadata) -> Manifest:
-    """Raises ValueError if the manifest is damaged, belongs to another copy, or has compressed chunks."""
+    """Parse a remote segment's manifest.
+
+    Raises ValueError if it is corrupt, belongs to a different segment, or describes compressed chunks.
+    """
     try:
         manifest = msgspec.json.decode(content, type=Manifest)
     except msgspec.DecodeError as error:
         raise ValueError(str(error)) from None
+
     if manifest.chunk_index.original_file_size != copy.size:
         raise ValueError(f"its segment should have {copy.size} bytes")
     return manifest
@@ -158,20 +168,22 @@ def encode_indexes(stored: Indexes, chunk_checksums: Sequence[int]) -> bytes:
 
 
 def decode_indexes(content: bytes, manifest: Manifest) -> tuple[Indexes, list[int]]:
-    """Return the stored indexes, and the checksums of the chunks if there are any. Raises ValueError."""
+    """Return the stored indexes and the chunk checksums, if there are any. Raises ValueError."""
     parts = []
     end = 0
-    for found in msgspec.structs.astuple(manifest.segment_indexes):
-        if found is not None and found.position != end:
+    for index_range in msgspec.structs.astuple(manifest.segment_indexes):
+        if index_range is not None and index_range.position != end:
             raise ValueError("the manifest has other positions")
-        size = 0 if found is None else found.size
+        size = 0 if index_range is None else index_range.size
         parts.append(content[end : end + size])
         end += size
+
     if len(content) == end:
         return Indexes(*parts), []
     if len(content) != end + _CHECKSUM.size * (manifest.chunk_count + 1):
         raise ValueError("the manifest has other sizes")
-    *checksums, own = (checksum for (checksum,) in _CHECKSUM.iter_unpack(content[end:]))
-    if own != crc32c(memoryview(content)[: -_CHECKSUM.size]):
+
+    *checksums, stored_checksum = (checksum for (checksum,) in _CHECKSUM.iter_unpack(content[end:]))
+    if stored_checksum != crc32c(memoryview(content)[: -_CHECKSUM.size]):
         raise ValueError("its checksum is wrong")
     return Indexes(*parts), checksums

@@ -1,4 +1,4 @@
-"""Decides what the leader of a tiered partition copies and deletes (`RLMCopyTask`, `RLMExpirationTask`)."""
+"""Decides what a tiered partition's leader uploads and deletes (`RLMCopyTask`, `RLMExpirationTask`)."""
 
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
@@ -19,21 +19,27 @@ class ClosedSegment(NamedTuple):
 
 
 def uncopied(log: PartitionLog, history: History) -> list[ClosedSegment]:
-    """Return the closed segments with records that the store lacks, the oldest first."""
+    """Return the closed segments that contain records not yet in the store, oldest first."""
     closed = (ClosedSegment(segment, after.base_offset) for segment, after in pairwise(log.segments))
-    return [found for found in closed if found.end_offset > max(history.copied_end, log.log_start_offset)]
+    return [
+        candidate
+        for candidate in closed
+        if candidate.end_offset > max(history.copied_end, log.log_start_offset)
+    ]
 
 
 def due_for_copy(log: PartitionLog, history: History, stable_end: int, now_ms: int) -> list[ClosedSegment]:
     """Return the segments to copy now. `stable_end` is the last stable offset.
 
-    A segment must be on disk, and either old enough or followed by enough bytes (KIP-1241).
+    A segment is due once it has been flushed, and is either old enough or followed by enough bytes
+    (KIP-1241).
     """
     config = log.config
     waiting = [] if config.remote_log_copy_disable else uncopied(log, history)
     lag_ms = config.local_ms if config.remote_copy_lag_ms < 0 else config.remote_copy_lag_ms
     lag_bytes = config.local_bytes if config.remote_copy_lag_bytes < 0 else config.remote_copy_lag_bytes
     newer_bytes = log.segments.active.size + sum(segment.size for segment, _ in waiting)
+
     for count, (segment, end_offset) in enumerate(waiting):
         newer_bytes -= segment.size
         is_young = lag_ms < 0 or 0 <= now_ms - segment.largest_timestamp < lag_ms
@@ -44,14 +50,15 @@ def due_for_copy(log: PartitionLog, history: History, stable_end: int, now_ms: i
 
 
 def start_after_retention(log: PartitionLog, history: History, high_watermark: int, now_ms: int) -> int:
-    """Return the offset at which the log starts under `retention.ms` and `retention.bytes`.
+    """Return the log start offset that results from applying `retention.ms` and `retention.bytes`.
 
-    Local records expire only after they are copied, unless `remote.log.copy.disable` is set.
+    Local records only expire after they have been copied, unless `remote.log.copy.disable` is set.
     """
     config = log.config
     start: int = log.log_start_offset
     size = history.spans.size - sum(span.size for span in history.local_spans)
     size += sum(part.size for part in _parts(log, history.local_spans))
+
     for part, _ in pairwise(_parts(log, history.spans.all)):
         is_expired = 0 <= config.retention_ms < now_ms - part.max_timestamp
         size -= part.size
@@ -64,9 +71,10 @@ def start_after_retention(log: PartitionLog, history: History, high_watermark: i
 
 
 def start_after_deletions(log: PartitionLog, history: History) -> int:
-    """Return the start of a log that has missed how an earlier leader moved it.
+    """Return the correct log start offset for a replica that missed an earlier leader advancing it.
 
-    Other missing offsets stay in the log, so that readers get an error instead of skipping them.
+    Offsets that are missing for any other reason stay in the log, so that readers get an error rather than
+    silently skipping them.
     """
     spans = history.spans.all
     if not spans or spans[0].copy is not None:
@@ -76,10 +84,10 @@ def start_after_deletions(log: PartitionLog, history: History) -> int:
 
 
 def needless(history: History, log_start: int) -> list[RemoteSegmentMetadata]:
-    """Return the copies to delete.
+    """Return the remote segments that should be deleted.
 
-    An unfinished copy stays until other copies have its records. An earlier leader may still finish it, and
-    replicas may then delete their segments before the deletion of the copy is recorded.
+    An unfinished segment is kept until other segments cover its records. An earlier leader may still finish
+    it, and replicas could then delete their local segments before its deletion is recorded.
     """
     copies = history.copies
     unfinished = [
@@ -98,7 +106,7 @@ class _Part(NamedTuple):
 
 
 def _parts(log: PartitionLog, spans: Sequence[Span]) -> Iterator[_Part]:
-    """Yield the remote and then the local parts of the log, without overlaps. The last is the active one."""
+    """Yield the log's remote and then local parts, without overlaps, ending with the active segment."""
     position: int = log.log_start_offset
     for span in spans:
         if span.start > max(position, log.local_start_offset):
@@ -106,6 +114,7 @@ def _parts(log: PartitionLog, spans: Sequence[Span]) -> Iterator[_Part]:
         if span.copy is not None:
             yield _Part(span.end, span.size, span.copy.max_timestamp, is_copied=True)
         position = span.end
+
     ends = [*log.segments.base_offsets[1:], log.log_end_offset]
     for segment, end in zip(log.segments, ends, strict=True):
         if end > position or segment is log.segments.active:

@@ -1,4 +1,4 @@
-"""The records of `__remote_log_metadata`, which list the copies of segments (`RemoteLogMetadataSerde`)."""
+"""The `__remote_log_metadata` records, which describe remote segments (`RemoteLogMetadataSerde`)."""
 
 from enum import IntEnum
 from struct import Struct
@@ -14,7 +14,7 @@ _HALVES: Final = Struct(">IIII")
 
 
 class CopyState(IntEnum):
-    """The states of a copy, in their order. Only a FINISHED copy may be read."""
+    """A remote segment's lifecycle states, in order. Only a FINISHED segment may be read."""
 
     STARTED = 0
     FINISHED = 1
@@ -23,7 +23,7 @@ class CopyState(IntEnum):
 
 
 class PartitionId(NamedTuple):
-    """A partition of one incarnation of a topic."""
+    """Identifies a partition, using the topic id to tell recreated topics apart."""
 
     topic: str
     topic_id: bytes
@@ -33,7 +33,7 @@ class PartitionId(NamedTuple):
         return f"{self.topic}-{self.partition}"
 
     def metadata_partition(self, partition_count: int) -> int:
-        """Return the partition of `__remote_log_metadata` (`RemoteLogMetadataTopicPartitioner`)."""
+        """Return its `__remote_log_metadata` partition number (`RemoteLogMetadataTopicPartitioner`)."""
         first, second, third, fourth = _HALVES.unpack(self.topic_id)
         java_hash = 1
         for part in (third ^ fourth, first ^ second, self.partition):
@@ -42,13 +42,13 @@ class PartitionId(NamedTuple):
 
 
 class RemoteSegmentMetadata(NamedTuple):
-    """A copy of a segment in the store (`RemoteLogSegmentMetadata`). Each attempt to copy has its own id."""
+    """Describes a remote segment (`RemoteLogSegmentMetadata`). Each upload attempt gets a new id."""
 
     partition: PartitionId
     id: bytes
     base_offset: int
     end_offset: int
-    """The offset after the segment. Kafka's records have the offset before this one."""
+    """The exclusive end offset. Kafka's records store the inclusive one, which is 1 lower."""
     size: int
     max_timestamp: int
     epochs: tuple[EpochStart, ...]
@@ -57,7 +57,7 @@ class RemoteSegmentMetadata(NamedTuple):
 
 
 def start_record(copy: RemoteSegmentMetadata, broker: int, now_ms: int) -> Message:
-    """Return the record that announces a copy, before any of its objects exists."""
+    """Build the record that announces a remote segment, before any of its objects are uploaded."""
     topic, topic_id, index = copy.partition
     partition = added.TopicIdPartitionEntry(name=topic, id=topic_id, partition=index)
     return added.RemoteLogSegmentMetadataRecord(

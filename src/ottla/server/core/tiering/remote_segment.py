@@ -1,7 +1,8 @@
-"""A copy in the store as a `Segment`, so that it is read like a local one.
+"""Presents a remote segment as a `Segment`, so that it can be read like a local one.
 
-Its files raise `RemoteRead` until their bytes are downloaded. Each read creates its own `RemoteSegment`,
-which keeps the bytes that it has used. So a `Slice` stays readable even if the cache evicts these bytes.
+Its files raise `RemoteRead` until their bytes have been downloaded. Each read creates its own
+`RemoteSegment`, which holds on to the bytes that it has used, so a `Slice` stays readable even if the cache
+evicts them.
 """
 
 from bisect import bisect_right
@@ -22,23 +23,23 @@ _INDEX_ENTRY: Final = Struct(">II")
 
 
 class OpenCopy(NamedTuple):
-    """The indexes of a copy, and the bytes of the segment in each of its blocks."""
+    """A remote segment's indexes, and the number of segment bytes in each of its blocks."""
 
     indexes: Indexes
     block_bytes: int
 
 
 class CopySource(Protocol):
-    """The downloaded parts of copies. The methods raise RemoteRead and CorruptRemoteSegment."""
+    """Supplies downloaded parts of remote segments. May raise RemoteRead or CorruptRemoteSegment."""
 
     def open(self, copy: RemoteSegmentMetadata) -> OpenCopy: ...
 
     def block(self, copy: RemoteSegmentMetadata, number: int, used: Collection[int]) -> bytes:
-        """Return a block. The reader will need the blocks in `used` again if it must wait for this one."""
+        """Return a block. If the reader has to wait for it, it will need the `used` blocks again."""
 
 
 class RemoteSegment(Segment):
-    """The records of a copy below `end_offset`, for one read."""
+    """A view of a remote segment's records below `end_offset`, created for a single read."""
 
     read_bytes_max = BLOCK_BYTES
 
@@ -46,6 +47,7 @@ class RemoteSegment(Segment):
         path = object_key("", copy, LOG)
         offsets = _IndexFile(path, lambda: source.open(copy).indexes.offset)
         timestamps = _IndexFile(path, lambda: source.open(copy).indexes.timestamp)
+
         self._copy = copy
         self._end_offset = end_offset
         self._aborts = _IndexFile(path, lambda: source.open(copy).indexes.transaction)
@@ -78,7 +80,7 @@ class RemoteSegment(Segment):
 
 
 class MissingSegment(Segment):
-    """Offsets that neither the disk nor a copy has. Each attempt to read them raises CorruptRemoteSegment."""
+    """Stands in for offsets missing both locally and remotely. Reads raise CorruptRemoteSegment."""
 
     def __init__(self, base_offset: int, damage: str) -> None:
         self.base_offset = base_offset
@@ -89,7 +91,7 @@ class MissingSegment(Segment):
 
 
 class _StoredOffsetIndex(OffsetIndex):
-    """Searches the bytes of the index, because a read is too short to decode them all."""
+    """An index that is searched in its raw form, since decoding it all isn't worthwhile for one read."""
 
     def lookup(self, offset: int) -> int:
         return self._position_up_to(0, offset - self.base_offset)
@@ -105,7 +107,7 @@ class _StoredOffsetIndex(OffsetIndex):
 
 
 class _IndexFile:
-    """The methods of `File` that read an index."""
+    """Implements just enough of `File` to read a remote index."""
 
     def __init__(self, path: str, content: Callable[[], bytes]) -> None:
         self.path = path
@@ -119,7 +121,7 @@ class _IndexFile:
 
 
 class _LogFile:
-    """The methods of `File` that read batches."""
+    """Implements just enough of `File` to read remote batches."""
 
     def __init__(self, path: str, copy: RemoteSegmentMetadata, source: CopySource) -> None:
         self.path = path
@@ -142,7 +144,7 @@ class _LogFile:
         list(self._pieces(position, size))
 
     def send(self, position: int, size: int, socket: int) -> int:
-        return 0  # the caller then copies the bytes
+        return 0  # makes the caller fall back to copying the bytes
 
     def _pieces(self, position: int, size: int) -> Iterator[memoryview]:
         self._block_bytes = self._block_bytes or self._source.open(self._copy).block_bytes
@@ -151,6 +153,7 @@ class _LogFile:
             number, start = divmod(position, self._block_bytes)
             if number not in self._blocks:
                 self._blocks[number] = self._source.block(self._copy, number, self._blocks.keys())
+
             piece = memoryview(self._blocks[number])[start : start + end - position]
             assert piece, "a block has all its bytes"
             yield piece

@@ -1,4 +1,4 @@
-"""Ranges of offsets with the copies that have them, indexed for the lookups of readers."""
+"""Maps offset ranges to the remote segments that hold them, indexed for readers' lookups."""
 
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
@@ -10,7 +10,7 @@ from ottla.server.core.tiering.records import RemoteSegmentMetadata
 
 
 class Span(NamedTuple):
-    """The offsets from `start` up to `end`, and the copy that has them. Without a copy, they are missing."""
+    """The offsets from `start` up to `end`, and their remote segment (None if they are missing)."""
 
     start: int
     end: int
@@ -22,7 +22,7 @@ class Span(NamedTuple):
 
     @property
     def size(self) -> int:
-        """The share of the copy's bytes that these offsets have, so that overlaps count once."""
+        """These offsets' share of the remote segment's bytes, so that overlaps are only counted once."""
         copy = self.copy
         return 0 if copy is None else share_of(copy.size, copy.base_offset, copy.end_offset, self.start)
 
@@ -32,16 +32,16 @@ class Span(NamedTuple):
 
 
 class Spans:
-    """A sequence that changes only at its ends. All lists are in the order of the offsets."""
+    """A sequence of spans that only changes at its ends. All of its lists are in offset order."""
 
     def __init__(self) -> None:
         self.all: list[Span] = []
         self.gaps: list[Span] = []
-        """The spans without a copy."""
+        """The spans that have no remote segment."""
         self.with_aborts: list[Span] = []
-        """The spans that may have abort markers."""
+        """The spans that may contain abort markers."""
         self.peaks: list[Span] = []
-        """The spans with a larger timestamp than all earlier spans, as in a time index."""
+        """The spans whose timestamp is larger than every earlier span's, as in a time index."""
         self.size = 0
         self._lists = self.all, self.gaps, self.with_aborts, self.peaks
 
@@ -64,13 +64,15 @@ class Spans:
         """Remove all offsets below `offset`."""
         if not self.all or offset <= self.all[0].start:
             return
+
         self.size -= sum(span.size for span in self.all[: count_until(self.all, offset) + 1])
         for spans in self._lists:
             del spans[: count_until(spans, offset)]
             if spans and spans[0].start < offset:
                 spans[0] = spans[0]._replace(start=offset)
         self.size += self.all[0].size if self.all else 0
-        # A removed peak has hidden the lower peaks up to the next one.
+
+        # A peak that was just removed may have been hiding lower ones, up to the next peak.
         next_peak = self.peaks[0].start if self.peaks else inf
         self.peaks[:0] = _peaks(takewhile(lambda span: span.start < next_peak, self.all), above=-1)
 
@@ -81,7 +83,7 @@ def count_until(spans: Sequence[Span], offset: int) -> int:
 
 
 def share_of(size: int, base_offset: int, end_offset: int, start: int) -> int:
-    """Estimate how many bytes of a segment are at or after the offset `start`."""
+    """Estimate how many of a segment's bytes are at or after offset `start`."""
     return size * (end_offset - max(start, base_offset)) // max(end_offset - base_offset, 1)
 
 

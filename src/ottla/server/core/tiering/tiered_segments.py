@@ -1,4 +1,4 @@
-"""The remote and the local segments of a log, as one sequence for its readers."""
+"""Presents a log's remote and local segments to readers as a single sequence."""
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator
@@ -13,10 +13,10 @@ from ottla.server.core.tiering.spans import Span, count_until
 
 
 class TieredSegments:
-    """`ReadableSegments`. A read of local records needs neither the history nor the store."""
+    """`ReadableSegments` for a tiered log. Local reads never touch the history or the store."""
 
     def __init__(self, log: ReadableLog, history: Callable[[], History], source: CopySource) -> None:
-        """`history` raises RemoteRead until the history of the log is known."""
+        """Create the view. Calling `history` raises RemoteRead until the log's history is known."""
         self._log = log
         self._local = log.segments
         self._history = history
@@ -42,15 +42,16 @@ class TieredSegments:
         return next(map(self._segment, later), self.first)
 
     def aborted_transactions(self, start: int, end: int) -> list[AbortedTransaction]:
-        found: list[AbortedTransaction] = []
+        overlapping: list[AbortedTransaction] = []
         for span in self._spans_from(start, with_aborts=True):
             aborted, is_complete = collect_aborted(self._segment(span).aborted(start), start, end)
-            found += aborted
+            overlapping += aborted
             if is_complete:
                 break
         else:
-            found += self._local.aborted_transactions(start, end)
-        return list({entry.last_offset: entry for entry in found}.values())  # copies can overlap
+            overlapping += self._local.aborted_transactions(start, end)
+        # Deduplicate, since segments can overlap.
+        return list({entry.last_offset: entry for entry in overlapping}.values())
 
     def reaching(self, timestamp: int, start: int) -> Iterator[Segment]:
         for span in self._spans_from(self._skip_older(timestamp, start)):
@@ -69,17 +70,18 @@ class TieredSegments:
         return next((span.end - 1 for span in reversed(self._history().spans.all) if span.copy), -1)
 
     def _skip_older(self, timestamp: int, start: int) -> int:
-        """Return the first offset from `start` on whose span may have `timestamp` or a later one."""
+        """Return the first offset at or after `start` whose span may contain `timestamp` or later."""
         local_base = self.first.base_offset
         if start >= local_base:
             return start
+
         spans = self._history().spans
         index = bisect_left(spans.peaks, timestamp, key=lambda span: span.max_timestamp)
         candidates = spans.peaks[index : index + 1] + spans.gaps[:1]
         return max(start, min((span.base_offset for span in candidates), default=local_base))
 
     def _spans_from(self, offset: int, *, with_aborts: bool = False) -> Iterator[Span]:
-        """Yield the spans from that of `offset` up to the first local segment."""
+        """Yield the spans from the one that contains `offset` up to the first local segment."""
         local_base = self.first.base_offset
         if offset < local_base:
             spans = self._history().spans.with_aborts if with_aborts else self._history().spans.all

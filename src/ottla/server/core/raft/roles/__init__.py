@@ -1,1 +1,1 @@
-"""The roles of a replica (KIP-595, KIP-996): one file for the state and the behaviour of each."""
+"""The roles that a replica can have (KIP-595, KIP-996). Each module holds one role's state and logic."""

@@ -1,4 +1,4 @@
-"""Candidate: has started an epoch, voted for itself, and requests the votes of the others."""
+"""The candidate role: the replica has started an epoch, voted for itself, and is requesting votes."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True)
 class Candidate:
-    """The candidate role. If it has not won by `election_deadline_ms`, it becomes prospective again."""
+    """A replica in an election. If it hasn't won by `election_deadline_ms`, it retries the pre-vote."""
 
     epoch: int
     key: ReplicaKey
@@ -45,7 +45,7 @@ class Candidate:
         """Request votes until the election is decided or times out."""
         deadline: int | None = self.election_deadline_ms
         if replica.shutdown is not None:
-            deadline = None  # if it still wins, it resigns gracefully
+            deadline = None  # if it wins anyway, it will resign gracefully
         elif self.election_deadline_ms <= replica.now.mono_ms:
             return NextRole.PROSPECTIVE if replica.is_voter else NextRole.UNATTACHED
         if self.election.is_lost:

@@ -1,6 +1,6 @@
-"""Follower and observer: fetch from the leader continuously.
+"""The follower role, for both voters and observers, which fetch from the leader continuously.
 
-A voter that gets no response starts a pre-vote.
+If the leader stops responding, a voter starts a pre-vote.
 """
 
 from dataclasses import dataclass, field
@@ -18,40 +18,42 @@ if TYPE_CHECKING:
     from ottla.server.core.raft.replica import Replica
 
 _REMINDER_MS = 60_000
-"""How often a controller logs that it is not a voter."""
+"""How often a controller logs a reminder that it isn't a voter."""
 
 
 @dataclass(slots=True)
 class FetchingSnapshot:
-    """A snapshot that is being downloaded in parts."""
+    """A snapshot that is being downloaded in chunks."""
 
     snapshot: EpochAndOffset
     position: int = 0
-    """Bytes written so far."""
+    """The number of bytes written so far."""
     head: bytearray = field(default_factory=bytearray)
-    """The beginning of the file, until its first batch is complete."""
+    """The start of the file, buffered until its first batch is complete."""
     first_batch: bytes = b""
-    """The batch with the voters. The core needs nothing else from a snapshot."""
+    """The batch that lists the voters, which is all that the core needs from a snapshot."""
 
 
 @dataclass(slots=True)
 class Follower:
-    """A replica that fetches from the leader of its epoch. Times are monotonic, in milliseconds."""
+    """A replica that fetches from the current leader. Times are in monotonic milliseconds."""
 
     epoch: int
     leader_id: int
     leader_endpoints: Endpoints
     voted_key: ReplicaKey | None
     fetch_deadline_ms: int
-    """A voter starts a pre-vote if no fetch succeeds until then."""
+    """A voter starts a pre-vote if no fetch has succeeded by this time."""
     update_voter_deadline_ms: int
-    """When to check next whether the leader knows the endpoints of this voter (KIP-853)."""
+    """When to next check that the leader knows this voter's endpoints (KIP-853)."""
     has_fetched_from_leader: bool = False
     has_updated_leader: bool = False
-    """With kraft.version 0: whether the leader of this epoch knows this voter's directory and endpoints."""
+    """Whether the current leader knows this voter's directory and endpoints. Only used with kraft.version
+    0."""
     fetching_snapshot: FetchingSnapshot | None = None
     reconnect_deadline_ms: int | None = None
-    """After the leader closed the connection: a voter starts a pre-vote if no fetch succeeds until then."""
+    """An earlier fetch deadline that is set when the leader closes the connection. A voter starts a pre-vote
+    if no fetch has succeeded by then."""
 
     @property
     def election_deadline_ms(self) -> int:
@@ -63,17 +65,19 @@ class Follower:
         return ElectionState(self.epoch, self.leader_id, self.voted_key)
 
     def can_grant_vote(self, candidate: ReplicaKey, *, is_up_to_date: bool, pre_vote: bool) -> bool:
-        """Never grant a real vote. Grant a pre-vote only if the leader does not respond."""
+        """Never grant a real vote, and only grant a pre-vote if we haven't heard from the leader."""
         return pre_vote and is_up_to_date and not self.has_fetched_from_leader
 
     def act(self, replica: "Replica", peers: "Peers") -> int | NextRole | None:
-        """Fetch from the leader. A voter that gets no response in time starts a pre-vote."""
+        """Fetch from the leader. If it doesn't respond in time, a voter starts a pre-vote."""
         address = self.leader_endpoints.get(replica.identity.listener)
         if address is None:
             return peers.find_leader()
+
         leader = Node(self.leader_id, *address)
         if not replica.is_voter:
             return self._join_or_fetch(replica, peers, leader)
+
         if replica.shutdown is not None:
             return None
         if self.election_deadline_ms <= replica.now.mono_ms:
@@ -84,38 +88,42 @@ class Follower:
     def _join_or_fetch(self, replica: "Replica", peers: "Peers", leader: Node) -> int | None:
         """Fetch, or join the voters if `controller.quorum.auto.join.enable` is set.
 
-        If the node was a voter with another directory, that voter is removed first.
+        If the node used to be a voter with a different directory, that old voter is removed first.
         """
         now_ms = replica.now.mono_ms
         may_vote = replica.identity.can_become_voter and replica.voters.kraft_version > 0
         if not may_vote or self.update_voter_deadline_ms > now_ms:
             return self._fetch(replica, peers, leader)
+
         former = replica.voter_set.by_id.get(replica.node_id)
         if not replica.config.auto_join:
             self.update_voter_deadline_ms = now_ms + _REMINDER_MS
             if former is not None:
                 replica.emit(LogMessage(_replaced_directory_message(replica, former.key), is_error=True))
             return self._fetch(replica, peers, leader)
+
         if replica.connections.busy_until(leader.node_id, now_ms) is None:
             self.update_voter_deadline_ms = now_ms + replica.config.fetch_timeout_ms
         return peers.add_this_voter(leader) if former is None else peers.remove_voter(leader, former.key)
 
     def _update_or_fetch(self, replica: "Replica", peers: "Peers", leader: Node) -> int | None:
-        """Fetch, or send UpdateRaftVoter if the leader has old data of this voter. Checked periodically."""
+        """Fetch, or periodically send UpdateRaftVoter if the leader's view of this voter is outdated."""
         now_ms = replica.now.mono_ms
         if self.update_voter_deadline_ms > now_ms:
             return self._fetch(replica, peers, leader)
+
         must_update = (
             replica.voter_set.needs_update(replica.local_voter)
             if replica.voters.kraft_version > 0
             else not self.has_updated_leader
         )
+
         if not must_update or replica.connections.busy_until(leader.node_id, now_ms) is None:
             self.update_voter_deadline_ms = now_ms + replica.config.fetch_timeout_ms
         return peers.update_this_voter(leader) if must_update else self._fetch(replica, peers, leader)
 
     def _fetch(self, replica: "Replica", peers: "Peers", leader: Node) -> int | None:
-        """Fetch from the leader. While it does not respond, ask others whether they know another leader."""
+        """Fetch from the leader. While it is unresponsive, ask other nodes whether there is a new one."""
         now_ms = replica.now.mono_ms
         connections = replica.connections
         if connections.has_timed_out(leader.node_id, now_ms):
@@ -125,6 +133,7 @@ class Follower:
             return earliest_deadline(
                 peers.find_leader(leader), connections.busy_until(leader.node_id, now_ms)
             )
+
         in_flight = connections.in_flight_until(now_ms)
         if in_flight is not None or not replica.may_fetch:
             return in_flight

@@ -34,17 +34,17 @@ if TYPE_CHECKING:
     from ottla.server.core.raft.replica import Replica
 
 OBSERVER_SESSION_MS = 300_000
-"""Time after which an observer that does not fetch is removed."""
+"""How long an observer can go without fetching before the leader forgets it."""
 
 
 @dataclass(slots=True)
 class ReplicaProgress:
-    """The progress of one replica, from its fetches. DescribeQuorum shows the wall times."""
+    """A replica's progress, as seen from its fetches. The wall-clock times are for DescribeQuorum."""
 
     key: ReplicaKey
     endpoints: Endpoints
     end_offset: int | None = None
-    """All records below this offset are on the disk of the replica."""
+    """The replica has all records below this offset on disk."""
     last_fetch_ms: int | None = None
     last_fetch_wall_ms: int = -1
     last_caught_up_wall_ms: int = -1
@@ -55,9 +55,10 @@ class ReplicaProgress:
         return Voter(self.key, {}, SUPPORTED_KRAFT_VERSIONS).is_replica(replica)
 
     def fetched(self, offset: int, leader_end: int, now: Now) -> None:
-        """Record a fetch: the replica has all records below `offset`.
+        """Record a fetch, which confirms that the replica has all records below `offset`.
 
-        It was caught up at its last fetch if it now has all that the leader had then (KIP-595).
+        If it now has everything that the leader had at its previous fetch, it counts as caught up as of that
+        fetch (KIP-595).
         """
         if offset >= leader_end:
             self.last_caught_up_wall_ms = max(self.last_caught_up_wall_ms, now.wall_ms)
@@ -72,12 +73,12 @@ class ReplicaProgress:
 
 @dataclass(slots=True)
 class Leader:
-    """The state of the leader. `voters` are those of the last voter set in the log, committed or not."""
+    """The leader's state. `voters` tracks the log's latest voter set, whether or not it is committed."""
 
     epoch: int
     local: Voter
     start_offset: int
-    """The offset of the first record of this epoch."""
+    """The offset of this epoch's first record."""
     granting: list[int]
     config: QuorumConfig
     check_quorum_deadline_ms: int
@@ -85,17 +86,17 @@ class Leader:
     voters: dict[int, ReplicaProgress] = field(default_factory=dict)
     observers: dict[ReplicaKey, ReplicaProgress] = field(default_factory=dict)
     high_watermark: int | None = None
-    """The high watermark, or None until a record of this epoch is committed.
+    """The high watermark, or None until a record from this epoch is committed.
 
     A value computed before that could be lower than the previous leader's high watermark.
     """
     has_announced: bool = False
-    """Whether the controller was notified that this replica leads."""
+    """Whether the controller has been told that this replica is the leader."""
     resign_requested: bool = False
     volatile_voters: VoterSet | None = None
-    """With kraft.version 0: the data that voters have reported, which the log can't contain yet."""
+    """The details that voters have reported under kraft.version 0, which can't be written to the log yet."""
     fetched_voters: set[int] = field(default_factory=set)
-    """The voters that have fetched since the last check of the quorum."""
+    """The voters that have fetched since the last quorum check."""
 
     @property
     def leader_id(self) -> int:
@@ -116,7 +117,7 @@ class Leader:
         return False
 
     def act(self, replica: "Replica", peers: "Peers") -> int | NextRole | None:
-        """Announce this leader to voters that do not fetch. Resign if a majority does not fetch."""
+        """Announce this leader to voters that aren't fetching, or resign if a majority isn't."""
         now_ms = replica.now.mono_ms
         is_alone = len(self.voters) <= 1
         check_quorum_ms = None if is_alone else self.check_quorum_deadline_ms
@@ -128,6 +129,7 @@ class Leader:
             or self._is_removed(replica)
         ):
             return NextRole.RESIGNED
+
         if self.begin_quorum_epoch_deadline_ms <= now_ms:
             if silent := self.voters_without_recent_fetch(now_ms):
                 peers.announce_leader(silent)
@@ -135,14 +137,14 @@ class Leader:
         return earliest_deadline(check_quorum_ms, None if is_alone else self.begin_quorum_epoch_deadline_ms)
 
     def _is_removed(self, replica: "Replica") -> bool:
-        """Return whether this replica is no longer a voter. It leads until that is committed (KIP-853)."""
+        """Return whether this replica's removal is committed. It stays leader until then (KIP-853)."""
         if replica.is_voter:
             return False
         offset = replica.voters.last_offset
         return offset is not None and offset < (self.high_watermark or 0)
 
     def update_voters_and_observers(self, voters: VoterSet) -> None:
-        """Track these voters. A replica that is no longer a voter becomes an observer."""
+        """Start tracking `voters`. Any replica that is no longer a voter becomes an observer."""
         before = self.voters
         self.voters = {}
         for voter in voters.voters():
@@ -150,13 +152,14 @@ class Leader:
             progress.key = voter.key
             progress.endpoints = voter.endpoints
             self.voters[voter.key.node_id] = progress
+
         for progress in before.values():
             if progress not in self.voters.values():
                 progress.endpoints = {}
                 self.observers.setdefault(progress.key, progress)
 
     def progress_of(self, replica: ReplicaKey) -> ReplicaProgress:
-        """Return the progress of a replica. An unknown replica becomes an observer."""
+        """Return a replica's progress, registering it as an observer if it is unknown."""
         voter = self.voters.get(replica.node_id)
         if voter is not None and voter.is_replica(replica):
             return voter
@@ -167,13 +170,14 @@ class Leader:
         return voter is not None and voter.is_replica(replica)
 
     def advance_high_watermark(self, own_end_offset: int) -> bool:
-        """Recompute the high watermark. The leader's own log counts up to `own_end_offset`.
+        """Recompute the high watermark, counting the leader's own log up to `own_end_offset`.
 
-        Return whether it advanced. Records of older epochs are committed only with a later one of this epoch
-        (Raft §5.4.2).
+        Return whether it advanced. Records from older epochs are only committed along with a later record
+        from this epoch (Raft §5.4.2).
         """
         if self.local.key.node_id in self.voters:
             self.voters[self.local.key.node_id].end_offset = own_end_offset
+
         ends = sorted((progress.end_offset or 0 for progress in self.voters.values()), reverse=True)
         committed = ends[len(ends) // 2]
         if committed <= self.start_offset or committed <= (self.high_watermark or 0):
@@ -182,10 +186,11 @@ class Leader:
         return True
 
     def update_check_quorum(self, replica: ReplicaKey, mono_ms: int) -> None:
-        """Record a fetch. A majority, including the leader, must fetch before the deadline (KIP-595)."""
+        """Record a fetch, and extend the check-quorum deadline once a majority has fetched (KIP-595)."""
         assert replica.node_id != self.leader_id, "the leader does not fetch from itself"
         if self.is_voter(replica):
             self.fetched_voters.add(replica.node_id)
+
         majority = len(self.voters) // 2 + 1
         needed = majority - 1 if self.leader_id in self.voters else majority
         if len(self.fetched_voters) >= needed:
@@ -193,7 +198,7 @@ class Leader:
             self.check_quorum_deadline_ms = mono_ms + self.config.check_quorum_timeout_ms
 
     def voters_without_recent_fetch(self, mono_ms: int) -> list[ReplicaKey]:
-        """Return the other voters that have not fetched recently, because they may not know the leader."""
+        """Return the other voters that haven't fetched recently, and so may not know who the leader is."""
         limit_ms = self.config.begin_quorum_epoch_timeout_ms
         return [
             progress.key
@@ -203,7 +208,7 @@ class Leader:
         ]
 
     def successors(self) -> list[ReplicaKey]:
-        """Return the other voters, the most up-to-date voter first."""
+        """Return the other voters, most up to date first."""
         others = [progress for node_id, progress in self.voters.items() if node_id != self.leader_id]
         others.sort(key=lambda progress: (-(progress.end_offset or 0), progress.key))
         return [progress.key for progress in others]
@@ -217,9 +222,10 @@ class Leader:
                 del self.observers[key]
 
     def _progress_before(self, before: dict[int, ReplicaProgress], voter: Voter) -> ReplicaProgress:
-        known = before.get(voter.key.node_id)
-        # A static voter has no directory id until the first voter set is in the log. It is the same replica.
-        if known is not None and (known.is_replica(voter.key) or voter.is_replica(known.key)):
+        previous = before.get(voter.key.node_id)
+        # A static voter has no directory id until the first voter set is written to the log, but it is still
+        # the same replica.
+        if previous is not None and (previous.is_replica(voter.key) or voter.is_replica(previous.key)):
             self.observers.pop(voter.key, None)
-            return known
+            return previous
         return self.observers.pop(voter.key, None) or ReplicaProgress(voter.key, voter.endpoints)

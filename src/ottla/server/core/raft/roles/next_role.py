@@ -1,4 +1,4 @@
-"""The change of role that is due. `transitions.py` carries it out."""
+"""The role changes that a role can request. `transitions.py` carries them out."""
 
 from enum import Enum, auto
 
@@ -9,10 +9,10 @@ class NextRole(Enum):
     PROSPECTIVE = auto()
     """Start a pre-vote."""
     FORMER = auto()
-    """Follow the known leader again after a lost pre-vote, or wait for one."""
+    """After losing a pre-vote, go back to following the known leader, or wait for one."""
     CANDIDATE = auto()
-    """Start an election after a won pre-vote."""
+    """Start an election after winning a pre-vote."""
     RESIGNED = auto()
-    """Stop leading."""
+    """Step down as leader."""
     UNATTACHED = auto()
     """Start the next epoch without a leader."""

@@ -1,4 +1,4 @@
-"""Prospective: asks whether it would win an election before it starts a new epoch (pre-vote, KIP-996)."""
+"""The prospective role: checks that it could win before it starts a new epoch (pre-vote, KIP-996)."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True)
 class Prospective:
-    """The pre-vote role.
+    """A replica that is running a pre-vote.
 
-    It remembers the epoch's vote and leader, to follow that leader again if it loses.
+    It remembers the epoch's vote and leader, so that it can follow that leader again if it loses.
     """
 
     epoch: int
@@ -29,9 +29,9 @@ class Prospective:
     election: EpochElection
     election_deadline_ms: int
     fetch_deadline_ms: int
-    """The fetch deadline before the pre-vote. It applies again if the pre-vote is lost."""
+    """The fetch deadline from before the pre-vote, which is restored if the pre-vote is lost."""
     yields_until_ms: int = 0
-    """The replica starts no election before this time, so that a better candidate can start first."""
+    """The replica won't start an election before this time, so that a better candidate can go first."""
 
     def election_state(self) -> ElectionState:
         return ElectionState(self.epoch, self.leader_id, self.voted_key)
@@ -42,13 +42,14 @@ class Prospective:
         )
 
     def act(self, replica: "Replica", peers: "Peers") -> int | NextRole | None:
-        """Request pre-votes until they are decided or time out. Start an election after a won pre-vote."""
+        """Request pre-votes until the outcome is known or time runs out. On a win, start an election."""
         now_ms = replica.now.mono_ms
         deadline = None
         if replica.shutdown is None:
             deadline = self.election_deadline_ms
             if deadline <= now_ms:
                 return NextRole.FORMER
+
         if self.election.is_won:
             return (
                 NextRole.CANDIDATE

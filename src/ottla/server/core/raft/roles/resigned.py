@@ -1,4 +1,4 @@
-"""Resigned: led this epoch until it resigned or restarted. It never leads the same epoch again."""
+"""The resigned role: a leader that has stepped down or restarted, and never leads its epoch again."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -17,17 +17,17 @@ if TYPE_CHECKING:
 class Resigned:
     """Announces the resignation until all voters have acknowledged it or another epoch starts.
 
-    A leader must not lead its old epoch after a restart. It may have lost records that others have, and would
-    write other records at their offsets. It must not vote in that epoch either.
+    A leader must not resume its old epoch after a restart, because it may have lost records that others have,
+    and would write different records at their offsets. It must not vote in that epoch either.
     """
 
     epoch: int
     leader_id: int
-    """The id of this replica, which was the leader of the epoch."""
+    """This replica's own id, since it was the epoch's leader."""
     leader_endpoints: Endpoints
     unacknowledged: set[int]
     preferred_successors: list[ReplicaKey]
-    """The other voters, the most up-to-date voter first."""
+    """The other voters, most up to date first."""
     election_deadline_ms: int
 
     @property
@@ -46,9 +46,11 @@ class Resigned:
             voter.key for voter in replica.voter_set.voters() if voter.key.node_id in self.unacknowledged
         ]
         ready = peers.announce_resignation(voters, self) if voters else None
+
         if replica.shutdown is not None:
             return ready
         if self.election_deadline_ms <= replica.now.mono_ms:
-            # The other replicas still regard this replica as leader. Only a new epoch changes that.
+            # The other replicas still think that this one is the leader, and only a new epoch can change
+            # that.
             return NextRole.UNATTACHED
         return earliest_deadline(ready, self.election_deadline_ms)

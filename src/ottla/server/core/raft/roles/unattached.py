@@ -1,4 +1,4 @@
-"""Unattached: knows the epoch, but no leader that it can reach."""
+"""The unattached role: the replica knows the epoch, but doesn't know of a reachable leader."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -21,7 +21,7 @@ class Unattached:
     leader_id: int | None
     voted_key: ReplicaKey | None
     election_deadline_ms: int | None
-    """Monotonic time at which to start a pre-vote. None for an observer, which never starts one."""
+    """The monotonic time at which to start a pre-vote, or None for an observer, which never starts one."""
 
     @property
     def leader_endpoints(self) -> Endpoints:
@@ -36,13 +36,14 @@ class Unattached:
         )
 
     def act(self, replica: "Replica", peers: "Peers") -> int | NextRole | None:
-        """Search for the leader. If a voter finds none in time, it starts a pre-vote."""
+        """Search for the leader. A voter that doesn't find one in time starts a pre-vote."""
         if not replica.is_voter:
             return peers.find_leader()
         if replica.shutdown is not None:
             return None
+
         if self.election_deadline_ms is None:
-            # The observer became a voter.
+            # This replica was an observer until now, so it has no deadline yet.
             self.election_deadline_ms = replica.election_deadline()
         if self.election_deadline_ms <= replica.now.mono_ms:
             return NextRole.PROSPECTIVE
@@ -57,13 +58,13 @@ def may_vote(
     is_up_to_date: bool,
     pre_vote: bool,
 ) -> bool:
-    """Return whether a replica that follows no leader may vote for `candidate`.
+    """Return whether a replica that isn't following a leader may vote for `candidate`.
 
-    It has one vote in each epoch, for a candidate whose log is up to date, while it knows no leader.
+    It may vote once per epoch, and only if it doesn't know of a leader and the candidate's log is up to date.
     """
     if pre_vote:
         return is_up_to_date
     if voted_key is not None:
-        # The same candidate asks again if it missed the response.
+        # The same candidate will ask again if it missed our response.
         return ElectionState(0, voted_key=voted_key).voted_for(candidate)
     return leader_id is None and is_up_to_date

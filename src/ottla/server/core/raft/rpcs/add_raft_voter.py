@@ -1,7 +1,7 @@
 """AddRaftVoter (80), versions 0-1: adds a controller to the voters (KIP-853).
 
-The new voter must be nearly caught up, and the leader asks it with ApiVersions which kraft.versions it
-supports. From version 1 on, the response can be sent before the change is committed.
+The new voter must be nearly caught up, and the leader sends it an ApiVersions request to learn which
+kraft.versions it supports. Since version 1, the response can be sent before the change is committed.
 """
 
 from ottla import __version__
@@ -29,12 +29,12 @@ from ottla.server.core.raft.rpcs.voter_change import (
 from ottla.server.core.raft.voters import Endpoints, ReplicaKey, VersionRange, Voter
 
 _CAUGHT_UP_MS = 3_600_000
-"""A replica can become a voter if it was caught up within this time."""
+"""A replica can only become a voter if it has been caught up this recently."""
 _KRAFT_VERSION = "kraft.version"
 
 
 def build_request(replica: Replica) -> add_raft_voter_request.AddRaftVoterRequest:
-    """Return the request to add this replica (`controller.quorum.auto.join.enable`)."""
+    """Build a request to add this replica as a voter (`controller.quorum.auto.join.enable`)."""
     return add_raft_voter_request.AddRaftVoterRequest(
         cluster_id=replica.identity.cluster_id,
         timeout_ms=replica.config.request_timeout_ms,
@@ -51,18 +51,21 @@ def build_request(replica: Replica) -> add_raft_voter_request.AddRaftVoterReques
 def handle_request(replica: Replica, event: RequestReceived) -> None:
     request = event.request
     assert isinstance(request, add_raft_voter_request.AddRaftVoterRequest), "messages are dispatched by type"
+
     key = ReplicaKey(request.voter_id, Uuid(request.voter_directory_id))
     endpoints = named_endpoints(request.listeners)
     refusal = _validate(replica, request, key, endpoints)
     if refusal is not None:
         refuse(replica, event.ticket, add_raft_voter_response.AddRaftVoterResponse, refusal)
         return
+
     added = Voter(key, endpoints, VersionRange(0, 0))
     destination = added.node(replica.identity.listener)
     assert destination is not None, "its listener was checked"
     replica.send(
         destination, ApiVersionsRequest(client_software_name="ottla", client_software_version=__version__)
     )
+
     deadline = replica.now.mono_ms + replica.config.request_timeout_ms
     replica.voter_change = VoterChange(
         event.ticket,
@@ -85,25 +88,29 @@ def handle_response(replica: Replica, response: Message) -> bool:
 
 
 def handle_api_versions_response(replica: Replica, peer: int, response: Message) -> bool:
-    """Append the new voter set after the new voter has reported what it supports."""
+    """Append the new voter set, now that the new voter has reported its supported versions."""
     assert isinstance(response, api_versions_response.ApiVersionsResponse), "messages are dispatched by type"
     change = replica.voter_change
     if change is None or change.added is None or change.added.key.node_id != peer:
         return True
+
     error = error_of(response.error_code)
     if error is not ErrorCode.NONE:
         message = f"Aborted add voter operation for since API_VERSIONS returned an error {error.name}"
         end_change(replica, change, ErrorCode.REQUEST_TIMED_OUT, message)
         return False
-    levels = _supported(response)
+
+    levels = _supported_kraft_versions(response)
     refusal = _validate_new_voter(replica, change.added.key, levels)
     if refusal is not None:
         end_change(replica, change, refusal.error, refusal.message)
         return True
+
     voters = replica.voter_set.added(change.added._replace(kraft_versions=levels))
     assert voters is not None, "the replica is not a voter yet, and there is one change at a time"
     change.end_offset = append_voters(replica, voters)
     change.added = None
+
     if not change.acknowledge_when_committed and change.ticket is not None:
         refuse(replica, change.ticket, add_raft_voter_response.AddRaftVoterResponse, Refusal(ErrorCode.NONE))
         change.ticket = None
@@ -131,6 +138,7 @@ def _validate(
         ErrorCode.BROKER_NOT_AVAILABLE,
     ):
         return voters
+
     if key.node_id < 0 or key.directory_id == ZERO:
         return Refusal(ErrorCode.INVALID_REQUEST, "Add voter request didn't include a valid voter")
     listener = replica.identity.listener
@@ -140,6 +148,7 @@ def _validate(
             f"Add voter request didn't include the endpoint ({dict(endpoints)}) for the default listener "
             f"{listener}",
         )
+
     if isinstance(voters, Refusal):
         return voters
     if key.node_id in voters.by_id:
@@ -153,7 +162,7 @@ def _validate(
     return None
 
 
-def _supported(response: api_versions_response.ApiVersionsResponse) -> VersionRange:
+def _supported_kraft_versions(response: api_versions_response.ApiVersionsResponse) -> VersionRange:
     """Return the supported kraft.versions. A node that omits the feature supports only version 0."""
     for feature in response.supported_features:
         if feature.name == _KRAFT_VERSION:

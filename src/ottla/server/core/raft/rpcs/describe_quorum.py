@@ -18,6 +18,7 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
     if only_partition(request.topics) is None:
         replica.emit(Respond(event.ticket, _unknown_partitions(request)))
         return
+
     leader = replica.state
     if not isinstance(leader, Leader):
         result = _error_result(PARTITION, ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -32,6 +33,7 @@ def _describe(
     leader.remove_inactive_observers(replica.now.mono_ms)
     voters = [progress for _, progress in sorted(leader.voters.items())]
     observers = [progress for _, progress in sorted(leader.observers.items())]
+
     result = describe_quorum_response.PartitionData(
         partition_index=PARTITION,
         leader_id=leader.leader_id,
@@ -40,6 +42,7 @@ def _describe(
         current_voters=[_progress(replica, leader, progress, version) for progress in voters],
         observers=[_progress(replica, leader, progress, version) for progress in observers],
     )
+
     response = _response(METADATA_TOPIC, result)
     if version >= 2:
         response.nodes = [_node(progress) for progress in voters]
@@ -49,7 +52,7 @@ def _describe(
 def _progress(
     replica: Replica, leader: Leader, progress: ReplicaProgress, version: int
 ) -> describe_quorum_response.ReplicaState:
-    """Return the state of one replica. The leader itself is always caught up now."""
+    """Describe one replica's state. The leader itself always counts as caught up."""
     is_leader = progress.key.node_id == leader.leader_id
     end_offset = replica.log.end_offset if is_leader else progress.end_offset
     state = describe_quorum_response.ReplicaState(

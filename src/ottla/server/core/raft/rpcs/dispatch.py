@@ -1,6 +1,6 @@
-"""Passes each request and response to the file of its API.
+"""Routes each request and response to the module that handles its API.
 
-The files are imported on first use, because a quorum of one sends no requests while it starts.
+The modules are imported on first use, because a single-voter quorum sends no requests during startup.
 """
 
 from ottla.protocol.errors import ErrorCode
@@ -12,11 +12,11 @@ from ottla.server.core.raft.roles.prospective import Prospective
 from ottla.server.core.raft.transitions import become_candidate
 
 RECONNECT_MS = 1_000
-"""Time in which a leader that closed the connection must respond again."""
+"""How long a leader has to respond again after it closes the connection."""
 
 
 def handle_request(replica: Replica, event: RequestReceived) -> None:
-    """Handle a request of a peer or client."""
+    """Handle a request from a peer or client."""
     match type(event.request).__name__:
         case "FetchRequest":
             from ottla.server.core.raft.rpcs import fetch
@@ -63,7 +63,7 @@ def serve_parked_fetches(replica: Replica) -> None:
 
 
 def end_due_voter_change(replica: Replica) -> None:
-    """Complete the change of voters in progress if it is committed or has failed."""
+    """Finish the pending voter change if it has been committed or has failed."""
     if replica.voter_change is not None:
         from ottla.server.core.raft.rpcs import voter_change
 
@@ -71,14 +71,16 @@ def end_due_voter_change(replica: Replica) -> None:
 
 
 def handle_request_failure(replica: Replica, correlation_id: int, error: ErrorCode) -> None:
-    """Handle a request that gets no response. The peer gets no other request during the backoff."""
+    """Handle a request that failed without a response, and back off before using that peer again."""
     peer = replica.connections.peer_of(correlation_id)
     replica.connections.finish(correlation_id, replica.now.mono_ms, succeeded=False)
     _repeat_history_check(replica)
     if peer is None:
         return
+
     if isinstance(replica.state, Follower) and replica.state.leader_id == peer:
         _handle_leader_failure(replica, replica.state, error)
+
     if error is ErrorCode.UNSUPPORTED_VERSION and isinstance(replica.state, Prospective):
         # The voter does not support pre-votes, so start the election without them.
         become_candidate(replica)
@@ -89,29 +91,30 @@ def handle_request_failure(replica: Replica, correlation_id: int, error: ErrorCo
 
 
 def _repeat_history_check(replica: Replica) -> None:
-    """Let a broker check the quorum again, because the controllers may return without their data."""
+    """Make a broker check the quorum again, in case the controllers come back without their data."""
     if replica.committed and not replica.unconfirmed and not replica.identity.can_become_voter:
         replica.unconfirmed = replica.committed
-        replica.connections.abandon_requests()  # they asked for other batches
+        replica.connections.abandon_requests()  # they were fetching from other offsets
 
 
 def _handle_leader_failure(replica: Replica, follower: Follower, error: ErrorCode) -> None:
     """Start a pre-vote before the fetch timeout if the leader's process seems to have exited.
 
-    A process that dies closes its connections and accepts no new ones. If the leader is alive, it responds to
-    a fetch within a second, which clears the deadline.
+    When a process dies, its connections are closed and new ones are refused. If the leader is still alive, it
+    will answer a fetch within a second, which clears the deadline.
     """
     if not (replica.config.detects_dead_leader and follower.has_fetched_from_leader):
         return
-    left_ms = {ErrorCode.NETWORK_EXCEPTION: RECONNECT_MS, ErrorCode.BROKER_NOT_AVAILABLE: 0}.get(error)
-    if left_ms is not None:
-        deadline_ms = replica.now.mono_ms + left_ms
-        known_ms = follower.reconnect_deadline_ms
-        follower.reconnect_deadline_ms = deadline_ms if known_ms is None else min(known_ms, deadline_ms)
+
+    grace_ms = {ErrorCode.NETWORK_EXCEPTION: RECONNECT_MS, ErrorCode.BROKER_NOT_AVAILABLE: 0}.get(error)
+    if grace_ms is not None:
+        deadline_ms = replica.now.mono_ms + grace_ms
+        previous_ms = follower.reconnect_deadline_ms
+        follower.reconnect_deadline_ms = deadline_ms if previous_ms is None else min(previous_ms, deadline_ms)
 
 
 def handle_response(replica: Replica, correlation_id: int, response: Message) -> None:
-    """Handle a response. Responses to requests from before a change of role are ignored."""
+    """Handle a response, unless its request was sent before the last role change."""
     peer = replica.connections.peer_of(correlation_id)
     if peer is not None:
         settled = _handle(replica, peer, response)

@@ -1,4 +1,4 @@
-"""Helpers for all requests of the quorum: validation, the partition, and the leader in responses."""
+"""Helpers shared by all quorum RPCs, for validating requests and reporting the leader."""
 
 import re
 from collections.abc import Callable, Iterable, Sequence
@@ -26,7 +26,7 @@ class NamedAddress(Protocol):
 
 
 class NodeAddress(Protocol):
-    """The address of a node in a response, on the listener that received the request."""
+    """A node's address in a response, for the listener on which the request arrived."""
 
     node_id: int
     host: str
@@ -45,7 +45,7 @@ N = TypeVar("N")
 
 
 def leader_nodes(replica: Replica, listener: str, node: Callable[..., N], *, is_supported: bool) -> list[N]:
-    """Return `NodeEndpoints`, the leader's address on the listener of the request, if the version has it."""
+    """Return `NodeEndpoints`: the leader's address on `listener`, if the version supports it."""
     address = replica.state.leader_endpoints.get(listener)
     if not is_supported or address is None or replica.state.leader_id is None:
         return []
@@ -53,7 +53,7 @@ def leader_nodes(replica: Replica, listener: str, node: Callable[..., N], *, is_
 
 
 def leader_id_or_none(replica: Replica) -> int:
-    """Return the leader id for a response, which is -1 if there is none."""
+    """Return the leader id to put in a response, or -1 if there is no leader."""
     return replica.state.leader_id if replica.state.leader_id is not None else -1
 
 
@@ -64,7 +64,7 @@ def named_endpoints(listeners: Iterable[NamedAddress]) -> Endpoints:
 def only_partition(
     topics: Sequence[Any], *, topic_name: str = "topic_name", index: str = "partition_index"
 ) -> Any:
-    """Return the metadata partition of a request or response, or None if it contains any other."""
+    """Return the metadata partition's entry in a message, or None unless it is the only partition."""
     if len(topics) != 1 or getattr(topics[0], topic_name) != METADATA_TOPIC or len(topics[0].partitions) != 1:
         return None
     partition = topics[0].partitions[0]
@@ -80,12 +80,12 @@ def error_of(code: int) -> ErrorCode:
 
 
 def has_valid_cluster_id(replica: Replica, cluster_id: str | None) -> bool:
-    """Return whether the cluster id of a request is missing or correct."""
+    """Return whether a request's cluster id is either absent or correct."""
     return cluster_id is None or cluster_id == replica.identity.cluster_id
 
 
 def is_for_this_replica(replica: Replica, voter_id: int, directory_id: bytes) -> bool:
-    """Return whether a request is for this replica. In old versions `voter_id` is -1, which is valid."""
+    """Return whether a request is addressed to this replica. Old versions send -1, which is valid."""
     return voter_id < 0 or ReplicaKey(voter_id, Uuid(directory_id)) in (
         replica.identity.key,
         ReplicaKey(replica.node_id),
@@ -100,10 +100,10 @@ def validate_voter_only_request(replica: Replica, remote_id: int, epoch: int) ->
 
 
 def validate_claimed_leadership(replica: Replica, leader_id: int, epoch: int) -> ErrorCode | None:
-    """Return the error for a request from a node that leads `epoch`, or None if it is valid.
+    """Return the error for a request from a node that claims to lead `epoch`, or None if it is valid.
 
-    An epoch has one leader. A request from a second leader gets an error. A response that names a second
-    leader halts this node.
+    An epoch can only have one leader. A request from a second leader is rejected with an error, whereas a
+    response that names a second leader halts this node.
     """
     refused = validate_voter_only_request(replica, leader_id, epoch)
     if refused is None and not is_consistent(replica, leader_id, epoch):
@@ -125,7 +125,7 @@ def validate_leader_only_request(replica: Replica, epoch: int) -> ErrorCode | No
 def leadership_in(
     replica: Replica, leader_id: int, epoch: int, nodes: Iterable[NodeAddress]
 ) -> LeaderAndEpoch:
-    """Return the leader in a response. Its address is in `nodes`, or else in the voter set."""
+    """Return the leader named in a response, with its address from `nodes` or else the voter set."""
     if leader_id < 0:
         return LeaderAndEpoch(None, epoch, {})
     listener = replica.identity.listener
@@ -135,10 +135,10 @@ def leadership_in(
 
 
 def handle_common_response(replica: Replica, error: ErrorCode, leadership: LeaderAndEpoch) -> bool | None:
-    """Handle what all responses have in common.
+    """Handle the errors and leader information that are common to all responses.
 
-    Return None if the handler of the response must continue, True if the response is complete, and False to
-    retry after the backoff.
+    Return None if the API's own handler should continue, True if the response has been fully handled, or
+    False to retry after the backoff.
     """
     before = replica.state
     if error is ErrorCode.UNKNOWN_LEADER_EPOCH:
@@ -151,17 +151,19 @@ def handle_common_response(replica: Replica, error: ErrorCode, leadership: Leade
         return (
             False  # this node led the epoch before it lost its disk, and the others will elect a new leader
         )
+
     if leadership.epoch > before.epoch or error in (
         ErrorCode.FENCED_LEADER_EPOCH,
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
     ):
         maybe_transition(replica, leadership.leader_id, leadership.epoch, leadership.endpoints)
-        # If the response contained nothing new, wait before the next request.
+        # If the response told us nothing new, back off before the next request.
         return replica.state is not before
     if leadership.leader_id is not None and replica.state.leader_id is None and leadership.endpoints:
-        # The response of a bootstrap server that leads also contains the first records for an observer.
+        # If the bootstrap server is itself the leader, its response also carries an observer's first records.
         maybe_transition(replica, leadership.leader_id, leadership.epoch, leadership.endpoints)
         return None if error is ErrorCode.NONE else True
+
     if error is ErrorCode.BROKER_NOT_AVAILABLE:
         return False
     if error is ErrorCode.INVALID_VOTER_KEY:
@@ -172,9 +174,10 @@ def handle_common_response(replica: Replica, error: ErrorCode, leadership: Leade
 
 
 def handle_top_level_error(replica: Replica, error: ErrorCode, response: Message) -> bool:
-    """Log the top-level error of a response. Return False to send the request again after a backoff."""
+    """Log a response's top-level error, and return False so that the request is retried after a backoff."""
     if error is ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
         raise InconsistentQuorum("Received cluster authorization error in response")
+
     if error is not ErrorCode.BROKER_NOT_AVAILABLE:
         name = re.sub(r"\B(?=[A-Z])", "_", type(response).__name__.removesuffix("Response")).upper()
         text = f"Unexpected error {error.name} in {name} response"

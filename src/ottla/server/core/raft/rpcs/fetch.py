@@ -1,7 +1,7 @@
-"""Fetch (1) of the metadata topic, versions 13-18, on the side of the leader (KIP-595, 630, 853, 1166).
+"""The leader's side of Fetch (1) for the metadata topic, versions 13-18 (KIP-595, 630, 853, 1166).
 
-A fetch at an offset acknowledges that all records before it are synced. The high watermark is computed only
-from these offsets. A fetch without new records is parked until there are some, or until it times out.
+A fetch at a given offset acknowledges that all earlier records are synced, and the high watermark is computed
+solely from these offsets. If there are no new records, the fetch is parked until some arrive or it times out.
 """
 
 from ottla.protocol.errors import ErrorCode
@@ -30,6 +30,7 @@ _ENDPOINTS_FROM_VERSION = 17
 def handle_request(replica: Replica, event: RequestReceived) -> None:
     request = event.request
     assert isinstance(request, fetch_request.FetchRequest), "messages are dispatched by type"
+
     if not has_valid_cluster_id(replica, request.cluster_id):
         _send_top_level_error(replica, event, ErrorCode.INCONSISTENT_CLUSTER_ID)
         return
@@ -37,6 +38,7 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
     if partition is None:
         _send_top_level_error(replica, event, ErrorCode.INVALID_REQUEST)
         return
+
     fetch = ParkedFetch(
         ticket=event.ticket,
         listener=event.listener,
@@ -49,15 +51,16 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
     if _is_invalid(request, partition):
         _send_error(replica, fetch, ErrorCode.INVALID_REQUEST)
         return
+
     _serve(replica, fetch, partition, may_park=request.max_wait_ms > 0)
 
 
 def serve_parked(replica: Replica) -> None:
     """Complete the parked fetches that have new records or have timed out.
 
-    A former leader completes all parked fetches.
+    If this replica is no longer the leader, all parked fetches are completed.
     """
-    # Completing a fetch may advance the high watermark, which completes other fetches.
+    # Completing one fetch may advance the high watermark, which in turn completes others.
     while any(_is_due(replica, fetch) for fetch in replica.parked):
         parked = replica.parked
         replica.parked = []
@@ -90,7 +93,7 @@ def _complete_parked(replica: Replica, fetch: ParkedFetch) -> None:
     elif _has_new_data(replica, fetch):
         _serve(replica, fetch, partition, may_park=False)
     else:
-        # Timed out. The follower's progress was recorded when its request arrived.
+        # The fetch timed out. The follower's progress was already recorded when the request arrived.
         replica.emit(Respond(fetch.ticket, _response(replica, fetch)))
 
 
@@ -102,10 +105,12 @@ def _serve(
     if refused is not None or not isinstance(leader, Leader):
         _send_error(replica, fetch, refused or ErrorCode.NOT_LEADER_OR_FOLLOWER)
         return
+
     fetching = ReplicaKey(_replica_id(fetch.request), Uuid(partition.replica_directory_id))
     if fetching.node_id == replica.node_id:
         _send_error(replica, fetch, ErrorCode.UNKNOWN_SERVER_ERROR)
         return
+
     position = compare_position(replica.log, partition.fetch_offset, partition.last_fetched_epoch)
     if isinstance(position, Matches):
         _record_progress(replica, leader, fetching, partition.fetch_offset)
@@ -120,8 +125,9 @@ def _serve(
 
 def _record_progress(replica: Replica, leader: Leader, fetching: ReplicaKey, offset: int) -> None:
     if fetching.node_id < 0:
-        # Not a replica: a consumer, or a tool.
+        # The request came from a consumer or a tool, not a replica.
         return
+
     progress = leader.progress_of(fetching)
     if offset < (progress.end_offset or 0):
         replica.emit(
@@ -129,6 +135,7 @@ def _record_progress(replica: Replica, leader: Leader, fetching: ReplicaKey, off
                 _data_loss_message(progress, offset, is_voter=leader.is_voter(fetching)), is_error=True
             )
         )
+
     progress.fetched(offset, replica.log.end_offset, replica.now)
     leader.update_check_quorum(fetching, replica.now.mono_ms)
     if leader.is_voter(fetching):
@@ -136,7 +143,7 @@ def _record_progress(replica: Replica, leader: Leader, fetching: ReplicaKey, off
 
 
 def _data_loss_message(progress: ReplicaProgress, offset: int, *, is_voter: bool) -> str:
-    """Return the log message for a replica that has lost records in this epoch."""
+    """Return the log message for a replica that has lost records during this epoch."""
     fell = f"{progress.key}: {progress.end_offset} -> {offset}"
     text = f"Detected non-monotonic update of fetch offset from nodeId {fell}"
     if not is_voter:
@@ -185,6 +192,7 @@ def _response(
         result.snapshot_id = fetch_response.SnapshotId(
             end_offset=position.snapshot.offset, epoch=position.snapshot.epoch
         )
+
     topic = fetch_response.FetchableTopicResponse(
         topic=METADATA_TOPIC, topic_id=METADATA_TOPIC_ID, partitions=[result]
     )
@@ -206,9 +214,9 @@ def _send_top_level_error(replica: Replica, event: RequestReceived, error: Error
 
 
 def _high_watermark(state: object) -> int:
-    """Return the high watermark, or -1 until a record of this epoch is committed.
+    """Return the high watermark, or -1 until a record from this epoch is committed.
 
-    The value from an earlier epoch could be too low.
+    A value carried over from an earlier epoch could be too low.
     """
     known = state.high_watermark if isinstance(state, Leader) else None
     return known if known is not None else _NO_HIGH_WATERMARK

@@ -1,4 +1,4 @@
-"""FetchSnapshot (59), versions 0-1: returns a part of a snapshot (KIP-630)."""
+"""FetchSnapshot (59), versions 0-1: serves a chunk of a snapshot (KIP-630)."""
 
 from collections.abc import Sequence
 
@@ -25,6 +25,7 @@ from ottla.server.core.raft.voters import ReplicaKey
 def handle_request(replica: Replica, event: RequestReceived) -> None:
     request = event.request
     assert isinstance(request, fetch_snapshot_request.FetchSnapshotRequest), "messages are dispatched by type"
+
     if not has_valid_cluster_id(replica, request.cluster_id):
         _send_top_level_error(replica, event, ErrorCode.INCONSISTENT_CLUSTER_ID)
         return
@@ -32,6 +33,7 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
     if partition is None:
         _send_unknown_partition(replica, event, request.topics)
         return
+
     snapshot_id = EpochAndOffset(partition.snapshot_id.epoch, partition.snapshot_id.end_offset)
     error = _validate(replica, partition, snapshot_id)
     result = fetch_snapshot_response.PartitionSnapshot(
@@ -46,9 +48,11 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
     if error is not ErrorCode.NONE or not isinstance(leader, Leader):
         replica.emit(Respond(event.ticket, response))
         return
+
     fetching = ReplicaKey(request.replica_id, Uuid(partition.replica_directory_id))
     if fetching.node_id >= 0 and fetching.node_id != replica.node_id:
         leader.update_check_quorum(fetching, replica.now.mono_ms)
+
     result.snapshot_id = fetch_snapshot_response.SnapshotId(
         end_offset=snapshot_id.offset, epoch=snapshot_id.epoch
     )
@@ -64,7 +68,8 @@ def _validate(
     refused = validate_leader_only_request(replica, partition.current_leader_epoch)
     if refused is not None:
         return refused
-    # The first leader has appended the records of the bootstrap snapshot to the log.
+
+    # The bootstrap snapshot is never served, because the first leader appended its records to the log.
     size = replica.log.snapshot_sizes.get(snapshot_id) if snapshot_id != BOOTSTRAP_SNAPSHOT else None
     if size is None:
         return ErrorCode.SNAPSHOT_NOT_FOUND

@@ -1,7 +1,7 @@
-"""The announcements of a leader to the voters (KIP-595, KIP-853).
+"""The announcements that a leader sends to the voters (KIP-595, KIP-853).
 
-BeginQuorumEpoch (53) announces a new leader. EndQuorumEpoch (54) announces that a leader resigns, and names
-its successors. Both have the versions 0-1, and their responses have the same fields.
+BeginQuorumEpoch (53) announces a new leader. EndQuorumEpoch (54) announces that a leader is resigning, and
+lists its preferred successors. Both support versions 0-1, and their responses have the same fields.
 """
 
 from collections.abc import Sequence
@@ -105,6 +105,7 @@ def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
     top_level = error_of(response.error_code)
     if top_level is not ErrorCode.NONE:
         return handle_top_level_error(replica, top_level, response)
+
     partition = only_partition(response.topics)
     if partition is None:
         return False
@@ -114,6 +115,7 @@ def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
         return handled
     if partition.error_code != ErrorCode.NONE:
         return False
+
     state = replica.state
     if isinstance(response, begin_quorum_epoch_response.BeginQuorumEpochResponse):
         if isinstance(state, Leader) and node_id in state.voters:
@@ -126,9 +128,9 @@ def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
 def election_backoff_ms(backoff_max_ms: int, successors: Sequence[ReplicaKey], own: ReplicaKey) -> int:
     """Return how long to wait before an election.
 
-    The best successor does not wait, and the back-off doubles with each later position in the list.
+    The best successor doesn't wait at all, and the backoff doubles for each later position in the list.
     """
-    position = next((at for at, key in enumerate(successors) if _is_own(key, own)), len(successors))
+    position = next((index for index, key in enumerate(successors) if _is_own(key, own)), len(successors))
     if position == 0:
         return 0
     if position >= len(successors):
@@ -143,12 +145,13 @@ def _is_own(key: ReplicaKey, own: ReplicaKey) -> bool:
 def _handle_announcement(
     replica: Replica, event: RequestReceived, request: _Request, messages: ModuleType
 ) -> dict[str, Any]:
-    """Return the fields of the response. `messages` is the module with the classes of the response."""
+    """Return the response's fields. `messages` is the module that defines the response classes."""
     if not has_valid_cluster_id(replica, request.cluster_id):
         return {"error_code": ErrorCode.INCONSISTENT_CLUSTER_ID}
     partition = only_partition(request.topics)
     if partition is None:
         return {"error_code": ErrorCode.INVALID_REQUEST}
+
     error = _follow(replica, request, partition)
     result = messages.PartitionData(
         partition_index=PARTITION,
@@ -169,6 +172,7 @@ def _follow(replica: Replica, request: _Request, partition: Any) -> ErrorCode:
     refused = validate_claimed_leadership(replica, partition.leader_id, partition.leader_epoch)
     if refused is not None:
         return refused
+
     endpoints = named_endpoints(request.leader_endpoints) or replica.voter_set.endpoints(partition.leader_id)
     maybe_transition(replica, partition.leader_id, partition.leader_epoch, endpoints)
     if isinstance(request, end_quorum_epoch_request.EndQuorumEpochRequest):

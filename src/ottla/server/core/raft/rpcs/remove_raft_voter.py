@@ -14,7 +14,7 @@ from ottla.server.core.raft.voters import ReplicaKey, VoterSet
 
 
 def build_request(replica: Replica, voter: ReplicaKey) -> RemoveRaftVoterRequest:
-    """Return the request to remove `voter`: this node with its former directory."""
+    """Build a request to remove `voter`, which is this node with its former directory."""
     return RemoveRaftVoterRequest(
         cluster_id=replica.identity.cluster_id,
         voter_id=voter.node_id,
@@ -25,10 +25,12 @@ def build_request(replica: Replica, voter: ReplicaKey) -> RemoveRaftVoterRequest
 def handle_request(replica: Replica, event: RequestReceived) -> None:
     request = event.request
     assert isinstance(request, RemoveRaftVoterRequest), "messages are dispatched by type"
+
     changed = _remove_voter(replica, request)
     if isinstance(changed, Refusal):
         refuse(replica, event.ticket, RemoveRaftVoterResponse, changed)
         return
+
     deadline = replica.now.mono_ms + replica.config.request_timeout_ms
     end_offset = append_voters(replica, changed)
     replica.voter_change = VoterChange(event.ticket, RemoveRaftVoterResponse, deadline, end_offset=end_offset)
@@ -47,9 +49,11 @@ def _remove_voter(replica: Replica, request: RemoveRaftVoterRequest) -> VoterSet
     voters = changeable_voters(replica, request.cluster_id, "removing")
     if isinstance(voters, Refusal):
         return voters
+
     key = ReplicaKey(request.voter_id, Uuid(request.voter_directory_id))
     if key.node_id < 0 or key.directory_id == ZERO:
         return Refusal(ErrorCode.INVALID_REQUEST, "Remove voter request didn't include a valid voter")
+
     changed = voters.removed(key)
     if changed is not None:
         return changed

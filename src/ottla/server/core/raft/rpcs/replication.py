@@ -49,11 +49,12 @@ from ottla.server.core.raft.syncing import truncate_log
 
 
 def build_request(replica: Replica) -> fetch_request.FetchRequest:
-    """Return the request for records after the end of the log. It acknowledges all records before."""
+    """Build a fetch for the records after our log end, which also acknowledges all earlier ones."""
     assert not replica.must_sync or not replica.has_unsynced(), "a fetch acknowledges only synced records"
     end = replica.unconfirmed or replica.log.end
-    # Without a replica id, the leader does not mistake the earlier offset for a loss of records.
+    # Omit our replica id, or the leader would mistake the earlier offset for lost records.
     replica_id = -1 if replica.unconfirmed else replica.node_id
+
     partition = fetch_request.FetchPartition(
         partition=PARTITION,
         current_leader_epoch=replica.state.epoch,
@@ -77,17 +78,20 @@ def handle_response(replica: Replica, response: Message) -> bool:
     top_level = error_of(response.error_code)
     if top_level is not ErrorCode.NONE:
         return handle_top_level_error(replica, top_level, response)
+
     partition = _only_partition(response)
     if partition is None:
         return False
     leader = partition.current_leader
     leadership = leadership_in(replica, leader.leader_id, leader.leader_epoch, response.node_endpoints)
     if replica.unconfirmed and leader.leader_id >= 0 and leader.leader_epoch < replica.unconfirmed.epoch:
-        # Keep asking, because this controller may only be cut off from the others.
+        # Keep asking, because this controller may just be partitioned from the others.
         replica.emit(LogMessage(str(LostMetadata(replica.unconfirmed)), is_error=True))
+
     handled = handle_common_response(replica, error_of(partition.error_code), leadership)
     if handled is not None:
         return handled
+
     follower = replica.state
     if partition.error_code != ErrorCode.NONE:
         return False
@@ -125,26 +129,28 @@ def _apply(replica: Replica, follower: Follower, partition: fetch_response.Parti
 def _confirm_history(
     replica: Replica, batch: CommittedBatch, partition: fetch_response.PartitionData
 ) -> None:
-    """Check the response to the fetch of a committed batch. Raises LostMetadata."""
+    """Check that the leader returned the committed batch that we asked for. Raises LostMetadata."""
     batches = _complete_batches(replica, bytes(partition.records or b""), limit=1)
     if batch.is_confirmed_by(batches, partition.snapshot_id.end_offset):
         replica.unconfirmed = None
-        replica.connections.abandon_requests()  # a late response would not continue the log
-    elif batches or not partition.records:  # a damaged batch is fetched again
+        replica.connections.abandon_requests()  # a late response wouldn't follow on from our log end
+    elif batches or not partition.records:  # a corrupt batch is simply fetched again
         raise LostMetadata(batch)
 
 
 def _truncate(replica: Replica, diverging: EpochAndOffset) -> None:
-    """Truncate to the end of the diverging epoch: the lower of its end offsets in both logs (KIP-101)."""
-    # No record has epoch 0. So a diverging epoch of 0 means that the logs have no common epoch.
+    """Truncate to the end of the diverging epoch, in whichever log it ends first (KIP-101)."""
+    # No record has epoch 0, so a diverging epoch of 0 means that the logs have no epoch in common.
     own = replica.log.end_of_epoch(diverging.epoch) if diverging.epoch else replica.log.end
     agree = own.epoch == diverging.epoch or not diverging.epoch
     offset = min(own.offset, diverging.offset) if agree else own.offset
+
     if offset < (replica.high_watermark or 0):
         raise DivergedHistory(
             f"The leader requested truncation to offset {offset}, which is below the current high watermark "
             f"{replica.high_watermark}"
         )
+
     truncate_log(replica, offset)
     replica.emit(TruncateTo(offset))
     leader = f"leader {replica.state.leader_id}"
@@ -152,12 +158,13 @@ def _truncate(replica: Replica, diverging: EpochAndOffset) -> None:
 
 
 def _append(replica: Replica, records: bytes | bytearray | memoryview) -> None:
-    """Append complete batches that follow without a gap. Later ones are fetched again."""
+    """Append the complete batches up to the first gap. The rest will be fetched again."""
     for batch in _complete_batches(replica, bytes(records)):
         if batch.base_offset != replica.log.end_offset or not _has_valid_epoch(replica, batch):
             reason = f"batch at {batch.base_offset} of epoch {batch.epoch} does not follow {replica.log.end}"
             replica.emit(BatchesRejected(reason))
             return
+
         replica.log.append(batch.epoch, batch.base_offset, batch.end_offset)
         replica.emit(Append(batch.epoch, batch.base_offset, batch.end_offset, bytes(batch.data)))
         if batch.is_control:

@@ -1,4 +1,4 @@
-"""FetchSnapshot (59) on the side of followers, if the leader's log no longer has the records (KIP-630)."""
+"""The follower's side of FetchSnapshot (59), for records the leader's log no longer has (KIP-630)."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.topics import METADATA_TOPIC
@@ -57,6 +57,7 @@ def handle_response(replica: Replica, response: Message) -> bool:
     top_level = error_of(response.error_code)
     if top_level is not ErrorCode.NONE:
         return handle_top_level_error(replica, top_level, response)
+
     partition = only_partition(response.topics, topic_name="name", index="index")
     if partition is None:
         return False
@@ -66,17 +67,19 @@ def handle_response(replica: Replica, response: Message) -> bool:
     handled = handle_common_response(replica, error, leadership)
     if handled is not None:
         return handled
+
     follower = replica.state
     if not isinstance(follower, Follower) or follower.fetching_snapshot is None:
         return True
     if error in (ErrorCode.SNAPSHOT_NOT_FOUND, ErrorCode.POSITION_OUT_OF_RANGE):
-        # The leader has deleted the snapshot. The next fetch response names a newer snapshot.
+        # The leader has deleted this snapshot. Its next fetch response will name a newer one.
         replica.emit(DiscardSnapshot(follower.fetching_snapshot.snapshot))
         follower.fetching_snapshot = None
     elif error is not ErrorCode.NONE:
         return False
     else:
         _apply_or_discard(replica, follower, follower.fetching_snapshot, partition)
+
     reset_fetch_timeout(replica, follower)
     return True
 
@@ -108,10 +111,12 @@ def _apply(
             f"Expected {fetching.snapshot} at {fetching.position}; "
             f"Received {received} at {partition.position}"
         )
+
     data = bytes(partition.unaligned_records)
     replica.emit(WriteSnapshotChunk(fetching.snapshot, fetching.position, data))
     fetching.position += len(data)
     _keep_first_batch(fetching, data)
+
     if fetching.position >= partition.size:
         if not fetching.first_batch:
             raise InvalidBatch(f"Snapshot {fetching.snapshot} has no whole batch")
@@ -122,6 +127,7 @@ def _apply(
 def _keep_first_batch(fetching: FetchingSnapshot, data: bytes) -> None:
     if fetching.first_batch:
         return
+
     fetching.head += data
     for batch in read_batches(fetching.head):
         fetching.first_batch = bytes(batch.data)
@@ -131,24 +137,27 @@ def _keep_first_batch(fetching: FetchingSnapshot, data: bytes) -> None:
 
 
 def _replace_log(replica: Replica, fetching: FetchingSnapshot) -> None:
-    """Replace the whole log by the snapshot."""
+    """Replace the entire log with the downloaded snapshot."""
     snapshot = fetching.snapshot
     log = replica.log
     if snapshot.offset < (replica.high_watermark or 0):
         raise InconsistentQuorum(
             f"The leader's snapshot {snapshot} ends below the current high watermark {replica.high_watermark}"
         )
+
     older = tuple(sorted(known for known in log.snapshot_sizes if known < snapshot))
     replica.emit(CompleteSnapshot(snapshot))
     replica.emit(RestartLogAt(snapshot, older))
     place = f"({snapshot.offset}, {snapshot.epoch})"
     replica.emit(LogMessage(f"Fully truncated the log at {place} after downloading snapshot {snapshot}"))
+
     log.restart_at(snapshot, fetching.position)
     replica.syncing_to = min(replica.syncing_to, snapshot.offset)
     replica.voters.clear()
     for batch in read_batches(fetching.first_batch):
         apply_control_records(replica.voters, batch, at_offset=snapshot.offset - 1)
     replica.persist()
+
     replica.emit(LoadSnapshot(snapshot))
     if replica.raise_high_watermark(snapshot.offset):
         replica.emit(HighWatermarkAdvanced(snapshot.offset))

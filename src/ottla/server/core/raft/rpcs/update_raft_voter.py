@@ -1,6 +1,7 @@
-"""UpdateRaftVoter (82), version 0: updates the directory, endpoints and kraft.versions of a voter (KIP-853).
+"""UpdateRaftVoter (82), version 0: updates a voter's directory, endpoints and versions (KIP-853).
 
-With kraft.version 0 the leader keeps them in memory, for an upgrade to 1. Later they are in the log.
+Under kraft.version 0, the leader keeps these details in memory, ready for an upgrade to version 1. After
+that, they are written to the log.
 """
 
 from ottla.protocol.errors import ErrorCode
@@ -56,6 +57,7 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
     assert isinstance(request, update_raft_voter_request.UpdateRaftVoterRequest), (
         "messages are dispatched by type"
     )
+
     error = _apply(replica, request)
     response = update_raft_voter_response.UpdateRaftVoterResponse(error_code=error)
     response.current_leader.leader_id = leader_id_or_none(replica)
@@ -70,6 +72,7 @@ def handle_response(replica: Replica, response: Message) -> bool:
     assert isinstance(response, update_raft_voter_response.UpdateRaftVoterResponse), (
         "messages are dispatched by type"
     )
+
     leader = response.current_leader
     error = error_of(response.error_code)
     leadership = LeaderAndEpoch(None, leader.leader_epoch, {})
@@ -77,11 +80,13 @@ def handle_response(replica: Replica, response: Message) -> bool:
         endpoints = {replica.identity.listener: Address(leader.host, leader.port)} if leader.host else {}
         known = endpoints or replica.voter_set.endpoints(leader.leader_id)
         leadership = LeaderAndEpoch(leader.leader_id, leader.leader_epoch, known)
+
     handled = handle_common_response(replica, error, leadership)
     if handled is not None:
         return handled
     if error not in (ErrorCode.NONE, ErrorCode.UNSUPPORTED_VERSION):
         return False
+
     if isinstance(replica.state, Follower):
         replica.state.has_updated_leader = True
         reset_fetch_timeout(replica, replica.state)
@@ -95,15 +100,18 @@ def _apply(replica: Replica, request: update_raft_voter_request.UpdateRaftVoterR
     leader = replica.state
     if refused is not None or not isinstance(leader, Leader):
         return refused or ErrorCode.NOT_LEADER_OR_FOLLOWER
+
     voter = _voter(replica, request)
     if voter is None:
         return ErrorCode.INVALID_REQUEST
     voters = _committed_voters(replica, leader)
     if voters is None:
         return ErrorCode.REQUEST_TIMED_OUT
+
     level = replica.voters.kraft_version
     if not voter.kraft_versions.lowest <= level <= voter.kraft_versions.highest:
         return ErrorCode.INVALID_REQUEST
+
     updated = voters.updated(voter, ignoring_directory=level == 0)
     if updated is None:
         return ErrorCode.VOTER_NOT_FOUND
@@ -113,6 +121,7 @@ def _apply(replica: Replica, request: update_raft_voter_request.UpdateRaftVoterR
         append_as_leader(
             replica, leader, control_records_batch([voter_set_record(updated)], replica.now.wall_ms)
         )
+
     if voter.key.node_id != replica.node_id:
         leader.update_check_quorum(voter.key, replica.now.mono_ms)
     return ErrorCode.NONE
@@ -131,7 +140,7 @@ def _voter(replica: Replica, request: update_raft_voter_request.UpdateRaftVoterR
 
 
 def _committed_voters(replica: Replica, leader: Leader) -> VoterSet | None:
-    """Return the voters, or None while an earlier change or the leader's epoch is not committed."""
+    """Return the voters, or None until the leader's epoch and any earlier change are committed."""
     if leader.high_watermark is None:
         return None
     if replica.voters.kraft_version == 0:

@@ -1,4 +1,4 @@
-"""Vote (52), versions 0-2: pre-votes (KIP-996, from version 2) and votes (KIP-595).
+"""Vote (52), versions 0-2: votes (KIP-595) and, since version 2, pre-votes (KIP-996).
 
 An election must produce at most one leader per epoch, and that leader must hold every committed record. Both
 guarantees rely on the fact that any two majorities share a voter.
@@ -76,6 +76,7 @@ def build_request(replica: Replica, voter: ReplicaKey, *, pre_vote: bool) -> vot
 def handle_request(replica: Replica, event: RequestReceived) -> None:
     request = event.request
     assert isinstance(request, vote_request.VoteRequest), "messages are dispatched by type"
+
     if not has_valid_cluster_id(replica, request.cluster_id):
         _send_top_level_error(replica, event, ErrorCode.INCONSISTENT_CLUSTER_ID)
         return
@@ -83,11 +84,13 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
     if partition is None:
         _send_top_level_error(replica, event, ErrorCode.INVALID_REQUEST)
         return
+
     error, granted = _vote(replica, request.voter_id, partition)
     if error is ErrorCode.NONE:
         who = f"(replicaId={partition.replica_id}, preVote={str(partition.pre_vote).lower()})"
         outcome = "granted" if granted else "rejected"
         replica.emit(LogMessage(f"Vote request {who} with epoch {partition.replica_epoch} is {outcome}"))
+
     result = vote_response.PartitionData(
         partition_index=PARTITION,
         error_code=error,
@@ -101,6 +104,7 @@ def handle_request(replica: Replica, event: RequestReceived) -> None:
             replica, event.listener, vote_response.NodeEndpoint, is_supported=event.version >= 1
         ),
     )
+
     # Effects run in order, so the vote that `_vote` persisted is on disk before the candidate can count it.
     replica.emit(Respond(event.ticket, response))
 
@@ -115,6 +119,7 @@ def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
         return True
     if top_level is not ErrorCode.NONE:
         return handle_top_level_error(replica, top_level, response)
+
     partition = only_partition(response.topics)
     if partition is None:
         return False
@@ -124,6 +129,7 @@ def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
         return handled
     if partition.error_code != ErrorCode.NONE:
         return False
+
     if isinstance(replica.state, Prospective | Candidate):
         replica.state.election.record(node_id, granted=partition.vote_granted)
         _act_on_result(replica)
@@ -131,10 +137,9 @@ def handle_response(replica: Replica, node_id: int, response: Message) -> bool:
 
 
 def _vote(replica: Replica, voter_id: int, request: vote_request.PartitionData) -> tuple[ErrorCode, bool]:
-    """Return the error, and whether the vote is granted. The checks have Kafka's order.
+    """Return the error code and whether the vote is granted, checking in the same order as Kafka.
 
-    A request with a newer epoch changes the epoch of this replica, even if the request was meant for another
-    replica.
+    A request with a newer epoch advances this replica's epoch, even if it was meant for another replica.
     """
     in_bounds = request.last_offset_epoch <= request.replica_epoch - (0 if request.pre_vote else 1)
     if request.last_offset < 0 or request.last_offset_epoch < 0 or not in_bounds:
@@ -142,16 +147,19 @@ def _vote(replica: Replica, voter_id: int, request: vote_request.PartitionData) 
     refused = validate_voter_only_request(replica, request.replica_id, request.replica_epoch)
     if refused is not None:
         return refused, False
+
     # Enter the new epoch before deciding, because the old epoch's vote and leader no longer apply.
     if request.replica_epoch > replica.state.epoch:
         become_unattached(replica, request.replica_epoch)
     if not is_for_this_replica(replica, voter_id, request.voter_directory_id):
         return ErrorCode.INVALID_VOTER_KEY, False
+
     candidate = ReplicaKey(request.replica_id, Uuid(request.replica_directory_id))
     theirs = EpochAndOffset(request.last_offset_epoch, request.last_offset)
     granted = replica.state.can_grant_vote(
         candidate, is_up_to_date=theirs >= replica.log.end, pre_vote=request.pre_vote
     )
+
     state = replica.state
     if (
         granted
@@ -167,14 +175,15 @@ def _vote(replica: Replica, voter_id: int, request: vote_request.PartitionData) 
         and not state.voted_key
     ):
         add_vote(replica, candidate)
+
     return ErrorCode.NONE, granted
 
 
 def _takes_precedence(replica: Replica, candidate: ReplicaKey, log_end: EpochAndOffset) -> bool:
-    """Return whether this replica should let a candidate start the election first.
+    """Return whether this replica should let `candidate` start its election first.
 
-    The candidate's log is at least as long as this replica's. If the logs are equally long, the node with the
-    lower id goes first.
+    The candidate's log is already known to be at least as up to date as ours. If the two are equal, the node
+    with the lower id goes first.
     """
     return log_end > replica.log.end or candidate.node_id < replica.node_id
 
@@ -182,10 +191,10 @@ def _takes_precedence(replica: Replica, candidate: ReplicaKey, log_end: EpochAnd
 def _act_on_result(replica: Replica) -> None:
     state = replica.state
     if isinstance(state, Prospective):
-        # `Prospective.act` starts the election after a won pre-vote.
+        # If the pre-vote was won, `Prospective.act` starts the election.
         if state.election.is_lost:
             after_lost_pre_vote(replica, state)
-    # A candidate that has lost waits until its deadline, so that another one can win.
+    # A candidate that has lost waits for its deadline, to give another one a chance to win.
     elif isinstance(state, Candidate) and state.election.is_won:
         become_leader(replica)
 

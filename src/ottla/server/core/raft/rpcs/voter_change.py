@@ -1,7 +1,7 @@
-"""Conditions and completion of AddRaftVoter and RemoveRaftVoter (KIP-853).
+"""Preconditions and completion logic shared by AddRaftVoter and RemoveRaftVoter (KIP-853).
 
-Only one change may be in progress, and only after the previous voter set is committed. Then the majorities
-before and after the change overlap.
+Only one change may be in progress at a time, and it can only start once the previous voter set is committed.
+This guarantees that the majorities before and after the change overlap.
 """
 
 from typing import NamedTuple
@@ -22,16 +22,16 @@ Response = type[AddRaftVoterResponse] | type[RemoveRaftVoterResponse]
 
 
 class Refusal(NamedTuple):
-    """Why the voters stay unchanged. Without `message`, the response has Kafka's text for the error."""
+    """Why a voter change was rejected. If there is no `message`, Kafka's text for the error is used."""
 
     error: ErrorCode
     message: str | None = None
 
 
 def changeable_voters(replica: Replica, cluster_id: str | None, verb: str) -> VoterSet | Refusal:
-    """Return the committed voter set if it can be changed now.
+    """Return the committed voter set if it can be changed now, or else the reason why not.
 
-    `verb` is used in messages: adding or removing.
+    `verb` is either "adding" or "removing", for use in error messages.
     """
     if not has_valid_cluster_id(replica, cluster_id):
         return Refusal(
@@ -42,6 +42,7 @@ def changeable_voters(replica: Replica, cluster_id: str | None, verb: str) -> Vo
     leader = replica.state
     if refused is not None or not isinstance(leader, Leader):
         return Refusal(refused or ErrorCode.NOT_LEADER_OR_FOLLOWER)
+
     if replica.voter_change is not None:
         return Refusal(
             ErrorCode.REQUEST_TIMED_OUT,
@@ -57,6 +58,7 @@ def changeable_voters(replica: Replica, cluster_id: str | None, verb: str) -> Vo
             ErrorCode.UNSUPPORTED_VERSION,
             f"Cluster doesn't support {verb} voter because the kraft.version feature is 0",
         )
+
     offset = replica.voters.last_offset
     if offset is None or offset >= leader.high_watermark:
         return Refusal(
@@ -65,11 +67,12 @@ def changeable_voters(replica: Replica, cluster_id: str | None, verb: str) -> Vo
             f"{'Optional.empty' if offset is None else f'Optional[{offset}]'} with HWM "
             f"{leader.high_watermark}",
         )
+
     return replica.voter_set
 
 
 def append_voters(replica: Replica, voters: VoterSet) -> int:
-    """Append the new voter set, which applies immediately. Return the offset after its record."""
+    """Append the new voter set, which takes effect immediately. Return the offset after its record."""
     leader = replica.state
     assert isinstance(leader, Leader), "only a leader changes the voters"
     append_as_leader(replica, leader, control_records_batch([voter_set_record(voters)], replica.now.wall_ms))
@@ -77,7 +80,7 @@ def append_voters(replica: Replica, voters: VoterSet) -> int:
 
 
 def refuse(replica: Replica, ticket: Ticket, response: Response, refusal: Refusal) -> None:
-    """Respond to the request with this ticket."""
+    """Send `refusal` as the response to the request with this ticket."""
     message = refusal.message
     if message is None and refusal.error is not ErrorCode.NONE:
         message = refusal.error.text
@@ -85,18 +88,19 @@ def refuse(replica: Replica, ticket: Ticket, response: Response, refusal: Refusa
 
 
 def end_change(replica: Replica, change: VoterChange, error: ErrorCode, message: str | None = None) -> None:
-    """Respond to the request of the change, and allow the next change."""
+    """Respond to the voter change's request, and allow the next change to start."""
     replica.voter_change = None
     if change.ticket is not None:
         refuse(replica, change.ticket, change.response, Refusal(error, message))
 
 
 def end_due_change(replica: Replica) -> None:
-    """Complete the change if it is committed or has timed out, or if this replica no longer leads."""
+    """Finish the change if it is committed, has timed out, or this replica is no longer the leader."""
     change = replica.voter_change
     leader = replica.state
     if change is None:
         return
+
     if not isinstance(leader, Leader) or replica.shutdown is not None:
         end_change(replica, change, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     elif change.end_offset is not None and change.end_offset <= (leader.high_watermark or 0):
