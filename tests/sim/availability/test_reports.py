@@ -58,7 +58,7 @@ def test_full_disks_are_reported_by_each_broker_and_to_producers(caplog: pytest.
         async with Producer(
             bootstrap_servers=cluster.bootstrap, request_timeout_ms=1_000, delivery_timeout_ms=2_000
         ) as producer:
-            with pytest.raises(KafkaError, match="too full"):
+            with pytest.raises(KafkaError, match="don't have enough disk space"):
                 await producer.send("triple", b"refused")
 
     Case(9, story, volume_bytes=full_disks.VOLUME_BYTES).judge(seed=1)

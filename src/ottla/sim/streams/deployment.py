@@ -163,8 +163,8 @@ class Deployment:
         if not working.done():
             raise TimeoutError(
                 f"{self._topology.application_id} has not processed its records in {self._timeout_s} "
-                "simulated seconds. Does a step take longer than transaction_timeout_ms, or do results "
-                "become input again without end?"
+                "simulated seconds. Does a step take longer than transaction_timeout_ms, or are results "
+                "fed back as input in an endless loop?"
             )
         working.result()
 

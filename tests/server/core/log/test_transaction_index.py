@@ -65,7 +65,7 @@ def test_corruption_is_detected() -> None:
     with pytest.raises(IndexDamaged, match="is less than start offset 11"):
         TransactionIndex(disk, "/d/0.txnindex", 11).check()
     disk.files["/d/0.txnindex"] += b"x"
-    with pytest.raises(IndexDamaged, match="no multiple of 34"):
+    with pytest.raises(IndexDamaged, match="not a multiple of 34"):
         an_index(disk).check()
     disk.files["/d/0.txnindex"][:2] = b"\0\1"
     del disk.files["/d/0.txnindex"][34:]

@@ -299,5 +299,5 @@ def test_a_controller_with_a_new_directory_logs_that_it_is_not_a_voter() -> None
     replica.now_ms = 2_000
     effects = replica.respond(fetch, fetch_response(1, 1))
     (said,) = [effect.text for effect in effects if isinstance(effect, LogMessage)]
-    assert f"the voter of that id is {ReplicaKey(9, directory(8))}. If its disk was replaced" in said
+    assert f"its node id belongs to voter {ReplicaKey(9, directory(8))}. If its disk was replaced" in said
     assert sent(effects, FetchRequest)

@@ -90,7 +90,7 @@ def _read_object(content: bytes) -> dict[str, Any]:
     try:
         fields = json.loads(line)
     except ValueError as error:
-        raise QuorumStateError(f"{QUORUM_STATE_FILE} is no JSON: {error}") from error
+        raise QuorumStateError(f"{QUORUM_STATE_FILE} is not valid JSON: {error}") from error
 
     if not isinstance(fields, dict):
         raise QuorumStateError(f"Deserialized node {fields} is not an object node")

@@ -78,7 +78,7 @@ class DiskSpace:
         if short and not is_exempt and not self._can_spare_one(leader):
             raise AppendRefused(
                 ErrorCode.KAFKA_STORAGE_ERROR,
-                f"The disks of the brokers {short} are too full for more records of {partition}.",
+                f"Brokers {short} don't have enough disk space for more records in {partition}.",
             )
 
     def _can_spare_one(self, leader: LeaderReplica) -> bool:

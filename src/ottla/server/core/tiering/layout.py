@@ -173,7 +173,7 @@ def decode_indexes(content: bytes, manifest: Manifest) -> tuple[Indexes, list[in
     end = 0
     for index_range in msgspec.structs.astuple(manifest.segment_indexes):
         if index_range is not None and index_range.position != end:
-            raise ValueError("the manifest has other positions")
+            raise ValueError("its index positions don't match the manifest")
         size = 0 if index_range is None else index_range.size
         parts.append(content[end : end + size])
         end += size
@@ -181,7 +181,7 @@ def decode_indexes(content: bytes, manifest: Manifest) -> tuple[Indexes, list[in
     if len(content) == end:
         return Indexes(*parts), []
     if len(content) != end + _CHECKSUM.size * (manifest.chunk_count + 1):
-        raise ValueError("the manifest has other sizes")
+        raise ValueError("its size doesn't match the manifest")
 
     *checksums, stored_checksum = (checksum for (checksum,) in _CHECKSUM.iter_unpack(content[end:]))
     if stored_checksum != crc32c(memoryview(content)[: -_CHECKSUM.size]):

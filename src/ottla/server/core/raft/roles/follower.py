@@ -144,6 +144,7 @@ class Follower:
 
 def _replaced_directory_message(replica: "Replica", former: ReplicaKey) -> str:
     return (
-        f"{replica.identity.key} has no vote: the voter of that id is {former}. If its disk was replaced, "
-        "run ottla metadata-quorum with remove-controller for the old directory, then with add-controller"
+        f"{replica.identity.key} is not a voter: its node id belongs to voter {former}. If its disk was "
+        "replaced, run ottla metadata-quorum with remove-controller for the old directory, then with "
+        "add-controller"
     )
