@@ -83,9 +83,8 @@ def draw_plan(
     flushing never lose power. Otherwise, as with Apache Kafka, every replica could lose the same record.
     `lost_disk_scenario.py` covers both of these faults, one broker at a time.
     """
-    kinds = [kind for kind in _GENERAL_KINDS if random.random() < 0.5 and kind is not Kind.WIPE] or [
-        Kind.KILL
-    ]
+    drawn = [kind for kind in _GENERAL_KINDS if random.random() < 0.5 and kind is not Kind.WIPE]
+    kinds = drawn or [Kind.KILL]
     every_s = random.choice([1.0, 3.0, 6.0])
     lasts_s = random.choice([0.3, 2.0, 8.0])
 

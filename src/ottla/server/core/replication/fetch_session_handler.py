@@ -285,13 +285,12 @@ def _forgotten(keys: list[Key]) -> list[ForgottenTopic]:
 
 def _leader_response(data: PartitionData, offset: int) -> LeaderResponse:
     diverging = data.diverging_epoch
+    has_diverged = diverging.epoch >= 0 or diverging.end_offset >= 0
     return LeaderResponse(
         offset=offset,
         error=ErrorCode(data.error_code),
         records=data.records or b"",
         high_watermark=data.high_watermark,
         log_start=data.log_start_offset,
-        diverging=None
-        if diverging.epoch < 0 and diverging.end_offset < 0
-        else (diverging.epoch, diverging.end_offset),
+        diverging=(diverging.epoch, diverging.end_offset) if has_diverged else None,
     )

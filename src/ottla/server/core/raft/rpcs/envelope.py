@@ -148,9 +148,8 @@ def handle_common_response(replica: Replica, error: ErrorCode, leadership: Leade
     if leadership.leader_id == replica.node_id and not is_consistent(
         replica, replica.node_id, leadership.epoch
     ):
-        return (
-            False  # this node led the epoch before it lost its disk, and the others will elect a new leader
-        )
+        # This node led the epoch before it lost its disk. The others will elect a new leader.
+        return False
 
     if leadership.epoch > before.epoch or error in (
         ErrorCode.FENCED_LEADER_EPOCH,
