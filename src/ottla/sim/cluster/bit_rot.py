@@ -1,4 +1,4 @@
-"""Simulates bit rot by flipping a bit in a committed batch, then repairs it as an operator would.
+"""Simulates bit rot: flips a bit in a committed batch, then repairs the replica as an operator would.
 
 We only corrupt bytes that Kafka's formats protect with a checksum: a batch's records and most of its header.
 Indexes and checkpoints aren't checksummed.

@@ -63,7 +63,7 @@ class Cleaned(NamedTuple):
 
 
 class CleaningAborted(Exception):
-    """The log was truncated or deleted during a compaction round, which left it unchanged."""
+    """The log was truncated or deleted during a compaction round. The round has changed nothing."""
 
 
 class NoRoomToClean(Exception):

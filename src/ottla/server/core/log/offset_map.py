@@ -93,7 +93,7 @@ class OffsetMap:
         return self._shard_of(stored).get(stored, -1)
 
     def discard(self, count: int) -> None:
-        """Remove at least `count` keys, or all that remain. Freeing a full map would stall the loop."""
+        """Remove at least `count` keys, or all that remain. Freeing them all at once would stall the loop."""
         remaining = self._count - count
         for shard in self._shards:
             if self._count <= remaining:

@@ -653,7 +653,7 @@ class PartitionLog(ReadableLog):
 
     @property
     def must_flush(self) -> bool:
-        """Whether appends must wait for a flush, because of `flush.messages` or a slow disk."""
+        """Whether appended records only count once flushed, because of `flush.messages` or a slow disk."""
         flusher = self._flusher
         return self.log_end_offset - flusher.recovery_point >= self.config.flush_messages or flusher.is_behind
 
@@ -735,7 +735,7 @@ class PartitionLog(ReadableLog):
         self.segments.active.become_inactive()
 
     def rename(self, path: str) -> DiskSteps[None]:
-        """Rename a flushed log's directory. The log must not be used until then. Raises OSError."""
+        """Rename a flushed log's directory. The log must not be used during the rename. Raises OSError."""
         self._partition_dir.rename(path)
         yield from self.changes.finished()
         self._flusher.renamed()

@@ -173,7 +173,7 @@ class Segment:
 
     @property
     def bytes_until_index_entry(self) -> int:
-        """How many more bytes must be exceeded before the next batch gets an index entry."""
+        """The next index entry goes to the first batch that starts more than this many bytes further on."""
         return self.index_interval - self._bytes_since_index
 
     def update_index_room(self) -> None:

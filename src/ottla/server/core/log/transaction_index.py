@@ -97,7 +97,7 @@ class TransactionIndex:
 
 
 def find_position(file: File, size: int, offset: int) -> int:
-    """Return the position of the first entry at or above `offset`, in an index of `size` bytes."""
+    """Return where the entries with markers below `offset` end, in an index of `size` bytes."""
 
     def marker_offset(slot: int) -> int:
         _, _, _, last_offset, _ = _ENTRY.unpack(_read_exactly(file, ENTRY_SIZE * slot, ENTRY_SIZE))

@@ -183,7 +183,7 @@ class RaftCore:
     def _act(self) -> None:
         """Let the current role act, change roles as often as necessary, and complete parked requests."""
         replica = self.replica
-        if _shutdown_is_over(replica):
+        if _complete_shutdown_if_due(replica):
             end_due_voter_change(replica)
             serve_parked_fetches(replica)
             return
@@ -231,8 +231,12 @@ def _propose(replica: Replica, proposed: Proposed) -> None:
         append_as_leader(replica, leader, batch)
 
 
-def _shutdown_is_over(replica: Replica) -> bool:
-    """Return whether the replica can stop, because another replica leads or the timeout has passed."""
+def _complete_shutdown_if_due(replica: Replica) -> bool:
+    """Complete a requested shutdown if the replica can stop now, and return whether it did.
+
+    An observer or a sole voter can stop immediately. Any other voter waits until another replica leads or the
+    timeout has passed. Emits `ShutdownCompleted`, preceded by `LostLeadership` for an announced leader.
+    """
     shutdown = replica.shutdown
     if shutdown is None:
         return False

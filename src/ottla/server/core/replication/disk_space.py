@@ -73,7 +73,7 @@ class DiskSpace:
     def check_room(self, partition: TopicPartition, leader: LeaderReplica) -> None:
         """Raise AppendRefused if the leader must reject produce requests for lack of disk space."""
         short = sorted(broker for broker in leader.isr if self.is_low_on_space(broker, partition))
-        # Tiered storage must write to its topic in order to free space.
+        # Internal topics are exempt, because tiered storage must write to its own topic to free space.
         is_exempt = partition.topic.startswith("__")
         if short and not is_exempt and not self._can_spare_one(leader):
             raise AppendRefused(

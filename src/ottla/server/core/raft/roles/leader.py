@@ -186,7 +186,10 @@ class Leader:
         return True
 
     def update_check_quorum(self, replica: ReplicaKey, mono_ms: int) -> None:
-        """Record a fetch, and extend the check-quorum deadline once a majority has fetched (KIP-595)."""
+        """Record a fetch, and extend the check-quorum deadline once a majority has fetched (KIP-595).
+
+        The leader counts towards that majority if it is a voter.
+        """
         assert replica.node_id != self.leader_id, "the leader does not fetch from itself"
         if self.is_voter(replica):
             self.fetched_voters.add(replica.node_id)
