@@ -1,4 +1,4 @@
-"""Settings of Kafka's authorizer.
+"""Settings for Kafka's authorizer.
 
 Kafka's broker configuration does not define these settings, so Kafka treats them like unknown settings: tools
 show them without their values, and altering them has no effect.
@@ -22,14 +22,15 @@ ROWS: Final[tuple[Row, ...]] = (
 
 def super_users(given: Mapping[str, str]) -> frozenset[str]:
     """Return the principals in `super.users`, such as `User:admin`. Raises ConfigException."""
-    found = frozenset(filter(None, (name.strip() for name in given.get(_SUPER_USERS, "").split(";"))))
-    for principal in sorted(found):
+    principals = frozenset(filter(None, (name.strip() for name in given.get(_SUPER_USERS, "").split(";"))))
+    for principal in sorted(principals):
         if ":" not in principal:
             raise ConfigException(
                 f"Invalid {_SUPER_USERS}: expected a string in format principalType:principalName but got "
                 f"{principal}"
             )
-    return found
+
+    return principals
 
 
 def allows_without_acls(given: Mapping[str, str]) -> bool:

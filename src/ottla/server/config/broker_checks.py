@@ -1,4 +1,4 @@
-"""Validates a node's configuration as a whole, with Kafka's messages (`KafkaConfig.validateValues`)."""
+"""Validates a node's whole configuration, with Kafka's error messages (`KafkaConfig.validateValues`)."""
 
 from collections.abc import Iterable
 
@@ -24,6 +24,7 @@ def check_values(values: BrokerValues, listeners: Listeners) -> None:
             "`node.id` and `broker.id` must be set to the same value. `broker.id` is deprecated, please use "
             "`node.id` instead."
         )
+
     _check_logs(values)
     _check_replication(values)
     _check_roles(values, listeners)
@@ -33,6 +34,7 @@ def check_values(values: BrokerValues, listeners: Listeners) -> None:
         if has_tiered_storage(values):
             store_settings(values)
             metadata_topic_settings(values)
+
     _check_advertised(listeners)
     inter_broker_listener(values, listeners.protocols)
     _check_network(values)
@@ -53,40 +55,42 @@ def metrics_listener(values: BrokerValues) -> HostPort | None:
     text = values.text("ottla.metrics.listener")
     if not text:
         return None
+
     host, colon, port = text.removeprefix("http://").rpartition(":")
     host = host.removeprefix("[").removesuffix("]")
     if not (colon and is_host(host) and port.isdecimal() and len(port) <= 5 and 0 < int(port) <= 65_535):
         raise ConfigException(
             f"ottla.metrics.listener must be HOST:PORT, such as localhost:9404 or :9404, not '{text}'."
         )
+
     return HostPort(host, int(port))
 
 
 def log_roll_ms(values: BrokerValues) -> int:
-    return _first(values, ("log.roll.ms", 1), ("log.roll.hours", 3_600_000))
+    return _first_duration_ms(values, ("log.roll.ms", 1), ("log.roll.hours", 3_600_000))
 
 
 def log_roll_jitter_ms(values: BrokerValues) -> int:
-    return _first(values, ("log.roll.jitter.ms", 1), ("log.roll.jitter.hours", 3_600_000))
+    return _first_duration_ms(values, ("log.roll.jitter.ms", 1), ("log.roll.jitter.hours", 3_600_000))
 
 
 def log_retention_ms(values: BrokerValues) -> int:
     """Return the retention in ms, or -1 for no limit."""
-    found = _first(
+    retention_ms = _first_duration_ms(
         values,
         ("log.retention.ms", 1),
         ("log.retention.minutes", 60_000),
         ("log.retention.hours", 3_600_000),
     )
-    return max(found, -1)
+    return max(retention_ms, -1)
 
 
-def _first(values: BrokerValues, *keys: tuple[str, int]) -> int:
+def _first_duration_ms(values: BrokerValues, *keys: tuple[str, int]) -> int:
     """Return the value of the first setting that is set, multiplied by its unit conversion factor."""
     for name, factor in keys:
-        found = values.optional_number(name)
-        if found is not None:
-            return found * factor
+        value = values.optional_number(name)
+        if value is not None:
+            return value * factor
     raise AssertionError("the last of the keys has a default")
 
 
@@ -108,6 +112,7 @@ def _check_logs(values: BrokerValues) -> None:
         "log.retention.ms must be unlimited (-1) or, greater than or equal to 1",
     )
     _require(bool(log_dirs(values)), "At least one log directory must be defined via log.dirs or log.dir.")
+
     threads = values.number("log.cleaner.threads")
     _require(threads >= 1, "log.cleaner.threads must be at least 1")
     buffer_bytes = values.number("log.cleaner.dedupe.buffer.size")
@@ -139,6 +144,7 @@ def _check_roles(values: BrokerValues, listeners: Listeners) -> None:
             "If using process.roles, either controller.quorum.bootstrap.servers must contain the set of "
             "bootstrap controllers or controller.quorum.voters must contain a parseable set of controllers."
         )
+
     if roles == {"broker"}:
         _check_broker_only(values, listeners, voter_ids)
         return
@@ -147,7 +153,7 @@ def _check_roles(values: BrokerValues, listeners: Listeners) -> None:
     _check_controller(values, listeners, voter_ids)
 
 
-def _shown(voter_ids: Iterable[int]) -> str:
+def _format_voter_ids(voter_ids: Iterable[int]) -> str:
     return "Set(" + ", ".join(map(str, sorted(voter_ids))) + ")"
 
 
@@ -156,8 +162,9 @@ def _check_broker_only(values: BrokerValues, listeners: Listeners, voter_ids: It
     _require(
         node_id not in voter_ids,
         f"If process.roles contains just the 'broker' role, the node id {node_id} must not be included in "
-        f"the set of voters {_VOTERS}={_shown(voter_ids)}",
+        f"the set of voters {_VOTERS}={_format_voter_ids(voter_ids)}",
     )
+
     _require(
         bool(listeners.controller_names),
         f"{_NAMES} must contain at least one value when running KRaft with just the broker role",
@@ -174,6 +181,7 @@ def _check_broker_only(values: BrokerValues, listeners: Listeners, voter_ids: It
             f"(an explicit security mapping for each controller listener is required if {PROTOCOL_MAP} is "
             "non-empty, or if there are security protocols other than PLAINTEXT in use)",
         )
+
     _require(
         not values.flag("controller.quorum.auto.join.enable"),
         "controller.quorum.auto.join.enable is only supported when process.roles contains the 'controller' "
@@ -201,7 +209,7 @@ def _check_controller(values: BrokerValues, listeners: Listeners, voter_ids: Ite
     _require(
         not voter_ids or node_id in voter_ids,
         f"If process.roles contains the 'controller' role, the node id {node_id} must be included in the set "
-        f"of voters {_VOTERS}={_shown(voter_ids)}",
+        f"of voters {_VOTERS}={_format_voter_ids(voter_ids)}",
     )
     _require(
         bool(listeners.advertised_controllers),
@@ -243,6 +251,7 @@ def _check_cordoned(values: BrokerValues) -> None:
             "When cordoned.log.dirs is set to *, it must not contain other values",
         )
         return
+
     unknown = [directory for directory in cordoned if directory not in directories]
     _require(
         not unknown,
@@ -266,6 +275,7 @@ def _check_network(values: BrokerValues) -> None:
         queued_bytes <= 0 or queued_bytes >= values.number("socket.request.max.bytes"),
         "queued.max.request.bytes must be larger or equal to socket.request.max.bytes",
     )
+
     overrides = connections_per_ip(values)
     if values.number("max.connections.per.ip") == 0:
         _require(
@@ -273,8 +283,12 @@ def _check_network(values: BrokerValues) -> None:
             "max.connections.per.ip can be set to zero only if max.connections.per.ip.overrides property is "
             "set.",
         )
-    wrong = [address for address in overrides if not is_host(address)]
-    _require(not wrong, f"max.connections.per.ip.overrides contains invalid addresses : {','.join(wrong)}")
+    invalid_hosts = [address for address in overrides if not is_host(address)]
+    _require(
+        not invalid_hosts,
+        f"max.connections.per.ip.overrides contains invalid addresses : {','.join(invalid_hosts)}",
+    )
+
     delay_ms = values.number("connection.failed.authentication.delay.ms")
     idle_ms = values.number("connections.max.idle.ms")
     _require(
@@ -287,12 +301,12 @@ def _check_network(values: BrokerValues) -> None:
 def connections_per_ip(values: BrokerValues) -> dict[str, int]:
     """Parse `max.connections.per.ip.overrides`, whose entries look like `address:number`."""
     key = "max.connections.per.ip.overrides"
-    found = {}
+    limits = {}
     for address, count in parse_pairs(key, values.text(key)).items():
         if not count.isdecimal():
             raise ConfigException(f"'{count}' in {key} is not a number. Write ADDRESS:NUMBER")
         try:
-            found[java_text(address)] = int(count)
+            limits[java_text(address)] = int(count)
         except ValueError:
             raise ConfigException(f"'{address}' in {key} is not an IP address") from None
-    return found
+    return limits

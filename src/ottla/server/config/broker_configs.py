@@ -1,7 +1,8 @@
-"""The configuration of a running broker, which consists of layers.
+"""A running broker's layered configuration.
 
-From highest to lowest priority: dynamic configuration of this broker, dynamic default of all brokers, static
-configuration (server.properties), and Kafka's defaults. `check` validates changes, `values` has the result.
+From highest to lowest priority, the layers are this broker's dynamic configuration, the cluster-wide dynamic
+defaults, the static configuration (server.properties), and Kafka's defaults. `check` validates a proposed
+change, and `values` holds the merged result.
 """
 
 from collections.abc import Callable, Mapping
@@ -36,7 +37,7 @@ ALTERED_AT_A_RESTART: Final = (
 
 
 class BrokerConfigs:
-    """The layers of a broker's configuration, and the resulting values."""
+    """Merges a broker's configuration layers, and notifies listeners when the result changes."""
 
     def __init__(self, static: Mapping[str, str]) -> None:
         self.static = static
@@ -49,7 +50,7 @@ class BrokerConfigs:
     def add_check(self, check: ChangeValidator) -> None:
         """Call `check` with the old and new values before each change.
 
-        `check` raises ConfigException to refuse the change.
+        `check` can reject the change by raising ConfigException.
         """
         self._checks.append(check)
 
@@ -59,22 +60,24 @@ class BrokerConfigs:
         on_change(self.values)
 
     def update_broker(self, properties: Mapping[str, str]) -> list[str]:
-        """Replace the dynamic configuration of this broker. Return a message for each ignored part."""
+        """Replace this broker's dynamic configuration, and return warnings about any ignored settings."""
         self.dynamic_broker, ignored = usable(properties, per_broker=True)
         return ignored + self._apply()
 
     def update_default(self, properties: Mapping[str, str]) -> list[str]:
-        """Replace the dynamic default of all brokers. Return a message for each ignored part."""
+        """Replace the cluster-wide dynamic defaults, and return warnings about any ignored settings."""
         self.dynamic_default, ignored = usable(properties, per_broker=False)
         return ignored + self._apply()
 
     def check(self, properties: Mapping[str, str], *, per_broker: bool) -> None:
-        """Validate a new dynamic configuration of this broker or of all brokers. Raises ConfigException."""
+        """Validate a proposed per-broker or cluster-wide dynamic configuration. Raises ConfigException."""
         check_dynamic(properties, per_broker=per_broker)
+
         broker = properties if per_broker else self.dynamic_broker
         default = self.dynamic_default if per_broker else properties
-        values = self._checked(merged(self.static, default, broker))
+        values = self._validate(merged(self.static, default, broker))
         check_supported(properties)
+
         for check in self._checks:
             check(self.values, values)
         for name in ALTERED_AT_A_RESTART:
@@ -85,22 +88,24 @@ class BrokerConfigs:
 
     def _apply(self) -> list[str]:
         try:
-            values = self._checked(merged(self.static, self.dynamic_default, self.dynamic_broker))
+            values = self._validate(merged(self.static, self.dynamic_default, self.dynamic_broker))
         except ConfigException as error:
             return [f"The altered configuration can't be applied: {error}"]
+
         if values.given != self.values.given:
             self.values = values
             for follower in self._followers:
                 follower(values)
         return []
 
-    def _checked(self, properties: Mapping[str, str]) -> BrokerValues:
+    def _validate(self, properties: Mapping[str, str]) -> BrokerValues:
         BROKER.check(properties)
         values = BrokerValues(properties)
         try:
             check_values(values, read_listeners(values))
         except RequirementFailed as error:
             raise ConfigException(f"requirement failed: {error}") from None
+
         check_change(self.values, values)
         return values
 
@@ -108,7 +113,7 @@ class BrokerConfigs:
 def merged(
     static: Mapping[str, str], default: Mapping[str, str], broker: Mapping[str, str]
 ) -> dict[str, str]:
-    """Merge the layers. A setting also replaces its synonyms in lower layers."""
+    """Merge the layers, letting each setting override its synonyms in the lower layers too."""
     properties = dict(static)
     for layer in (default, broker):
         for name, value in layer.items():
@@ -119,35 +124,37 @@ def merged(
 
 
 def usable(properties: Mapping[str, str], *, per_broker: bool) -> tuple[dict[str, str], list[str]]:
-    """Return the valid part of a stored dynamic configuration, and messages about the invalid part."""
-    found = dict(properties)
+    """Split a stored dynamic configuration into its valid settings and warnings about the rest."""
+    valid = dict(properties)
     ignored = list[str]()
 
     def drop(names: list[str], reason: str) -> None:
         for name in names:
-            found.pop(name)
+            valid.pop(name)
         if names:
             ignored.append(f"{reason}: [{', '.join(names)}]")
 
     kind = "broker" if per_broker else "default cluster"
     drop(
-        [name for name, value in found.items() if not _is_valid(name, value)],
+        [name for name, value in valid.items() if not _is_valid(name, value)],
         f"Dynamic {kind} config contains invalid values that will be ignored in",
     )
-    drop(not_dynamic(found), "Non-dynamic configs will be ignored")
+    drop(not_dynamic(valid), "Non-dynamic configs will be ignored")
     drop(
-        security_of_all_listeners(found),
+        security_of_all_listeners(valid),
         "Security configs can be dynamically updated only using listener prefix, base configs will be "
         "ignored",
     )
     if not per_broker:
-        drop(only_per_broker(found), "Per-broker configs defined at default cluster level will be ignored")
-    return found, ignored
+        drop(only_per_broker(valid), "Per-broker configs defined at default cluster level will be ignored")
+
+    return valid, ignored
 
 
 def _is_valid(name: str, value: str) -> bool:
     if without_listener(name) not in DYNAMIC_BROKER:
         return True
+
     try:
         check_types({name: value})
     except ConfigException:

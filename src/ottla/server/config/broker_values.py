@@ -1,4 +1,4 @@
-"""The effective configuration of a broker: the configured values, or Kafka's defaults."""
+"""A broker's effective configuration: the configured values, with Kafka's defaults for the rest."""
 
 from collections.abc import Mapping
 from typing import cast

@@ -1,4 +1,4 @@
-"""Validates the configuration of client metrics subscriptions (KIP-714, `ClientMetricsConfigs`)."""
+"""Validates client metrics subscriptions (KIP-714, `ClientMetricsConfigs`)."""
 
 import re
 from collections.abc import Mapping
@@ -22,12 +22,13 @@ _MATCHED: Final = frozenset(
 
 
 def check_client_metrics(name: str, configs: Mapping[str, str]) -> None:
-    """Validate a subscription. Raises ApiError, ConfigException."""
+    """Validate a subscription's configuration. Raises ApiError or ConfigException."""
     if not name:
         raise ApiError(ErrorCode.INVALID_REQUEST, "Subscription name can't be empty")
     for key in configs:
         if key not in CLIENT_METRICS:
             raise ApiError(ErrorCode.INVALID_REQUEST, f"Unknown client metrics configuration: {key}")
+
     values = {key.name: key.parse(configs[key.name]) for key in CLIENT_METRICS if key.name in configs}
     if "interval.ms" in values:
         _check_interval(cast("int", values["interval.ms"]))
@@ -44,7 +45,7 @@ def _check_interval(interval_ms: int) -> None:
 
 
 def _check_match(pattern: str) -> None:
-    """Check a pattern like `name=regular expression`."""
+    """Check that a pattern has the form `name=regular expression`."""
     parts = pattern.rstrip("=").split("=")
     try:
         if len(parts) == 2 and parts[0].strip() in _MATCHED:

@@ -1,4 +1,4 @@
-"""Definitions of settings (`ConfigDef`)."""
+"""The type, default and validator for each setting (`ConfigDef`)."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
@@ -18,7 +18,7 @@ _CLASSES: Final = {"group.streams.topology.description.plugin.class": TOPOLOGY_D
 
 
 class ConfigKey(NamedTuple):
-    """A setting, from the generated tables."""
+    """The definition of one setting, taken from the generated tables."""
 
     name: str
     type: str
@@ -43,12 +43,13 @@ class ConfigKey(NamedTuple):
     def parse(self, text: str, *, drop_duplicates: bool = True) -> Value:
         """Parse and validate a value. Raises ConfigException.
 
-        A setting that names a Java class accepts only Kafka's default or the class in `_CLASSES`. Duplicates
-        in a list are an error unless `drop_duplicates` is set.
+        A setting that names a Java class accepts only Kafka's default or the class listed in `_CLASSES`.
+        Duplicates in a list are an error unless `drop_duplicates` is set.
         """
         value = parse_type(self.name, text, self.type)
         if self.type == "CLASS" and value not in (self.default, _CLASSES.get(self.name)):
             raise invalid(self.name, text, f"Class {text} could not be found.")
+
         is_checked = self.validator is not None and self.validator[0] == "list"
         if isinstance(value, tuple) and is_checked and drop_duplicates:
             value = tuple(dict.fromkeys(value))
@@ -60,7 +61,7 @@ class ConfigKey(NamedTuple):
 
 
 class Definitions:
-    """All settings of a resource type, in the order of Kafka's definitions."""
+    """All the settings for one resource type, in the order that Kafka defines them."""
 
     def __init__(self, *tables: tuple[Row, ...]) -> None:
         self._rows = {row[0]: row for table in tables for row in table}
@@ -87,8 +88,8 @@ class Definitions:
     def canonical(self, name: str, text: str) -> str:
         """Return the canonical spelling of a value, for example `true` for ` True`.
 
-        The value is returned unchanged if the setting is unknown or the value can't be parsed. Another Kafka
-        version may have stored such a value.
+        The value is returned unchanged if the setting is unknown or the value can't be parsed, which can
+        happen if a different Kafka version stored it.
         """
         key = self.get(name)
         try:
@@ -97,7 +98,7 @@ class Definitions:
             return text
 
     def check(self, properties: Mapping[str, str], *, drop_duplicates: bool = True) -> None:
-        """Raise ConfigException for the first invalid or missing setting, in the order of definition."""
+        """Raise ConfigException for the first invalid or missing setting, in definition order."""
         for name, row in self._rows.items():
             if name in properties:
                 ConfigKey(*row).parse(properties[name], drop_duplicates=drop_duplicates)
@@ -115,14 +116,14 @@ OWN_BROKER: Final = Definitions(
         ("ottla.remote.log.storage.url", "STRING", "", "MEDIUM", None, "read-only"),
     )
 )
-"""Settings that only Ottla has. Each enables or disables a difference from Kafka's behaviour."""
+"""Ottla-specific settings. Each one turns on or off a behaviour that differs from Kafka's."""
 AUTHORIZER: Final = Definitions(authorizer_keys.ROWS)
 """Settings that only the authorizer reads."""
 DYNAMIC_BROKER: Final = Definitions(
     kafka_definitions.BROKER_QUOTAS,
     tuple(row for row in kafka_definitions.BROKER if row[5] != "read-only"),
 )
-"""Settings that can be changed while a broker runs.
+"""Settings that can be changed while a broker is running.
 
 Three of these settings are quotas, which cannot be set in server.properties.
 """

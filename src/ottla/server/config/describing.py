@@ -1,4 +1,4 @@
-"""Describes configurations for DescribeConfigs: values, sources and synonyms (`ConfigHelper`)."""
+"""Builds DescribeConfigs entries, with each setting's value, source and synonyms (`ConfigHelper`)."""
 
 from collections.abc import Callable, Mapping
 from enum import IntEnum
@@ -24,7 +24,7 @@ from ottla.server.config.topic_defaults import topic_defaults
 
 
 class ConfigSource(IntEnum):
-    """The layer that a value comes from, with its number in DescribeConfigs."""
+    """The layer that a value comes from, numbered as in the DescribeConfigs protocol."""
 
     TOPIC = 1
     DYNAMIC_BROKER = 2
@@ -37,7 +37,7 @@ class ConfigSource(IntEnum):
 
 
 class Synonym(NamedTuple):
-    """A value of the same setting in a lower layer or under another name."""
+    """The value that a setting has in a lower layer, or under another name."""
 
     name: str
     value: str | None
@@ -45,7 +45,7 @@ class Synonym(NamedTuple):
 
 
 class DescribedConfig(NamedTuple):
-    """A described setting. Sensitive values are None."""
+    """One setting in a DescribeConfigs response. Sensitive values are replaced with None."""
 
     name: str
     value: str | None
@@ -53,18 +53,19 @@ class DescribedConfig(NamedTuple):
     is_sensitive: bool
     is_read_only: bool
     type: str | None
-    """The setting's type. It is None for an unknown setting, whose value is treated as sensitive."""
+    """The setting's type, or None if the setting is unknown, in which case its value is treated as
+    sensitive."""
     synonyms: tuple[Synonym, ...]
 
 
 def describe_broker(configs: BrokerConfigs) -> list[DescribedConfig]:
-    """Describe the whole configuration of this broker."""
-    shown = _listed(BROKER, configs.values.given)
+    """Describe this broker's entire configuration."""
+    shown = _ordered_names(BROKER, configs.values.given)
     return [_broker_entry(configs, name, _broker_value(configs, name), all_layers=True) for name in shown]
 
 
 def describe_all_brokers(configs: BrokerConfigs) -> list[DescribedConfig]:
-    """Describe the dynamic default of all brokers."""
+    """Describe the cluster-wide dynamic defaults."""
     altered = configs.dynamic_default
     return [_broker_entry(configs, name, altered[name], all_layers=False) for name in hash_order(altered)]
 
@@ -104,31 +105,33 @@ def _with_overrides(
     below: Callable[[str], tuple[Synonym, ...]],
 ) -> list[DescribedConfig]:
     values = {**defaults, **overrides}
-    found = []
-    for name in _listed(definitions, overrides):
+    entries = []
+    for name in _ordered_names(definitions, overrides):
         key = definitions.get(name)
         hidden = key is None or key.is_sensitive
-        value = None if key is None or hidden else _shown(key, values.get(name))
+        value = None if key is None or hidden else _display_value(key, values.get(name))
+
         layers = below(name)
         if name in overrides:
             layers = (Synonym(name, value, source), *layers)
-        first = layers[0].source if layers else ConfigSource.DEFAULT
+        effective_source = layers[0].source if layers else ConfigSource.DEFAULT
         type_ = None if key is None else key.type
-        found.append(DescribedConfig(name, value, first, hidden, False, type_, layers))
-    return found
+        entries.append(DescribedConfig(name, value, effective_source, hidden, False, type_, layers))
+
+    return entries
 
 
-def _listed(definitions: Definitions, given: Mapping[str, str]) -> list[str]:
+def _ordered_names(definitions: Definitions, given: Mapping[str, str]) -> list[str]:
     """Return setting names in Kafka's order.
 
-    Configured names that have no public definition come first, followed by all publicly defined names.
+    Names that are configured but aren't publicly defined come first, followed by all the public names.
     """
     public = [key.name for key in definitions if not key.is_internal]
     others = [name for name in given if name not in public]
     return hash_order(others) + hash_order(public)
 
 
-def _shown(key: ConfigKey, text: str | None) -> str | None:
+def _display_value(key: ConfigKey, text: str | None) -> str | None:
     return key.default if text is None else value_text(key.parse(text))
 
 
@@ -143,9 +146,11 @@ def _broker_entry(
 ) -> DescribedConfig:
     type_ = _broker_type(name)
     hidden = _is_hidden(type_)
+
     layers = _layers(configs, name)
     if not all_layers:
         layers = tuple(synonym for synonym in layers if synonym.source is ConfigSource.DYNAMIC_DEFAULT_BROKER)
+
     source = layers[0].source if layers else ConfigSource.DEFAULT
     read_only = name not in DYNAMIC_BROKER
     return DescribedConfig(name, None if hidden else value, source, hidden, read_only, type_, layers)
@@ -173,7 +178,8 @@ def _layers(configs: BrokerConfigs, name: str) -> tuple[Synonym, ...]:
         (configs.dynamic_default, ConfigSource.DYNAMIC_DEFAULT_BROKER),
         (configs.static, ConfigSource.STATIC_BROKER),
     )
-    found = [
+
+    candidates = [
         Synonym(alias, None if hidden else layer[alias], source)
         for layer, source in layers
         for alias in names
@@ -182,6 +188,7 @@ def _layers(configs: BrokerConfigs, name: str) -> tuple[Synonym, ...]:
     for alias in names:
         key = BROKER.get(alias)
         if key is not None and key.default is not None:
-            found.append(Synonym(alias, None if hidden else key.default, ConfigSource.DEFAULT))
-    first = next((index for index, synonym in enumerate(found) if synonym.name == name), len(found))
-    return tuple(found[first:])
+            candidates.append(Synonym(alias, None if hidden else key.default, ConfigSource.DEFAULT))
+
+    first = next((index for index, synonym in enumerate(candidates) if synonym.name == name), len(candidates))
+    return tuple(candidates[first:])

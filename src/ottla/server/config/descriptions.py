@@ -1,4 +1,4 @@
-"""Descriptions of the settings, for DescribeConfigs and the documentation."""
+"""Human-readable setting descriptions, for DescribeConfigs and the documentation."""
 
 import tomllib
 from collections.abc import Mapping
@@ -14,23 +14,24 @@ _UNITS: Final = {1: "", 60_000: ", in minutes", 3_600_000: ", in hours"}
 
 @cache
 def meanings() -> Mapping[str, Mapping[str, str]]:
-    """Return the descriptions by section of meanings.toml and by setting.
+    """Return the descriptions in meanings.toml, keyed by section and then by setting name.
 
-    If a broker setting is the default of a topic setting, its description refers to the topic setting.
+    If a broker setting supplies the default for a topic setting, its description refers to that topic
+    setting.
     """
-    found = tomllib.loads(files(__package__).joinpath("meanings.toml").read_text(encoding="utf-8"))
+    sections = tomllib.loads(files(__package__).joinpath("meanings.toml").read_text(encoding="utf-8"))
     defaults = {
         broker: f"`{topic}` of topics that don't set it{_UNITS[factor]}"
         for topic, synonyms in TOPIC_SYNONYMS.items()
-        if topic in found["topic"]
+        if topic in sections["topic"]
         for broker, factor in synonyms
     }
-    return found | {"broker": defaults | found["broker"]}
+    return sections | {"broker": defaults | sections["broker"]}
 
 
 @cache
 def limitations() -> Mapping[str, str]:
-    """Return, for each setting that is ignored or refused, a description that gives the reason."""
+    """Return an explanation for each setting that Ottla ignores or rejects."""
     verdicts = {
         "Has no effect": (
             support.BROKER_IGNORED,

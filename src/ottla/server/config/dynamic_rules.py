@@ -1,4 +1,4 @@
-"""Validates changes of dynamic broker settings, with Kafka's messages (`DynamicBrokerConfig`)."""
+"""Validates changes to dynamic broker settings, with Kafka's error messages (`DynamicBrokerConfig`)."""
 
 from collections.abc import Iterable, Mapping
 from typing import Final
@@ -13,23 +13,23 @@ _CLUSTER_LEVEL: Final = ("max.connections", "max.connection.creation.rate", "num
 
 def check_dynamic(properties: Mapping[str, str], *, per_broker: bool) -> None:
     """Raise ConfigException unless all `properties` can be set dynamically, per broker or cluster-wide."""
-    _refuse(not_dynamic(properties), "Cannot update these configs dynamically")
-    _refuse(
+    _reject_if_any(not_dynamic(properties), "Cannot update these configs dynamically")
+    _reject_if_any(
         security_of_all_listeners(properties),
         "These security configs can be dynamically updated only per-listener using the listener prefix",
     )
     check_types(properties)
     if not per_broker:
-        _refuse(
+        _reject_if_any(
             only_per_broker(properties),
             "Cannot update these configs at default cluster level, broker id must be specified",
         )
 
 
 def check_types(properties: Mapping[str, str]) -> None:
-    """Raise ConfigException for invalid values, including the values of listener-prefixed settings.
+    """Raise ConfigException if any value is invalid, including those with a listener prefix.
 
-    As in Kafka, the value of `config.providers` is only checked if it is for a listener.
+    As in Kafka, `config.providers` is checked only when it has a listener prefix.
     """
     checked = {
         without_listener(name): value
@@ -63,6 +63,6 @@ def _is_per_broker(name: str) -> bool:
     return base != name and base not in _CLUSTER_LEVEL
 
 
-def _refuse(names: list[str], reason: str) -> None:
+def _reject_if_any(names: list[str], reason: str) -> None:
     if names:
         raise ConfigException(f"{reason}: [{', '.join(names)}]")

@@ -1,4 +1,4 @@
-"""Validates a broker's configuration of groups (`GroupCoordinatorConfig`, `ShareGroupConfig`)."""
+"""Validates a broker's group settings (`GroupCoordinatorConfig`, `ShareGroupConfig`)."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -32,8 +32,10 @@ def check_groups(values: BrokerValues) -> None:
     _check_codec(values, "offsets.topic.compression.codec")
     _check_assignors(values, "group.share.assignors")
     _check_assignors(values, "group.streams.assignors")
+
     for relation in (*_bounds("consumer"), *_bounds("share"), *_bounds("streams"), *_SHARE):
         _check(values, *relation)
+
     if has_duplicates(values.given.get(_TAGS, "")):
         raise ConfigException(f"{_TAGS} must not contain duplicate tag keys.")
     _check_codec(values, "share.coordinator.state.topic.compression.codec")
@@ -43,7 +45,7 @@ def check_groups(values: BrokerValues) -> None:
 
 
 def has_duplicates(text: str) -> bool:
-    """Return whether a comma-separated list has duplicates. Parsing drops them."""
+    """Return whether a raw comma-separated list contains duplicates, which parsing would drop."""
     elements = [element.strip() for element in text.split(",")]
     return len(set(elements)) < len(elements)
 
@@ -62,11 +64,11 @@ def _bounds(kind: str) -> Iterator[tuple[str, str, str]]:
 
 
 def _bounded(kind: str, name: str) -> Iterator[tuple[str, str, str]]:
-    least = f"group.{kind}.min.{name}"
-    most = f"group.{kind}.max.{name}"
-    yield (most, ">=", least)
-    yield (f"group.{kind}.{name}", ">=", least)
-    yield (f"group.{kind}.{name}", "<=", most)
+    minimum = f"group.{kind}.min.{name}"
+    maximum = f"group.{kind}.max.{name}"
+    yield (maximum, ">=", minimum)
+    yield (f"group.{kind}.{name}", ">=", minimum)
+    yield (f"group.{kind}.{name}", "<=", maximum)
 
 
 def _check(values: BrokerValues, left: str, relation: str, right: str) -> None:

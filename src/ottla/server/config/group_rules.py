@@ -1,4 +1,4 @@
-"""Validates the configuration of groups, with Kafka's messages (`GroupConfig.validate`)."""
+"""Validates per-group configuration, with Kafka's error messages (`GroupConfig.validate`)."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -27,7 +27,7 @@ _BOUNDS: Final = (
     ("streams.task.offset.interval.ms", "group.streams.{}.task.offset.interval.ms"),
     ("streams.num.warmup.replicas", "group.streams.{}.warmup.replicas"),
 )
-"""Each group setting with the broker settings that limit it, in Kafka's order.
+"""Each group setting, paired with the broker settings that limit it, in the order that Kafka checks them.
 
 `{}` stands for `min` or `max`. Some settings have only one of the two limits.
 """
@@ -38,23 +38,26 @@ _DEAD_LETTERS: Final = "errors.deadletterqueue.topic.name"
 
 
 def check_group(configs: Mapping[str, str], broker: BrokerValues) -> None:
-    """Validate the overrides of a group. Raises ApiError, ConfigException."""
+    """Validate a group's configuration overrides. Raises ApiError or ConfigException."""
     for name in configs:
         if name not in GROUP:
             raise _invalid(f"Unknown group config name: {name}")
     if has_duplicates(configs.get(_TAGS, "")):
         raise _invalid(f"{_TAGS} must not contain duplicate tag keys.")
+
     parsed = parsed_group(configs)
     values = {name: parsed[name] for name in configs}
     for name, pattern in _BOUNDS:
         if name in values:
             _check_bounds(name, _number(values[name]), pattern, broker)
+
     assignors = broker.words("group.streams.assignors")
     if _ASSIGNOR in values and values[_ASSIGNOR] not in assignors:
         raise _invalid(
             f"{_ASSIGNOR} '{values[_ASSIGNOR]}' is not a registered task assignor. Registered assignors are: "
             f"[{', '.join(assignors)}]."
         )
+
     for kind in _SESSIONS:
         _check_session(kind, values, broker)
     if str(values.get(_DEAD_LETTERS, "")).startswith("__"):
@@ -62,7 +65,7 @@ def check_group(configs: Mapping[str, str], broker: BrokerValues) -> None:
 
 
 def group_defaults(broker: BrokerValues) -> dict[str, str]:
-    """Return the values that groups without overrides get from the broker's configuration."""
+    """Return the defaults that groups inherit from the broker's configuration."""
     return {
         name: value_text(broker.value(synonym)) or ""
         for name, synonym in GROUP_SYNONYMS.items()
@@ -81,15 +84,16 @@ def parsed_group(configs: Mapping[str, str]) -> dict[str, Value]:
 def _check_bounds(name: str, value: int, pattern: str, broker: BrokerValues) -> None:
     lower = pattern.format("min")
     upper = pattern.format("max")
-    least = broker.number(lower) if lower in BROKER else None
-    most = broker.number(upper) if upper in BROKER else None
-    if (least is None or value >= least) and (most is None or value <= most):
+    minimum = broker.number(lower) if lower in BROKER else None
+    maximum = broker.number(upper) if upper in BROKER else None
+    if (minimum is None or value >= minimum) and (maximum is None or value <= maximum):
         return
-    if least is None:
-        raise _invalid(f"{name} must be less than or equal to {most}")
-    if most is None:
-        raise _invalid(f"{name} must be greater than or equal to {least}")
-    raise _invalid(f"{name} must be in the range {least} to {most} inclusive.")
+
+    if minimum is None:
+        raise _invalid(f"{name} must be less than or equal to {maximum}")
+    if maximum is None:
+        raise _invalid(f"{name} must be greater than or equal to {minimum}")
+    raise _invalid(f"{name} must be in the range {minimum} to {maximum} inclusive.")
 
 
 def _check_session(kind: str, values: Mapping[str, Value], broker: BrokerValues) -> None:

@@ -1,4 +1,4 @@
-"""The configuration of one listener (`AbstractConfig.valuesWithPrefixOverride`)."""
+"""Per-listener configuration (`AbstractConfig.valuesWithPrefixOverride`)."""
 
 from ottla.config.config_exception import ConfigException
 from ottla.net.sasl.jaas import LoginModule, parse_jaas
@@ -7,12 +7,14 @@ from ottla.server.config.synonyms import OF_OAUTHBEARER
 
 
 def listener_values(values: BrokerValues, listener: str) -> BrokerValues:
-    """Return the values, where settings like `listener.name.NAME.ssl.client.auth` take precedence."""
+    """Apply a listener's overrides, such as `listener.name.NAME.ssl.client.auth`, to `values`."""
     prefix = f"listener.name.{listener.lower()}."
     given = values.given
-    own = {name.removeprefix(prefix): value for name, value in given.items() if name.startswith(prefix)}
-    own |= {name.partition(".")[2]: value for name, value in own.items() if name.startswith(OF_OAUTHBEARER)}
-    return BrokerValues({**given, **own}) if own else values
+    overrides = {name.removeprefix(prefix): value for name, value in given.items() if name.startswith(prefix)}
+    overrides |= {
+        name.partition(".")[2]: value for name, value in overrides.items() if name.startswith(OF_OAUTHBEARER)
+    }
+    return BrokerValues({**given, **overrides}) if overrides else values
 
 
 def mechanism_text(values: BrokerValues, mechanism: str, name: str) -> str | None:
@@ -21,7 +23,7 @@ def mechanism_text(values: BrokerValues, mechanism: str, name: str) -> str | Non
 
 
 def login_module(mechanism: str, listener: str, values: BrokerValues) -> LoginModule:
-    """Return the login module of a listener and mechanism. Raises ConfigException."""
+    """Return the login module that a listener uses for a mechanism. Raises ConfigException."""
     text = mechanism_text(values, mechanism, "sasl.jaas.config")
     if text is None:
         key = f"listener.name.{listener.lower()}.{mechanism.lower()}.sasl.jaas.config"

@@ -1,4 +1,4 @@
-"""Parses the configuration of listeners (`AbstractKafkaConfig`)."""
+"""Parses the listener settings (`AbstractKafkaConfig`)."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -25,7 +25,7 @@ class ConfiguredEndpoint(NamedTuple):
 
 
 class Listeners(NamedTuple):
-    """All listeners in a configuration. `bound` has the addresses to listen on."""
+    """All of a node's configured listeners. `bound` holds the addresses that it listens on."""
 
     bound: tuple[ConfiguredEndpoint, ...]
     controller_names: tuple[str, ...]
@@ -43,14 +43,16 @@ class Listeners(NamedTuple):
 
 
 def read_listeners(values: BrokerValues) -> Listeners:
-    """Parse all configuration of listeners. Raises ConfigException."""
+    """Parse all the listener settings. Raises ConfigException."""
     protocols = _protocols(values)
     names = values.words("controller.listener.names")
     bound = endpoints("listeners", values, protocols)
+
     given = values.value("advertised.listeners")
     advertised = bound
     if given is not None:
         advertised = endpoints("advertised.listeners", values, protocols, distinct_ports=False)
+
     return Listeners(
         bound=bound,
         controller_names=names,
@@ -68,26 +70,28 @@ def endpoints(
     """Parse entries like `NAME://host:port`. Raises ConfigException."""
     texts = values.words(key)
     try:
-        found = tuple(_endpoint(text, protocols) for text in texts)
-        _check_distinct(found, texts, distinct_ports)
+        parsed = tuple(_endpoint(text, protocols) for text in texts)
+        _check_distinct(parsed, texts, distinct_ports)
     except ConfigException as error:
         raise ConfigException(
             f"Error creating broker listeners from '[{', '.join(texts)}]': {error}", key
         ) from None
-    return found
+    return parsed
 
 
 def _endpoint(text: str, protocols: Mapping[str, SecurityProtocol]) -> ConfiguredEndpoint:
-    found = re.fullmatch(_ENDPOINT, text)
-    if found is None:
+    match = re.fullmatch(_ENDPOINT, text)
+    if match is None:
         raise ConfigException(f"Unable to parse {text} to a broker endpoint")
-    name = _normalised(found[1])
-    port = int(found[3])
+
+    name = _normalised(match[1])
+    port = int(match[3])
     if name not in protocols:
         raise ConfigException(f"No security protocol defined for listener {name}")
     if not -1 < port < 65_536:
         raise ConfigException(f"The port of {text} is out of range")
-    return ConfiguredEndpoint(name, protocols[name], found[2] or None, port)
+
+    return ConfiguredEndpoint(name, protocols[name], match[2] or None, port)
 
 
 def _normalised(name: str) -> str:
@@ -96,26 +100,28 @@ def _normalised(name: str) -> str:
     return name.upper()
 
 
-def _check_distinct(found: Sequence[ConfiguredEndpoint], texts: Sequence[str], distinct_ports: bool) -> None:
+def _check_distinct(parsed: Sequence[ConfiguredEndpoint], texts: Sequence[str], distinct_ports: bool) -> None:
     shown = f"[{', '.join(texts)}]"
-    if len({endpoint.listener for endpoint in found}) != len(found):
+    if len({endpoint.listener for endpoint in parsed}) != len(parsed):
         raise ConfigException(f"Each listener must have a different name, listeners: {shown}")
     if not distinct_ports:
         return
-    for port in dict.fromkeys(endpoint.port for endpoint in found if endpoint.port):
-        same = [endpoint.host for endpoint in found if endpoint.port == port]
-        if len(same) > 1:
-            _check_same_port(same, port, shown)
+
+    for port in dict.fromkeys(endpoint.port for endpoint in parsed if endpoint.port):
+        hosts = [endpoint.host for endpoint in parsed if endpoint.port == port]
+        if len(hosts) > 1:
+            _check_same_port(hosts, port, shown)
 
 
 def _check_same_port(hosts: Sequence[str | None], port: int, shown: str) -> None:
-    """Check two listeners that share a port.
+    """Check whether listeners are allowed to share a port.
 
     Raises ConfigException unless one listener has an IPv4 address and the other an IPv6 address.
     """
     versions = [_ip_version(host) for host in hosts]
     if versions.count(None) > 1:
         raise ConfigException(f"Each listener must have a different port, listeners: {shown}")
+
     addresses = sorted(version for version in versions if version is not None)
     if len(addresses) == 2:
         if addresses == [4, 6] and None not in versions:
@@ -141,18 +147,18 @@ def _ip_version(host: str | None) -> int | None:
 
 
 def _protocols(values: BrokerValues) -> dict[str, SecurityProtocol]:
-    """Return the security protocol of each listener name."""
-    found = {
+    """Return a mapping from listener names to security protocols."""
+    protocols = {
         _normalised(name): _protocol(protocol, PROTOCOL_MAP)
         for name, protocol in parse_pairs(PROTOCOL_MAP, values.text(PROTOCOL_MAP)).items()
     }
     if not values.is_given(PROTOCOL_MAP):
-        found |= _implied(values)
-    return found
+        protocols |= _implied_protocols(values)
+    return protocols
 
 
-def _implied(values: BrokerValues) -> dict[str, SecurityProtocol]:
-    """Return PLAINTEXT for controller listeners, unless the configuration uses other security protocols."""
+def _implied_protocols(values: BrokerValues) -> dict[str, SecurityProtocol]:
+    """Map controller listeners to PLAINTEXT, unless the configuration uses another security protocol."""
     names = values.words("controller.listener.names")
     secured = [protocol.name for protocol in SecurityProtocol if protocol is not SecurityProtocol.PLAINTEXT]
     if any(name in secured for name in names) or any(
@@ -176,12 +182,13 @@ def _protocol(name: str, key: str) -> SecurityProtocol:
 
 
 def inter_broker_listener(values: BrokerValues, protocols: Mapping[str, SecurityProtocol]) -> str:
-    """Return the name of the listener for connections between brokers."""
+    """Return the name of the inter-broker listener."""
     name = "inter.broker.listener.name"
     protocol = "security.inter.broker.protocol"
     given = values.optional_text(name)
     if given is None:
         return _protocol(values.text(protocol), protocol).name
+
     if values.is_given(protocol):
         raise ConfigException(f"Only one of {name} and {protocol} should be set.")
     listener = _normalised(given)
@@ -196,34 +203,39 @@ def _advertised_controllers(
     bound: Sequence[ConfiguredEndpoint],
     advertised: Sequence[ConfiguredEndpoint],
 ) -> tuple[ConfiguredEndpoint, ...]:
-    """Return the advertised or bound address of each controller listener.
+    """Return each controller listener's advertised address, falling back to its bound address.
 
-    The address of the first listener may also come from `controller.quorum.voters`.
+    The first listener's address may also come from `controller.quorum.voters`.
     """
-    found = []
+    addresses = []
     for name in names:
-        chosen = [
+        advertised_matches = [
             endpoint
             for endpoint in advertised
             if endpoint.listener in names and endpoint.listener == name.upper()
         ]
-        own = [
+        bound_matches = [
             endpoint for endpoint in bound if endpoint.listener in names and endpoint.listener == name.upper()
         ]
-        if chosen:
-            found.append(chosen[0])
-        elif own:
-            found.append(_reachable(values, own[0], is_first=name == names[0]))
-    return tuple(found)
+
+        if advertised_matches:
+            addresses.append(advertised_matches[0])
+        elif bound_matches:
+            addresses.append(_reachable_endpoint(values, bound_matches[0], is_first=name == names[0]))
+
+    return tuple(addresses)
 
 
-def _reachable(values: BrokerValues, bound: ConfiguredEndpoint, *, is_first: bool) -> ConfiguredEndpoint:
+def _reachable_endpoint(
+    values: BrokerValues, bound: ConfiguredEndpoint, *, is_first: bool
+) -> ConfiguredEndpoint:
     if bound.host not in (None, WILDCARD):
         return bound
+
     voters = quorum_voters(values.words("controller.quorum.voters"))
-    mine = voters.get(values.number("node.id")) if is_first else None
-    if mine is None:
+    voter = voters.get(values.number("node.id")) if is_first else None
+    if voter is None:
         return bound._replace(host=None)
-    if mine.host == WILDCARD:
-        raise ConfigException(f"Host string ({mine.host}) is not routeable", "controller.quorum.voters")
-    return bound._replace(host=mine.host, port=mine.port)
+    if voter.host == WILDCARD:
+        raise ConfigException(f"Host string ({voter.host}) is not routeable", "controller.quorum.voters")
+    return bound._replace(host=voter.host, port=voter.port)

@@ -28,6 +28,6 @@ def _is_known(name: str, known: Container[str]) -> bool:
 
 def similar(name: str, known: Iterable[str]) -> str | None:
     """Return the known name that is most similar to `name`, or None if none is close."""
-    from difflib import get_close_matches  # takes 5 ms and is rarely needed
+    from difflib import get_close_matches  # takes 5 ms to import, and is rarely needed
 
     return next(iter(get_close_matches(name, list(known), n=1, cutoff=0.85)), None)

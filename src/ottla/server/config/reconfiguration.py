@@ -1,4 +1,4 @@
-"""Validates configuration changes of a running broker (Kafka's `validateReconfiguration`)."""
+"""Validates configuration changes on a running broker (Kafka's `validateReconfiguration`)."""
 
 from ottla.config.config_exception import ConfigException, invalid
 from ottla.server.config.broker_checks import log_dirs, log_retention_ms
@@ -23,13 +23,13 @@ _CHANGEABLE = (
     "max.connection.creation.rate",
     "num.network.threads",
 )
-"""Settings of a listener that can change while it is open."""
+"""Listener settings that can be changed while the listener is open."""
 
 
 def check_change(old: BrokerValues, new: BrokerValues) -> None:
-    """Raise ConfigException unless a running broker can change to `new`.
+    """Raise ConfigException unless a running broker can switch from `old` to `new`.
 
-    As in Kafka, the message quotes an inner ConfigException, which has the reason.
+    As in Kafka, the message quotes an inner ConfigException that explains the reason.
     """
     try:
         _check_connections(old, new)
@@ -45,7 +45,7 @@ def check_change(old: BrokerValues, new: BrokerValues) -> None:
 
 
 def _check_listeners(old: BrokerValues, new: BrokerValues) -> None:
-    """Check that only the certificates of a listener change. Everything else needs a restart."""
+    """Check that only a listener's certificates are changing, since anything else needs a restart."""
     for listener in read_listeners(new).names:
         prefix = f"listener.name.{listener.lower()}."
         before, after = (_fixed_keys(values, prefix) for values in (old, new))
@@ -81,6 +81,7 @@ def _check_pool(name: str, old: BrokerValues, new: BrokerValues) -> None:
     text = f"Dynamic thread count update validation failed for {name}={after}, value should "
     if after == before:
         return
+
     if after <= 0:
         raise ConfigException(text + "be at least 1")
     if after < before // 2:
@@ -92,6 +93,7 @@ def _check_pool(name: str, old: BrokerValues, new: BrokerValues) -> None:
 def _check_cleaner_threads(old: BrokerValues, new: BrokerValues) -> None:
     before = old.number("log.cleaner.threads")
     after = new.number("log.cleaner.threads")
+
     if after < before // 2:
         raise ConfigException(
             f"Log cleaner threads cannot be reduced to less than half the current value {before}"
@@ -103,20 +105,21 @@ def _check_cleaner_threads(old: BrokerValues, new: BrokerValues) -> None:
 
 
 def _check_local_retention(values: BrokerValues) -> None:
-    """Check that the retention of the local log does not exceed the total retention."""
+    """Check that local retention doesn't exceed total retention."""
     _check_local("log.local.retention.ms", values, "log.retention.ms", log_retention_ms(values))
-    kept_bytes = values.number("log.retention.bytes")
-    _check_local("log.local.retention.bytes", values, "log.retention.bytes", kept_bytes)
+    total_bytes = values.number("log.retention.bytes")
+    _check_local("log.local.retention.bytes", values, "log.retention.bytes", total_bytes)
 
 
-def _check_local(name: str, values: BrokerValues, kept_name: str, kept: int) -> None:
+def _check_local(name: str, values: BrokerValues, total_name: str, total: int) -> None:
     local = values.number(name)
-    if kept < 0 or local == -2:
+    if total < 0 or local == -2:
         return
+
     if local == -1:
-        raise invalid(name, local, f"Value must not be -1 as {kept_name} value is set as {kept}.")
-    if local > kept:
-        raise invalid(name, local, f"Value must not be more than {kept_name} property value: {kept}")
+        raise invalid(name, local, f"Value must not be -1 as {total_name} value is set as {total}.")
+    if local > total:
+        raise invalid(name, local, f"Value must not be more than {total_name} property value: {total}")
 
 
 def _check_cordoned(values: BrokerValues) -> None:

@@ -1,8 +1,8 @@
-"""Which of Kafka's settings Ottla supports.
+"""Classifies Kafka's settings as supported, unsupported or ignored.
 
 *Supported* settings have the same effect as in Kafka. *Unsupported* settings belong to features that Ottla
-does not have yet: only their default is accepted. *Ignored* settings are accepted but have no effect, for the
-given reason. Each setting is in exactly one table.
+doesn't have yet, so only their default value is accepted. *Ignored* settings are accepted but have no effect,
+for the reason given. Every setting appears in exactly one table.
 """
 
 from collections.abc import Mapping
@@ -447,7 +447,7 @@ DYNAMIC_SUPPORTED: Final = (
     "leader.replication.throttled.rate",
     "replica.alter.log.dirs.io.max.bytes.per.second",
 )
-"""Settings of brokers that can only be set dynamically."""
+"""Broker settings that can only be set dynamically."""
 
 TOPIC_SUPPORTED: Final = (
     "cleanup.policy",

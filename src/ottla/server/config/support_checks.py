@@ -1,4 +1,4 @@
-"""Find settings that Ottla does not support, and those that it ignores."""
+"""Detects configured settings that Ottla doesn't support or ignores."""
 
 from collections.abc import Iterator, Mapping
 
@@ -10,8 +10,8 @@ from ottla.server.config.support import BROKER_IGNORED, BROKER_UNSUPPORTED
 from ottla.server.config.synonyms import without_listener
 from ottla.server.config.tiering import is_applied, is_plugin_setting
 
-_OF_LISTENERS = ("ssl.", "sasl.", "connections.max.reauth.ms")
-"""Settings that may be set for one listener, as `listener.name.NAME.KEY`."""
+_PER_LISTENER = ("ssl.", "sasl.", "connections.max.reauth.ms")
+"""Settings that can be overridden per listener, as `listener.name.NAME.KEY`."""
 _KAFKA_PACKAGE = "org.apache.kafka.common.security"
 _BUILT_IN_CLASSES = {
     "gssapi.sasl.login.class": ("kerberos.GssapiClient",),
@@ -30,27 +30,27 @@ _BUILT_IN_CLASSES = {
     ),
     "plain.sasl.server.callback.handler.class": ("plain.internals.PlainServerCallbackHandler",),
 }
-"""Java classes in `_KAFKA_PACKAGE` whose behaviour is built into Ottla, by mechanism and setting."""
+"""Java classes in `_KAFKA_PACKAGE` whose behaviour is built into Ottla, keyed by mechanism and setting."""
 
 
 def check_supported(properties: Mapping[str, str]) -> None:
     """Raise ConfigException for the first unsupported setting that differs from its default."""
     unsupported = {name: reason for reason, names in BROKER_UNSUPPORTED.items() for name in names}
-    for given, value in properties.items():
-        name = without_listener(given)
+    for full_name, value in properties.items():
+        name = without_listener(full_name)
         key = _without_mechanism(name)
         if key in unsupported and not _is_default(key, value) and not _is_built_in(name, value):
             raise ConfigException(
-                f"{given} can't be set: {unsupported[key]}. Remove it, or leave it at its default."
+                f"{full_name} can't be set: {unsupported[key]}. Remove it, or leave it at its default."
             )
-        if given != name and name in BROKER and not name.startswith(_OF_LISTENERS):
+        if full_name != name and name in BROKER and not name.startswith(_PER_LISTENER):
             raise ConfigException(
-                f"{given} can't be set: single listeners can't have their own {name} yet. Remove it."
+                f"{full_name} can't be set: single listeners can't have their own {name} yet. Remove it."
             )
 
 
 def _without_mechanism(name: str) -> str:
-    """Return a setting such as `plain.sasl.login.class` without its SASL mechanism."""
+    """Strip the SASL mechanism from a setting name such as `plain.sasl.login.class`."""
     key = name.partition(".")[2]
     return key if key.startswith("sasl.") else name
 
@@ -66,19 +66,22 @@ def _is_built_in(name: str, value: str) -> bool:
 
 
 def ignored_keys(properties: Mapping[str, str]) -> Iterator[tuple[list[str], str]]:
-    """Yield the given settings that have no effect, grouped by the reason.
+    """Yield the configured settings that have no effect, grouped by reason.
 
-    Settings that Kafka does not have come last.
+    Settings that are unknown to Kafka come last.
     """
     for reason, names in BROKER_IGNORED.items():
-        found = [name for name in names if name in properties]
-        if found:
-            yield found, reason
+        ignored = [name for name in names if name in properties]
+        if ignored:
+            yield ignored, reason
+
     unused = [name for name in AUTHORIZER.names() if name in properties]
     if unused and not properties.get("authorizer.class.name"):
         yield unused, "authorizer.class.name is not set, so all clients may do everything"
+
     if tuning := [name for name in properties if is_plugin_setting(name) and not is_applied(name)]:
         yield tuning, "Ottla's tiered storage has no such settings"
-    for name, meant in unknown_names(properties).items():
+
+    for name, suggestion in unknown_names(properties).items():
         reason = f"Kafka {KAFKA_SERIES} knows no such configuration"
-        yield [name], reason if meant is None else f"{reason} (did you mean {meant}?)"
+        yield [name], reason if suggestion is None else f"{reason} (did you mean {suggestion}?)"

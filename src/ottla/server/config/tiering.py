@@ -1,4 +1,4 @@
-"""The settings of tiered storage: Kafka's, one URL of our own, and those of Aiven's plug-in."""
+"""Reads the tiered storage settings: Kafka's, those for Aiven's plug-in, and Ottla's own store URL."""
 
 from collections.abc import Mapping
 from typing import Final, NamedTuple, cast
@@ -33,7 +33,8 @@ _ONLY_DEFAULT: Final = {
         _NO_CREDENTIALS,
     ),
 }
-"""Settings that would change the objects or the credentials, with their default and a remedy."""
+"""Settings that must keep their default because they would affect the stored objects or the credentials. Each
+maps to its default and a suggested alternative."""
 _APPLIED: Final = {
     _BACKEND,
     *(f"{_STORE}{name}" for name in ("storage.root", "storage.s3.bucket.name", "key.prefix", "chunk.size")),
@@ -44,14 +45,14 @@ _APPLIED: Final = {
 
 
 class KeyFiles(NamedTuple):
-    """The PEM files of an RSA key pair."""
+    """The paths to an RSA key pair's PEM files."""
 
     public: str
     private: str
 
 
 class StoreSettings(NamedTuple):
-    """Where copies are, and how new ones are written."""
+    """Where remote segments are stored, and how new ones are written."""
 
     url: str
     """A directory, or `s3://BUCKET/PREFIX`."""
@@ -60,11 +61,15 @@ class StoreSettings(NamedTuple):
     chunk_bytes: int
     key_pairs: Mapping[str, KeyFiles]
     key_pair_id: str | None
-    """The key pair for new copies, or None without encryption."""
+    """The key pair that encrypts new remote segments, or None if encryption is disabled."""
 
 
 class MetadataTopicSettings(NamedTuple):
-    """How `__remote_log_metadata` is created. None means 3 and 2 replicas, if there are enough brokers."""
+    """Settings for creating the `__remote_log_metadata` topic.
+
+    If they are None, the replication factor defaults to 3 and the minimum ISR to 2, provided that there are
+    enough brokers.
+    """
 
     partitions: int
     replication_factor: int | None
@@ -85,17 +90,19 @@ def is_applied(name: str) -> bool:
 
 
 def store_settings(values: BrokerValues) -> StoreSettings:
-    """Raises ConfigException."""
+    """Parse the remote store's settings. Raises ConfigException."""
     given = values.given
     for name, (default, remedy) in _ONLY_DEFAULT.items():
         if given.get(name, default).strip().lower() not in (default.lower(), ""):
             raise ConfigException(f"{name} can't be set. {remedy}")
+
     chunk_bytes = _number(given, f"{_STORE}chunk.size") or _CHUNK_BYTES
     if chunk_bytes > _CHUNK_BYTES_MAX:
         raise invalid(f"{_STORE}chunk.size", chunk_bytes, f"Value must be no more than {_CHUNK_BYTES_MAX}")
-    key_pairs, key_pair_id = _encryption(given)
+
+    key_pairs, key_pair_id = _read_key_pairs(given)
     return StoreSettings(
-        url=_url(values),
+        url=_store_url(values),
         s3_options={option: given[name] for name, option in _S3_OPTIONS.items() if name in given},
         key_prefix=given.get(f"{_STORE}key.prefix", ""),
         chunk_bytes=chunk_bytes,
@@ -105,7 +112,7 @@ def store_settings(values: BrokerValues) -> StoreSettings:
 
 
 def metadata_topic_settings(values: BrokerValues) -> MetadataTopicSettings:
-    """Raises ConfigException."""
+    """Parse the settings for the `__remote_log_metadata` topic. Raises ConfigException."""
     given = values.given
     return MetadataTopicSettings(
         partitions=_number(given, f"{_TOPIC}num.partitions") or 50,
@@ -114,38 +121,43 @@ def metadata_topic_settings(values: BrokerValues) -> MetadataTopicSettings:
     )
 
 
-def _url(values: BrokerValues) -> str:
+def _store_url(values: BrokerValues) -> str:
     plugin = values.optional_text("remote.log.storage.manager.class.name")
     if plugin not in (None, f"{_PLUGIN}.RemoteStorageManager"):
         raise ConfigException(
             f"remote.log.storage.manager.class.name can't be {plugin}: Ottla has only the layout of "
             f"{_PLUGIN}.RemoteStorageManager, and can't read the history that another plug-in has stored."
         )
+
     url = values.text(URL)
     backend = values.given.get(_BACKEND, "").strip()
     if bool(url) == bool(backend):
         raise ConfigException(f"Tiered storage needs one store. Set either {URL} or {_BACKEND}.")
+
     if backend == f"{_PLUGIN}.storage.filesystem.FileSystemStorage":
         return _required(values.given, f"{_STORE}storage.root")
     if backend == f"{_PLUGIN}.storage.s3.S3Storage":
         return f"s3://{_required(values.given, f'{_STORE}storage.s3.bucket.name')}"
     if backend:
         raise invalid(_BACKEND, backend, "Ottla has only the plug-in's FileSystemStorage and S3Storage")
+
     url = url.removeprefix("file://")
     if "://" in url and (not url.startswith("s3://") or "@" in url):
         raise ConfigException(f"{URL} must be a directory, or s3://BUCKET/PREFIX without credentials.")
     return url
 
 
-def _encryption(given: Mapping[str, str]) -> tuple[dict[str, KeyFiles], str | None]:
+def _read_key_pairs(given: Mapping[str, str]) -> tuple[dict[str, KeyFiles], str | None]:
     enabled, pair_id, pairs = (f"{_ENCRYPTION}{name}" for name in ("enabled", "key.pair.id", "key.pairs"))
     names = {
         key_id: KeyFiles(f"{pairs}.{key_id}.public.key.file", f"{pairs}.{key_id}.private.key.file")
         for key_id in cast("tuple[str, ...]", parse_type(pairs, given.get(pairs, ""), "LIST"))
     }
-    for name in given:  # a misspelt name must not leave the objects unencrypted
+
+    for name in given:  # a typo must not silently leave the objects unencrypted
         if name.startswith(_ENCRYPTION) and name not in (enabled, pair_id) and not name.startswith(pairs):
             raise ConfigException(f"{name} is unknown. Encryption has {enabled}, {pair_id} and {pairs}.")
+
     key_pairs = {
         key_id: KeyFiles(*(_required(given, name) for name in files)) for key_id, files in names.items()
     }
@@ -165,6 +177,7 @@ def _required(given: Mapping[str, str], name: str) -> str:
 def _number(given: Mapping[str, str], name: str) -> int | None:
     if name not in given:
         return None
+
     number = cast("int", parse_type(name, given[name], "INT"))
     if number < 1:
         raise invalid(name, number, "Value must be at least 1")

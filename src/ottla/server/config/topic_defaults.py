@@ -1,4 +1,4 @@
-"""The defaults for topics in a broker's configuration (`extractLogConfigMap`)."""
+"""Derives topic defaults from a broker's configuration (`extractLogConfigMap`)."""
 
 from collections.abc import Mapping
 
@@ -11,9 +11,9 @@ def topic_defaults(values: BrokerValues) -> dict[str, str]:
     """Return the topic defaults that the broker's configuration sets, keyed by topic setting name."""
     defaults = {}
     for topic_name in TOPIC_SYNONYMS:
-        found = given_synonym(topic_name, values.given)
-        if found is not None:
-            defaults[topic_name] = in_topic_units(values, *found)
+        synonym = given_synonym(topic_name, values.given)
+        if synonym is not None:
+            defaults[topic_name] = in_topic_units(values, *synonym)
     return defaults
 
 
@@ -26,7 +26,7 @@ def given_synonym(topic_name: str, given: Mapping[str, str]) -> tuple[str, int] 
 
 
 def in_topic_units(values: BrokerValues, name: str, factor: int) -> str:
-    """Convert a broker's value to the topic's unit. An unlimited retention is -1."""
+    """Convert a broker setting's value to the topic setting's unit. Unlimited retention becomes -1."""
     if name.startswith("log.retention.") and factor * values.number(name) < 0:
         return "-1"
     if factor != 1:

@@ -1,4 +1,4 @@
-"""Validates the configuration of topics, with Kafka's messages (`LogConfig.validate`)."""
+"""Validates topic configuration, with Kafka's error messages (`LogConfig.validate`)."""
 
 from collections.abc import Mapping
 from functools import cache
@@ -9,9 +9,9 @@ from ottla.config.value_types import Value
 from ottla.protocol.errors import ApiError, ErrorCode
 from ottla.server.config.definitions import TOPIC
 
-_SAME = -2
-"""A local retention that equals the retention of the whole log."""
-_OF_REMOTE_LOG_METADATA = {
+_SAME_AS_TOTAL = -2
+"""The local retention value that means "the same as the total retention"."""
+_SAFE_FOR_METADATA_TOPIC = {
     "remote.storage.enable": "false",
     "cleanup.policy": "delete",
     "retention.ms": "-1",
@@ -26,13 +26,14 @@ def check_topic(
     *,
     has_tiered_storage: bool = False,
 ) -> None:
-    """Validate the overrides of a topic.
+    """Validate a topic's configuration overrides.
 
-    `defaults` are the broker's default values for topic settings. Raises ApiError, ConfigException.
+    `defaults` holds the broker's default values for topic settings. Raises ApiError or ConfigException.
     """
     for name in configs:
         if name not in TOPIC:
             raise ApiError(ErrorCode.INVALID_CONFIG, f"Unknown topic config name: {name}")
+
     values = parsed_topic({**defaults, **configs})
     _check_compaction_lag(values)
     if values["remote.storage.enable"]:
@@ -49,8 +50,8 @@ def check_topic(
 
 
 def check_remote_log_metadata(configs: Mapping[str, str], existing: Mapping[str, str]) -> None:
-    """Refuse new overrides that would remove records of `__remote_log_metadata`. Raises ConfigException."""
-    for name, safe in _OF_REMOTE_LOG_METADATA.items():
+    """Raise ConfigException if a new override could remove records from `__remote_log_metadata`."""
+    for name, safe in _SAFE_FOR_METADATA_TOPIC.items():
         value = configs.get(name, safe)
         if value != existing.get(name) and TOPIC[name].parse(value) != TOPIC[name].parse(safe):
             raise invalid(
@@ -90,6 +91,7 @@ def _check_tiering(values: Mapping[str, Any], *, has_tiered_storage: bool) -> No
             "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an "
             "empty list."
         )
+
     for check in (_check_local_retention, _check_copy_lag, _check_disabled_copy):
         for unit in ("bytes", "ms"):
             check(values, unit)
@@ -107,7 +109,7 @@ def _check_local_retention(values: Mapping[str, Any], unit: str) -> None:
 
 def _check_copy_lag(values: Mapping[str, Any], unit: str) -> None:
     name = f"local.retention.{unit}"
-    local = values[f"retention.{unit}"] if values[name] == _SAME else values[name]
+    local = values[f"retention.{unit}"] if values[name] == _SAME_AS_TOTAL else values[name]
     lag = values[f"remote.copy.lag.{unit}"]
     if 0 <= local < lag:
         raise invalid(
@@ -117,7 +119,7 @@ def _check_copy_lag(values: Mapping[str, Any], unit: str) -> None:
 
 def _check_disabled_copy(values: Mapping[str, Any], unit: str) -> None:
     name = f"retention.{unit}"
-    if values["remote.log.copy.disable"] and values[f"local.{name}"] not in (_SAME, values[name]):
+    if values["remote.log.copy.disable"] and values[f"local.{name}"] not in (_SAME_AS_TOTAL, values[name]):
         raise ApiError(
             ErrorCode.INVALID_CONFIG,
             f"When `remote.log.copy.disable` is set to true, the `local.{name}` and `{name}` must be set to "

@@ -1,4 +1,4 @@
-"""Binds the listeners, accepts connections, and closes those that are idle for too long."""
+"""Binds the listeners, accepts connections, and closes connections that stay idle for too long."""
 
 import asyncio
 import math
@@ -32,11 +32,12 @@ from ottla.server.runtime.loop.tasks import Tasks
 from ottla.server.runtime.response_memory import ResponseMemory
 
 CONTROLLER_CONNECTIONS_MIN: Final = 100
-"""Lowest per-address limit on controller listeners. A limit meant for clients must not break the quorum."""
+"""The lowest per-address limit on controller listeners, so that a limit meant for clients can't break the
+quorum."""
 
 
 class Acceptor:
-    """The listeners of one node and their connections."""
+    """Owns a node's listeners and tracks their open connections."""
 
     def __init__(
         self,
@@ -57,21 +58,25 @@ class Acceptor:
         self._tasks = tasks
         self._idle_max_ms = idle_max_ms
         self._frame_bytes_max = frame_bytes_max
-        # The event loop may accept a whole backlog before the first of these sockets is refused.
+
+        # The event loop may accept an entire backlog before we get a chance to reject any of those sockets.
         self._backlog = min(backlog, max(1, sockets_max // 16))
         self._shared = ConnectionResources(clock, deadlines, response_memory, start_together)
         self._sockets = SocketLimit(sockets_max, clock)
         self._authentication_memory = AuthenticationMemory(clock)
+
         self.limits = ConnectionLimits()
         """The connection limits for clients."""
         self._controller_limits = ConnectionLimits()
-        """Separate limits, so that a broker's clients can't use up the connections to the controller."""
+        """Separate limits for controller listeners, so that a broker's clients can't crowd out connections to
+        the controller."""
         self.inter_broker_listener: str | None = None
-        """The name of the inter-broker listener, or None if it is also the only listener for clients."""
+        """The inter-broker listener's name, or None if it is also the only listener that clients can use."""
         self.rates = ConnectionRates(windows)
+
         self._connections: OrderedDict[int, Connection] = OrderedDict()
         self.by_listener: dict[str, set[Connection]] = {}
-        """The open connections, by the name of their listener."""
+        """The open connections, keyed by listener name."""
         self._clients: dict[Connection, None] = {}
         self._servers: dict[asyncio.AbstractServer | TlsListener, Listener] = {}
         self._accepted = 0
@@ -84,7 +89,7 @@ class Acceptor:
 
     @property
     def held_bytes(self) -> int:
-        """Memory of all requests that are incomplete or not started yet."""
+        """The memory held by all requests that are incomplete or haven't started yet."""
         return sum(connection.held_bytes for connection in self._connections.values())
 
     async def listen(
@@ -92,13 +97,14 @@ class Acceptor:
     ) -> int:
         """Bind the listener and return its port. `pipeline` handles the requests. Raises OSError.
 
-        `tls` returns the context for a new connection. `tls` is None if the listener is not encrypted.
+        `tls` is called to get the TLS context for each new connection. Pass None for an unencrypted listener.
         """
         self.by_listener.setdefault(listener.name, set())
-        on_open = partial(self._opened, listener, pipeline)
+        on_open = partial(self._on_open, listener, pipeline)
         create = partial(self._accept, pipeline, on_open)
         if self._sweep is None and self._idle_max_ms >= 0:
             self._sweep = self._deadlines.after(self._idle_max_ms, self._close_idle)
+
         if tls is not None:
             admission = Admission(self.limits, self.rates, self._clock) if listener.kind == "broker" else None
             encrypted = TlsListener(
@@ -113,6 +119,7 @@ class Acceptor:
             )
             self._servers[encrypted] = listener
             return encrypted.listen(listener.host, listener.port, self._backlog)
+
         server = await asyncio.get_running_loop().create_server(
             create, bind_hosts(listener.host), listener.port, backlog=self._backlog
         )
@@ -130,13 +137,13 @@ class Acceptor:
         )
 
     def forget_repeated(self) -> None:
-        """Clear the fast path of each connection, so that its next request takes the general path."""
+        """Reset every connection's fast path, so that its next request takes the general path."""
         for connection in self._connections.values():
             connection.repeated = None
 
     @contextmanager
     def refuse_clients(self) -> Iterator[None]:
-        """Close the connections of the broker listeners, and each new one until the block ends."""
+        """Close all client connections to the broker, and reject new ones until the block exits."""
         self.refuses_clients = True
         for connection in list(self._clients):
             connection.abort()
@@ -146,7 +153,7 @@ class Acceptor:
             self.refuses_clients = False
 
     async def close_clients(self) -> None:
-        """Stop serving clients. Responses that are ready are still written."""
+        """Stop serving clients, but still write any responses that are ready."""
         await _close([server for server, listener in self._servers.items() if listener.kind == "broker"])
         for connection in list(self._clients):
             connection.close()
@@ -155,17 +162,19 @@ class Acceptor:
         """Close the listeners and all connections, and wait until their sockets are closed."""
         self._closed = True
         await _close(list(self._servers))
+
         for connection in list(self._connections.values()):
             connection.close()
         if self._sweep is not None:
             self._sweep.cancel()
+
         await asyncio.sleep(0)  # let the transports flush what they can without blocking
         for connection in list(self._connections.values()):
             connection.transport.abort()
         await asyncio.sleep(0)  # an aborted transport closes its socket in the next iteration
 
     def drop(self) -> None:
-        """Simulate the end of the process: forget all connections without notifying the peers."""
+        """Simulate a process crash by forgetting all connections without notifying their peers."""
         self._closed = True
         for server in self._servers:
             server.close()
@@ -182,27 +191,31 @@ class Acceptor:
             on_close=self._forget,
         )
 
-    def _opened(self, listener: Listener, pipeline: Pipeline, connection: Connection) -> None:
+    def _on_open(self, listener: Listener, pipeline: Pipeline, connection: Connection) -> None:
         connection.last_active_ms = self._clock.mono_ms()
         self._connections[connection.identity] = connection
         self.by_listener[listener.name].add(connection)
+
         if self._closed or (self.refuses_clients and listener.kind == "broker"):
             connection.transport.abort()
             return
+
         is_for_controller = listener.kind == "controller"
         evict = partial(_evict, pipeline, connection)
         if not self._sockets.add(connection, evict, is_for_controller=is_for_controller):
             connection.transport.abort()
             return
+
         if not pipeline.has_permission(connection):
             self._authentication_memory.add(connection, connection.client_host, CONNECTION_BYTES, evict)
             connection.count_memory = partial(self._count_memory, pipeline, connection)
-        if not is_for_controller:
-            self._opened_by_client(listener, connection)
-        elif (address_max := self._controller_limits.add(connection)) is not None:
-            self._refuse(connection, address_max)
 
-    def _refuse(self, connection: Connection, address_max: int) -> None:
+        if not is_for_controller:
+            self._on_client_open(listener, connection)
+        elif (address_max := self._controller_limits.add(connection)) is not None:
+            self._reject(connection, address_max)
+
+    def _reject(self, connection: Connection, address_max: int) -> None:
         self.limits.log_refusal(connection.client_host, address_max, self._clock.now())
         connection.transport.abort()
 
@@ -212,23 +225,26 @@ class Acceptor:
         elif pipeline.has_permission(connection):
             self._authentication_memory.remove(connection)
             connection.count_memory = None
-        else:  # `RequestMemory` counts its requests, but not what TLS reads ahead while they wait
+        else:  # `RequestMemory` covers its requests, but not the bytes that TLS reads ahead while they wait
             reads_ahead = connection.held_bytes and connection.transport.get_extra_info("sslcontext")
             self._authentication_memory.grow(connection, 0, TLS_READ_AHEAD_BYTES if reads_ahead else 0)
 
-    def _opened_by_client(self, listener: Listener, connection: Connection) -> None:
+    def _on_client_open(self, listener: Listener, connection: Connection) -> None:
         self._clients[connection] = None
         address_max = self.limits.add(connection, is_inter_broker=listener.name == self.inter_broker_listener)
         if address_max is not None:
-            self._refuse(connection, address_max)
+            self._reject(connection, address_max)
             return
+
         if connection.transport.get_extra_info("ssl_object") is not None:
-            return  # counted before the handshake
+            return  # already counted before the handshake
         delay = self.rates.add(connection.client_host, connection.last_active_ms)
         if delay.ms:
             connection.pause(PauseReason.CONNECTION_RATE)
-            end = connection.transport.abort if delay.is_refused else partial(self._resume, connection)
-            self._deadlines.after(delay.ms, end)
+            after_delay = (
+                connection.transport.abort if delay.is_refused else partial(self._resume, connection)
+            )
+            self._deadlines.after(delay.ms, after_delay)
 
     def _resume(self, connection: Connection) -> None:
         connection.resume(PauseReason.CONNECTION_RATE)
@@ -244,7 +260,7 @@ class Acceptor:
         self._authentication_memory.remove(connection)
 
     def _close_idle(self) -> None:
-        """Close connections without requests or pending responses for `connections.max.idle.ms`."""
+        """Close connections with no requests or pending responses for `connections.max.idle.ms`."""
         now_ms = self._clock.mono_ms()
         for connection in list(self._connections.values()):
             if connection.check_activity():

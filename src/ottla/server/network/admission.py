@@ -1,4 +1,4 @@
-"""Limits the TLS handshakes of clients, because a handshake costs far more than a plaintext connection."""
+"""Limits clients' TLS handshakes, which cost far more than accepting a plaintext connection."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -19,12 +19,13 @@ class Admission:
 
     @asynccontextmanager
     async def handshake(self, address: str) -> AsyncIterator[bool]:
-        """Wait until a client may start its handshake. Yields False if it must be disconnected."""
+        """Wait until the client may start its handshake, or yield False if it must be disconnected."""
         address_max = self._limits.start_handshake(address)
         if address_max is not None:
             self._limits.log_refusal(address, address_max, self._clock.now())
             yield False
             return
+
         try:
             delay = self._rates.add(address, self._clock.mono_ms())
             await asyncio.sleep(delay.ms / 1_000)

@@ -1,9 +1,9 @@
-"""Bounds the memory, and so the number, of unauthenticated and unauthorized connections.
+"""Bounds the memory, and therefore the number, of unauthenticated and unauthorized connections.
 
-Above the limit, the node finds the address that holds the most memory, and closes its longest idle
-connection. The large and the small connections of an address count separately. So an attacker loses its own
-connections. To evict an honest client at the same address, the attacker must open hundreds of connections
-within one round trip.
+When the limit is exceeded, the node finds the address that is using the most memory and closes whichever of
+its connections has been idle the longest. An address's large and small connections are counted separately.
+This way, an attacker loses its own connections first: to evict a legitimate client at the same address, it
+would have to open hundreds of connections within one round trip.
 """
 
 import logging
@@ -19,26 +19,27 @@ from ottla.server.runtime.memory_budget import AUTHENTICATION_BYTES_MAX
 _log = logging.getLogger("kafka.network.Acceptor")
 _KIB: Final = 1024
 CONNECTION_BYTES: Final = 64 * _KIB
-"""Estimated memory of a TLS connection.
+"""The estimated memory used by a TLS connection.
 
-Plaintext connections count the same, because their number must be limited too. The event loop reads or closes
-all ready sockets before it serves any, which takes about 30 µs per socket.
+Plaintext connections are charged the same amount, because their number must be limited too: the event loop
+reads or closes every ready socket before it serves any of them, which takes about 30 µs per socket.
 """
 HANDSHAKE_BYTES: Final = 320 * _KIB
-"""Assumed memory of a TLS handshake. The node can't see how much the client sends during it."""
+"""The memory that we assume a TLS handshake uses, since the node can't see how much the client sends during
+one."""
 TLS_READ_AHEAD_BYTES: Final = 768 * _KIB
-"""Estimated memory of the encrypted bytes that the event loop still reads from a paused connection."""
+"""An estimate of how many encrypted bytes the event loop may still read from a paused connection."""
 _COPIES: Final = 4
 """How many copies of a client's bytes TLS and the SASL mechanism may keep."""
 _SMALL_BYTES_MAX: Final = 128 * _KIB
 
 _Group = tuple[str, bool]
-"""The key of a connection group: the client's address, and whether the connections are large."""
+"""Identifies a group of connections by client address and by whether they are large."""
 
 
 @dataclass(slots=True)
-class _Held:
-    """The memory of one connection."""
+class _Usage:
+    """The memory charged to one connection."""
 
     address: str
     evict: Callable[[], bool]
@@ -55,26 +56,26 @@ class _Held:
 
 
 class AuthenticationMemory:
-    """The connections of one node that are in their TLS handshake or SASL exchange, or are unauthorized."""
+    """Tracks the memory used by connections in a TLS handshake or SASL exchange, or unauthorized."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
-        self._held: dict[object, _Held] = {}
+        self._held: dict[object, _Usage] = {}
         self._owners: dict[_Group, dict[object, None]] = {}
-        """The connections of each group, longest idle first."""
+        """The connections in each group, starting with the one that has been idle the longest."""
         self._group_bytes: Counter[_Group] = Counter()
         self._held_bytes = 0
         self._evictions = LimitedLog(_log, "Closed %s more unauthorized connections", lines_max=1)
 
     def add(self, owner: object, address: str, size: int, evict: Callable[[], bool]) -> None:
-        """Count a new connection.
+        """Start tracking a new connection.
 
         `evict` closes the connection unless its client is authorized by then, and returns whether it did.
         """
-        self._count(owner, _Held(address, evict, size))
+        self._count(owner, _Usage(address, evict, size))
 
     def grow(self, owner: object, read_bytes: int, buffer_bytes: int) -> None:
-        """Count that `read_bytes` have arrived, and that the receive buffer now has `buffer_bytes`."""
+        """Record that `read_bytes` have arrived, and that the receive buffer now holds `buffer_bytes`."""
         if (held := self._held.get(owner)) is not None:
             self.remove(owner)
             held.lasting_bytes += _COPIES * read_bytes
@@ -82,7 +83,7 @@ class AuthenticationMemory:
             self._count(owner, held)
 
     def remove(self, owner: object) -> None:
-        """Stop counting a connection. Does nothing for an unknown connection."""
+        """Stop tracking a connection. Unknown connections are ignored."""
         if (held := self._held.pop(owner, None)) is not None:
             group = held.group
             del self._owners[group][owner]
@@ -91,11 +92,12 @@ class AuthenticationMemory:
             if not self._owners[group]:
                 del self._owners[group], self._group_bytes[group]
 
-    def _count(self, owner: object, held: _Held) -> None:
+    def _count(self, owner: object, held: _Usage) -> None:
         self._held[owner] = held
         self._owners.setdefault(held.group, {})[owner] = None
         self._group_bytes[held.group] += held.size
         self._held_bytes += held.size
+
         while self._held_bytes > AUTHENTICATION_BYTES_MAX:
             self._evict_one()
 
@@ -104,6 +106,7 @@ class AuthenticationMemory:
         owner = next(iter(self._owners[largest]))
         held = self._held[owner]
         self.remove(owner)
+
         if held.evict():
             self._evictions.info(
                 self._clock.now(),

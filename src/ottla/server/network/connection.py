@@ -1,12 +1,13 @@
-"""One accepted connection: starts the requests in its frames, and writes the responses in request order.
+"""An accepted connection, which starts incoming requests and writes their responses in order.
 
-A connection uses callbacks, not asyncio tasks. All complete frames of one read are handled in place in the
-receive buffer, and their responses leave with one write. Each kind of waiting has its own module:
-`waiting_requests.py`, `waiting_responses.py`, `pause_reasons.py`, and `turns.py` for requests that wait for a
-time slice.
+A connection is driven by callbacks rather than asyncio tasks. All the complete frames from one read are
+handled in place in the receive buffer, and their responses are sent in a single write. Each kind of waiting
+has its own module: `waiting_requests.py`, `waiting_responses.py`, `pause_reasons.py`, and `turns.py` for
+requests that are waiting for a time slice.
 
-A producer with acks=0 may disconnect at once. So a connection outlives its socket until its complete produce
-requests are served (Kafka's `closingChannels`), and counts for all limits until then (`connection_state.py`).
+A producer with acks=0 may disconnect right after sending. A connection therefore outlives its socket until
+the produce requests that it received in full have been served (Kafka's `closingChannels`), and it counts
+towards every limit until then (`connection_state.py`).
 """
 
 import asyncio
@@ -38,16 +39,18 @@ from ottla.server.runtime.loop.deadlines import Deadline
 
 _SIZE = Struct(">i").unpack_from
 _GATHERED_BYTES_MAX = 4 * 1024
-"""Largest read whose requests are gathered, to be handled together with those of other connections.
+"""The largest read whose requests are gathered, so that they can be handled together with other connections'
+requests.
 
 Gathering copies the bytes, which costs more than it saves for larger reads.
 """
 _UNSENT_BYTES_MAX = 64 * 1024
-"""Unsent bytes above which the connection flushes before the next request, to detect a slow reader."""
+"""Once this many bytes are unsent, flush before starting the next request, so that a slow reader is
+detected."""
 
 
 class Connection(asyncio.BufferedProtocol):
-    """Kafka's framing on one accepted socket."""
+    """Implements Kafka's request framing on an accepted socket."""
 
     transport: asyncio.Transport
 
@@ -68,40 +71,43 @@ class Connection(asyncio.BufferedProtocol):
         self.identity = identity
         self.frame_bytes_max = frame_bytes_max
         self._on_open = on_open
+
         self._requests = WaitingRequests(shared.buffers, shared.request_memory)
         self._responses = WaitingResponses()
         self._unsent: list[Bytes] = []
-        """Responses that are written by the next `flush`."""
+        """Responses that the next `flush` will write."""
         self._unsent_bytes = 0
         self._plain_socket: int | None = None
-        """The descriptor of the socket. None with TLS, and in the simulator."""
+        """The socket's file descriptor, or None when using TLS or running in the simulator."""
         self._holds_response = False
-        """Whether the node's `ResponseMemory` counts a large response of this connection."""
+        """Whether the node's `ResponseMemory` is tracking a large response for this connection."""
         self._is_starting = False
-        """Whether the connection is starting requests now. If so, it writes their responses afterwards."""
+        """Whether the connection is in the middle of starting requests, in which case it writes their
+        responses afterwards."""
+
         self._state: ConnectionState = OPEN
         self.pause_reasons: set[PauseReason] = set()
         self._disconnect_callbacks: tuple[Callable[[Connection], None], ...] = (on_close,)
         self._was_active = True
         self.last_active_ms = 0
         self.last_turn_s = 0.0
+
         self.repeated: Repeated | None = None
         self.gathered: memoryview | None = None
-        """Requests that are started when the `LoopBatch` ends."""
+        """Requests that will be started when the `LoopBatch` ends."""
+
         self.client_host = ""
         self.session = Session(ANONYMOUS, "")
         self.sasl: SaslServerAuthenticator | None = None
-        """The state of SASL authentication. None on listeners without SASL."""
+        """The SASL authentication state, or None if the listener doesn't use SASL."""
         self.count_memory: Callable[[int], None] | None = None
-        """Reports the memory of a not yet authorized client to `AuthenticationMemory`.
-
-        The callback is None once the client is authorized.
+        """Reports this connection's memory use to `AuthenticationMemory`. None once the client is authorized.
 
         The argument is the number of bytes just read, or 0 if only waiting requests were started.
         """
         self._session_end: Deadline | None = None
 
-    # --- callbacks of asyncio -------------------------------------------------------------------
+    # --- asyncio callbacks ----------------------------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         # uvloop's transport does not inherit from asyncio's.
@@ -110,26 +116,30 @@ class Connection(asyncio.BufferedProtocol):
             self.client_host = java_text(peer[0])
         if (socket := transport.get_extra_info("socket")) and not transport.get_extra_info("sslcontext"):
             self._plain_socket = socket.fileno()
+
         try:
             self._pipeline.open_session(self)
-        except Exception as fault:  # noqa: BLE001  an odd certificate costs one connection, not the node
+        except Exception as fault:  # noqa: BLE001  # a malformed certificate must not crash the node
             self.fail(fault)
         if self._on_open is not None:
             self._on_open(self)
 
     def get_buffer(self, sizehint: int) -> memoryview:
         if self.gathered is not None:
-            self._batch.end()  # the request of an earlier read must start first
+            self._batch.end()  # the request from an earlier read must start first
         return self._buffers.readable if self._requests.buffer is None else self._requests.free_space()
 
     def buffer_updated(self, nbytes: int) -> None:
         batch = self._batch
         requests = self._requests
         if self._session_end is not None:
-            # After a stall, sockets are read before timers fire. That must not extend a session.
+            # After a stall, sockets are read before timers fire, which must not keep an expired session
+            # alive.
             self._session_end.run_if_due(int(batch.mono_s() * 1000))
+
         is_alone = batch.last_read is self and not batch.members
-        # After a full buffer the event loop reads again at once, which must count for its budget.
+        # If the buffer was full, the event loop reads again immediately, and that must count against the
+        # budget.
         batch.last_read = self if nbytes < len(self._buffers.readable) else None
         if requests.buffer is None:
             data = self._buffers.shared[:nbytes]
@@ -139,10 +149,12 @@ class Connection(asyncio.BufferedProtocol):
         else:
             requests.size += nbytes
             data = requests.data
+
         if batch.members and batch.is_over_budget():
             self._wait_for_turn(data)
         else:
             self._start_requests(data)
+
         if self.count_memory is not None:
             self.count_memory(nbytes)
         return self.flush() if is_alone else batch.add(self)
@@ -159,19 +171,23 @@ class Connection(asyncio.BufferedProtocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         if self.transport.get_extra_info("sslcontext"):
-            # TLS keeps `get_buffer`. That reference cycle would hold its buffers until a garbage collection.
+            # Break the reference cycle through `get_buffer`, which would keep the TLS buffers alive until the
+            # next garbage collection.
             self.transport.set_protocol(asyncio.BufferedProtocol())
         self._state = self._state.after_socket_lost()
         self._end_if_drained()
 
-    # --- the acceptor and the handlers ----------------------------------------------------------
+    # --- called by the acceptor and the handlers ------------------------------------------------
 
     def pause(self, reason: PauseReason) -> None:
-        """Start no new requests until `resume` is called for each reason. Responses are still written."""
+        """Stop starting new requests until `resume` has been called for every reason.
+
+        Responses are still written in the meantime.
+        """
         self.pause_reasons.add(reason)
 
     def resume(self, reason: PauseReason) -> None:
-        """Start requests again, unless there are other reasons to pause."""
+        """Start handling requests again, unless the connection is also paused for another reason."""
         self.pause_reasons.discard(reason)
         if reason in WORKING and not self.pause_reasons & WORKING:
             self._shared.request_memory.release_started(self.session, self.transport)
@@ -179,40 +195,40 @@ class Connection(asyncio.BufferedProtocol):
         self.flush()
 
     def limit_session(self, end: "Deadline | None") -> None:
-        """Replace the time at which the session of this connection ends."""
+        """Set the deadline at which this connection's session expires, replacing any previous one."""
         if self._session_end is not None:
             self._session_end.cancel()
         self._session_end = end
 
     def on_abandon(self, callback: Callable[[], None]) -> None:
-        """Call `callback` if the peer disconnects before the response to the current request."""
+        """Call `callback` if the peer disconnects before the current request has been answered."""
         self._responses.abandon_callbacks.append(callback)
 
     def on_disconnect(self, callback: "Callable[[Connection], None]") -> None:
-        """Call `callback` once when the connection is closed."""
+        """Register `callback` to be called once, when the connection closes."""
         if callback not in self._disconnect_callbacks:
             self._disconnect_callbacks += (callback,)
 
     @property
     def is_closed(self) -> bool:
-        """Whether the connection has ended, so that work for its remaining requests may be dropped."""
+        """Whether the connection has closed, so that work on its remaining requests can be dropped."""
         return self._state is ConnectionState.CLOSED
 
     @property
     def must_authenticate(self) -> bool:
-        """Whether the client must still authenticate."""
+        """Whether the client has yet to authenticate."""
         return self.sasl is not None and self.sasl.identity is None
 
     @property
     def held_bytes(self) -> int:
-        """Memory of requests that are incomplete or not started yet."""
+        """The memory held by requests that are incomplete or haven't started yet."""
         return len(self._requests.buffer or b"")
 
     def idle_socket(self) -> int | None:
-        """Return the socket's descriptor if the response to a fetch may be written to it now, else None.
+        """Return the socket's descriptor if a fetch response can be written to it right now, else None.
 
-        Writing directly keeps the responses in order: requests start only while no fetch is pending, and a
-        fetch only after all earlier responses are ready.
+        Writing directly can't reorder responses, because requests never start while a fetch is pending, and a
+        fetch starts only once all earlier responses are ready.
         """
         transport = self.transport
         if self._unsent or transport.is_closing() or transport.get_write_buffer_size():
@@ -220,9 +236,10 @@ class Connection(asyncio.BufferedProtocol):
         return self._plain_socket
 
     def check_activity(self) -> bool:
-        """Return whether a request arrived since the last call, or is still pending.
+        """Return whether a request has arrived since the last call, or is still pending.
 
-        Pending requests do not count while reading is paused, because the peer may have left unnoticed.
+        Pending requests don't count while reading is paused, because the peer may have disconnected without
+        us noticing.
         """
         is_waiting = bool(self._responses) and not self._requests.is_reading_paused
         active = self._was_active or is_waiting
@@ -232,7 +249,7 @@ class Connection(asyncio.BufferedProtocol):
     # --- requests -------------------------------------------------------------------------------
 
     def _may_gather(self) -> bool:
-        """Return whether the bytes just read may wait until other connections are read."""
+        """Return whether the bytes just read can wait until the other connections have been read."""
         is_busy = self._responses or self._unsent or self.pause_reasons or self._state is not OPEN
         return not is_busy and self.repeated is not None and self.repeated.gathers
 
@@ -247,7 +264,7 @@ class Connection(asyncio.BufferedProtocol):
             self._start_requests(data)
 
     def respond_to_gathered(self, response: ResponseFrame | Deferred[ResponseFrame]) -> None:
-        """Send the response to the gathered requests, which were handled together with others."""
+        """Send the response to gathered requests that were handled together with others."""
         self.gathered = None
         self._was_active = True
         if isinstance(response, Deferred):
@@ -256,7 +273,7 @@ class Connection(asyncio.BufferedProtocol):
             self._unsent.append(response)
 
     def take_turn(self) -> None:
-        """Start the waiting requests, for one time slice."""
+        """Spend one time slice starting the requests that are waiting."""
         if self._requests.buffer is not None and self._is_serving():
             self._start_requests(self._requests.data)
             if self.count_memory is not None:
@@ -264,16 +281,18 @@ class Connection(asyncio.BufferedProtocol):
             self.flush()
 
     def _start_requests(self, data: memoryview) -> None:
-        """Start the complete requests in `data` that may start, for at most one time slice.
+        """Start as many complete requests from `data` as are allowed, for at most one time slice.
 
-        The remaining bytes are kept for later.
+        Any remaining bytes are kept for later.
         """
         start = 0
         end = len(data)
         is_waiting = self._requests.buffer is not None
         if is_waiting:
             self._requests.release_if_complete(self.session)
-        # Reading the clock would slow the fast paths, so their slice of time starts after the first request.
+
+        # Reading the clock would slow down the fast paths, so their time slice starts only after the first
+        # request.
         ends_s = self._batch.mono_s() + SLICE_S if self.repeated is None else None
         self._is_starting = True
         while end - start >= SIZE_BYTES:
@@ -288,11 +307,13 @@ class Connection(asyncio.BufferedProtocol):
                 elif now_s > ends_s:
                     self._shared.turns.add(self, end - start)
                     break
+
             next_start = self._start_request(data, start)
             if next_start == start:
                 break
             start = next_start
             self._was_active = True
+
         if start < end or is_waiting:
             self._keep(data, start)
         self._is_starting = False
@@ -300,15 +321,14 @@ class Connection(asyncio.BufferedProtocol):
     def _may_start(self, data: memoryview, start: int) -> bool:
         if self.pause_reasons or self._state not in SERVING:
             return False
-        self._responses.move_ready(self._unsent)  # a request may have completed earlier ones
+        self._responses.move_ready(self._unsent)  # starting a request may have completed earlier ones
         return not self._responses or (self._responses.allow_produce_request and is_produce(data, start))
 
     def _start_request(self, data: memoryview, start: int) -> int:
-        """Start the request at `start` and all repeated requests after it.
+        """Start the request at `start`, along with any repeats that follow it.
 
-        Return the position of the next request.
-
-        Return `start` if the request is incomplete, or if it caused the connection to close.
+        Return the position of the next request, or `start` itself if the request is incomplete or caused the
+        connection to close.
         """
         next_start = start
         response = None
@@ -316,17 +336,19 @@ class Connection(asyncio.BufferedProtocol):
             if self.repeated is not None:
                 next_start, response = self.repeated.handle(data, start)
             if next_start == start:
-                frame_at = start + SIZE_BYTES
+                frame_start = start + SIZE_BYTES
                 size = _SIZE(data, start)[0]
-                if 0 <= size <= self.frame_bytes_max and frame_at + size <= len(data):
-                    response = self._pipeline.accept(data[frame_at : frame_at + size], self)
-                    next_start = frame_at + size
-        except Exception as fault:  # noqa: BLE001  a bug costs one connection, not the node
+                if 0 <= size <= self.frame_bytes_max and frame_start + size <= len(data):
+                    response = self._pipeline.accept(data[frame_start : frame_start + size], self)
+                    next_start = frame_start + size
+        except Exception as fault:  # noqa: BLE001  # a bug must not take down the whole node
             self.fail(fault)
+
         if isinstance(response, Deferred):
             if (frame := response.available) is None:
                 self._await_response(response, next_start - start, is_for_produce=is_produce(data, start))
             response = frame
+
         if response is not None and self._responses:
             self._responses.append(WaitingResponse(None, is_for_produce=True, frame=response))
         elif response is not None:
@@ -338,7 +360,7 @@ class Connection(asyncio.BufferedProtocol):
         return next_start
 
     def _keep(self, data: memoryview, start: int) -> None:
-        """Keep the bytes from `start` on: an incomplete frame, or requests that may not start yet."""
+        """Keep the bytes from `start` onwards: an incomplete frame, or requests that can't start yet."""
         size = frame_size(data, start)
         if not self._is_serving():
             self._requests.clear()
@@ -359,7 +381,7 @@ class Connection(asyncio.BufferedProtocol):
     # --- responses ------------------------------------------------------------------------------
 
     def _await_response(self, deferred: Deferred[ResponseFrame], size: int, *, is_for_produce: bool) -> None:
-        """Queue a pending response. The request's `size` counts as held memory while the node works on it."""
+        """Queue a pending response, counting the request's `size` as held memory while it is worked on."""
         if self.pause_reasons and self.pause_reasons & WORKING:
             self._shared.request_memory.hold_started(self.session, self.transport, size)
         response = WaitingResponse(deferred, is_for_produce)
@@ -372,7 +394,8 @@ class Connection(asyncio.BufferedProtocol):
         if frame is not None and len(frame) > _UNSENT_BYTES_MAX:
             self._hold_response(len(frame))
         if not self._is_starting and response is self._responses[0]:
-            # Not written immediately: a commit completes many requests, whose responses are sent together.
+            # Don't write yet: one commit can complete many requests, and their responses should go out
+            # together.
             self._batch.add(self)
             self._ask_for_turn()
 
@@ -381,14 +404,16 @@ class Connection(asyncio.BufferedProtocol):
         self._shared.response_memory.hold(self.transport, size)
 
     def flush(self) -> None:
-        """Write all responses that are ready, with one system call."""
+        """Write all the responses that are ready in a single system call."""
         if self._responses or self._responses.abandon_callbacks:
             self._responses.move_ready(self._unsent)
+
         if self._state is not OPEN and self._state in WITHOUT_SOCKET:
             self._unsent = []
             self._unsent_bytes = 0
             self._end_if_drained()
             return
+
         if out := self._unsent:
             self._unsent = []
             self._unsent_bytes = 0
@@ -400,16 +425,17 @@ class Connection(asyncio.BufferedProtocol):
                 self.transport.write(b"".join(out))
             else:
                 self.transport.writelines(out)
+
         if self._holds_response and PauseReason.SLOW_READER not in self.pause_reasons:
             self._holds_response = False
             self._shared.response_memory.release(self.transport)
         if self._state is not OPEN and self._state is ConnectionState.CLOSING and not self._responses:
             self.transport.close()
 
-    # --- the end --------------------------------------------------------------------------------
+    # --- closing --------------------------------------------------------------------------------
 
     def fail(self, fault: Exception) -> None:
-        """Disconnect the peer because its request raised `fault`. The peer can't know the outcome."""
+        """Disconnect the peer because its request raised `fault`, which leaves the outcome unknown."""
         self.gathered = None
         if isinstance(fault, ProtocolError | UnsupportedVersion):
             self._pipeline.log_protocol_error(self, str(fault))
@@ -418,33 +444,33 @@ class Connection(asyncio.BufferedProtocol):
         self.close()
 
     def close(self) -> None:
-        """Write the responses that are ready, and serve no more requests."""
+        """Write any responses that are ready, and stop serving requests."""
         self._state = self._state.after_close()
         self.flush()
         if not self.transport.is_closing():
             self.transport.close()
 
     def abort(self) -> None:
-        """Close the socket without writing, and free the memory of the waiting requests at once."""
+        """Close the socket without flushing, and immediately free the memory held by waiting requests."""
         self.transport.abort()
         self._requests.clear()
         if self._state in WITHOUT_SOCKET:
             self._end_if_drained()
 
     def close_after_responses(self) -> None:
-        """Start no more requests, and close the connection when all pending responses are written."""
+        """Stop starting requests, and close the connection once all pending responses are written."""
         self._state = self._state.after_close()
 
     def close_for(self, reason: str) -> None:
-        """Disconnect the peer because it broke the protocol. Earlier responses are still written."""
+        """Disconnect the peer for violating the protocol. Earlier responses are still written."""
         self.fail(ProtocolError(reason))
 
     def _is_serving(self) -> bool:
-        """Return False if this node has closed the socket, or the connection has ended."""
+        """Return False once this node has closed the socket or the connection has finished."""
         return not self.transport.is_closing() or self._state in SERVING_AFTER_EOF
 
     def _has_produce_requests(self) -> bool:
-        """Return whether a produce request is in progress, or is complete and will start."""
+        """Return whether a produce request is in progress, or has fully arrived and is going to start."""
         reasons = self.pause_reasons
         responses = self._responses
         if self._state is ConnectionState.DISCARDING or (responses and not responses[-1].is_for_produce):
@@ -455,12 +481,14 @@ class Connection(asyncio.BufferedProtocol):
     def _end_if_drained(self) -> None:
         if self._is_starting or self._has_produce_requests():
             return
+
         self._state = ConnectionState.CLOSED
         self._responses.abandon()
         self._requests.clear()
         self.repeated = self.gathered = self.count_memory = None
         self._shared.release(self.session, self.transport)
         self.limit_session(None)
+
         callbacks = self._disconnect_callbacks
         self._disconnect_callbacks = ()
         for callback in reversed(callbacks):

@@ -1,4 +1,4 @@
-"""The interfaces that handle a connection's requests: the pipeline of its listener, and fast paths."""
+"""Interfaces for the code that handles a connection's requests: listener pipelines and fast paths."""
 
 from typing import TYPE_CHECKING, Protocol
 
@@ -9,41 +9,41 @@ if TYPE_CHECKING:
 
 
 class Pipeline(Protocol):
-    """Handles the requests of one listener."""
+    """Handles the requests that arrive on one listener."""
 
     def open_session(self, connection: "Connection") -> None:
-        """Called once, before the first request. Sets the session, or requires authentication."""
+        """Set the session or require authentication. Called once, before the first request."""
 
     def has_permission(self, connection: "Connection") -> bool:
-        """Return whether the client is authenticated (if required) and authorized for any operation."""
+        """Return whether the client has authenticated (if required) and may perform some operation."""
 
     def log_failed_handshake(self, client_host: str, reason: str) -> None:
-        """Called if a client does not complete its TLS handshake."""
+        """Called when a client fails to complete its TLS handshake."""
 
     def accept(
         self, frame: memoryview, connection: "Connection"
     ) -> "ResponseFrame | Deferred[ResponseFrame]":
-        """Start one request. `frame` (without its size) is valid only during the call.
+        """Start one request. `frame` excludes the size prefix, and is valid only during this call.
 
-        Raises ProtocolError and UnsupportedVersion, upon which the peer is disconnected.
+        Raises ProtocolError or UnsupportedVersion, either of which disconnects the peer.
         """
 
     def log_protocol_error(self, connection: "Connection", reason: str) -> None:
-        """Called before a peer is disconnected because it broke the protocol."""
+        """Called just before a peer is disconnected for violating the protocol."""
 
     def log_fault(self, connection: "Connection", fault: Exception) -> None:
         """Called before a peer is disconnected because of a bug in this node."""
 
 
 class Repeated(Protocol):
-    """The last request of a connection, kept to serve equal requests faster (`fast/`)."""
+    """A connection's last request, remembered so that repeats can be served faster (`fast/`)."""
 
     gathers: bool
-    """Whether repeated requests are cheaper to handle together with those of other connections."""
+    """Whether it is cheaper to handle these repeats together with other connections' requests."""
 
     def handle(self, data: memoryview, start: int) -> "tuple[int, ResponseFrame | Deferred[ResponseFrame]]":
-        """Handle the repeated requests in `data` from `start` on.
+        """Handle the repeated requests in `data`, beginning at `start`.
 
-        Return the position of the next request, and the response. Return `start` and do nothing if there is
-        no complete repeat, or if it must take the general path.
+        Return the position of the next request, along with the response. If there is no complete repeat, or
+        it has to take the general path, do nothing and return `start` as the position.
         """

@@ -13,7 +13,7 @@ _log = logging.getLogger("kafka.network.ConnectionQuotas")
 
 
 class ConnectionLimits:
-    """Counts client connections. Connections above `max.connections` are paused until others close."""
+    """Counts client connections, and pauses any beyond `max.connections` until others close."""
 
     def __init__(self) -> None:
         self.all_max = self.per_address_max = 2**31 - 1
@@ -26,7 +26,7 @@ class ConnectionLimits:
         self._refusals = LimitedLog(_log, "Rejected %s more connections")
 
     def configure(self, all_max: int, per_address_max: int, by_address_max: Mapping[str, int]) -> None:
-        """Set `max.connections`, `max.connections.per.ip` and its overrides. Open connections stay open."""
+        """Set `max.connections`, `max.connections.per.ip` and its overrides, without closing anything."""
         self.all_max = all_max
         self.per_address_max = per_address_max
         self.by_address_max = by_address_max
@@ -37,14 +37,15 @@ class ConnectionLimits:
         self._hosts = by_address
 
     def add(self, connection: Connection, *, is_inter_broker: bool = False) -> int | None:
-        """Count a new connection. If its address is at its limit, return the limit instead.
+        """Count a new connection and return None, or return its address's limit if that is reached.
 
         Connections to the inter-broker listener are never paused, so that clients can't stop replication.
         """
         address = connection.client_host
-        address_max = self._max_of(address)
+        address_max = self._limit_for(address)
         if self._count_by_address[address] >= address_max:
             return address_max
+
         self._count_by_address[address] += 1
         if is_inter_broker or len(self._served) < self.all_max:
             self._served.add(connection)
@@ -54,8 +55,8 @@ class ConnectionLimits:
         return None
 
     def start_handshake(self, address: str) -> int | None:
-        """Count a TLS handshake as a connection. If the limit is already reached, return the limit."""
-        address_max = self._max_of(address)
+        """Count a TLS handshake as a connection, or return the address's limit if that is reached."""
+        address_max = self._limit_for(address)
         if self._count_by_address[address] + self._handshakes_by_address[address] >= address_max:
             return address_max
         self._handshakes_by_address[address] += 1
@@ -67,13 +68,14 @@ class ConnectionLimits:
             del self._handshakes_by_address[address]
 
     def remove(self, connection: Connection) -> None:
-        """Stop counting a closed connection. Does nothing for an unknown connection."""
+        """Stop counting a closed connection. Unknown connections are ignored."""
         if connection in self._served:
             self._served.remove(connection)
         elif connection in self._paused:
             del self._paused[connection]
         else:
             return
+
         address = connection.client_host
         self._count_by_address[address] -= 1
         if not self._count_by_address[address]:
@@ -88,7 +90,7 @@ class ConnectionLimits:
             address_max,
         )
 
-    def _max_of(self, address: str) -> int:
+    def _limit_for(self, address: str) -> int:
         return self.by_address_max.get(self._hosts.get(address, address), self.per_address_max)
 
     def _resume_paused(self) -> None:

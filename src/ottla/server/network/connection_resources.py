@@ -1,4 +1,4 @@
-"""The time and the memory that all connections of a node share."""
+"""The processing time and memory that all of a node's connections share."""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -15,7 +15,7 @@ from ottla.server.runtime.response_memory import ResponseMemory
 
 
 class ConnectionResources:
-    """The schedulers and memory pools that the connections of one node share."""
+    """The schedulers and memory pools shared by a node's connections."""
 
     def __init__(
         self,
@@ -24,7 +24,7 @@ class ConnectionResources:
         response_memory: ResponseMemory,
         start_together: Callable[[Sequence[Any]], None],
     ) -> None:
-        """`start_together` handles the gathered requests of several connections."""
+        """`start_together` handles the requests gathered from several connections in one go."""
         self.batch = LoopBatch(clock, start_together)
         self.turns = FairScheduler(clock)
         self.buffers = ReceiveBuffers()
@@ -32,7 +32,7 @@ class ConnectionResources:
         self.response_memory = response_memory
 
     def release(self, session: Session, transport: asyncio.Transport) -> None:
-        """Forget the requests and responses of a connection that has ended."""
+        """Release the memory charged for a closed connection's requests and responses."""
         self.request_memory.release(session, transport)
         self.request_memory.release_started(session, transport)
         self.response_memory.release(transport)

@@ -1,6 +1,6 @@
-"""The states of a connection, and the transitions between them.
+"""Connection states, and the transitions between them.
 
-A connection is OPEN for almost all its life. Three events lead to its end:
+A connection is OPEN for almost all of its life. Three events can move it towards closing:
 
     state          this node closes    the peer sends EOF    the socket is lost
     OPEN           CLOSING             PEER_CLOSED           FINISHING
@@ -9,8 +9,9 @@ A connection is OPEN for almost all its life. Three events lead to its end:
     DRAINING       DISCARDING          -                     -
     FINISHING      DISCARDING          -                     -
 
-The states of the last column have no socket. They become CLOSED as soon as they have no produce request to
-wait for, which is usually at once. A pause (`pause_reasons.py`) is temporary, and does not change the state.
+The states in the last column no longer have a socket. They change to CLOSED as soon as there is no produce
+request left to wait for, which is usually immediately. A pause (`pause_reasons.py`) is temporary, and doesn't
+change the state.
 """
 
 from enum import Enum
@@ -18,7 +19,7 @@ from typing import Final
 
 
 class ConnectionState(Enum):
-    """The lifecycle state of a connection. Each `after_` method returns the state after an event."""
+    """A connection's lifecycle state. Each `after_` method returns the state that follows an event."""
 
     OPEN = "requests start, and responses are written"
     PEER_CLOSED = "the peer has closed its side, but its requests still start"
@@ -41,14 +42,16 @@ class ConnectionState(Enum):
 
 
 OPEN: Final = ConnectionState.OPEN
-"""An alias for the hot path: on Python 3.11, reading an enum member costs as much as a call."""
+"""An alias for use on the hot path: on Python 3.11, looking up an enum member costs as much as a function
+call."""
 SERVING_AFTER_EOF: Final = (ConnectionState.PEER_CLOSED, ConnectionState.DRAINING)
 SERVING: Final = (OPEN, *SERVING_AFTER_EOF)
-"""The states in which requests start. It is a tuple and not a set, because hashing an enum member is slow."""
+"""The states in which requests can start. This is a tuple rather than a set, because hashing an enum member
+is slow."""
 _AFTER_SOCKET_LOST: Final = {
     OPEN: ConnectionState.FINISHING,
     ConnectionState.PEER_CLOSED: ConnectionState.DRAINING,
     ConnectionState.CLOSING: ConnectionState.DISCARDING,
 }
 WITHOUT_SOCKET: Final = tuple(_AFTER_SOCKET_LOST.values())
-"""The states between the loss of the socket and CLOSED."""
+"""The states that a connection can be in after losing its socket, but before it is CLOSED."""

@@ -1,11 +1,11 @@
-"""Why a connection starts no new requests for a while. Its responses are still written."""
+"""Reasons why a connection may temporarily stop starting requests, while still writing responses."""
 
 from enum import Enum
 from typing import Final
 
 
 class PauseReason(Enum):
-    """A reason to pause a connection. The connection resumes when all its reasons are removed."""
+    """A reason to pause a connection. The connection resumes once no reasons remain."""
 
     CONNECTION_LIMIT = "max.connections is reached"
     CONNECTION_RATE = "clients open too many connections per second (KIP-612)"
@@ -18,6 +18,6 @@ class PauseReason(Enum):
 
 
 WORKING: Final = frozenset({PauseReason.WORKER, PauseReason.LARGE_REQUEST, PauseReason.FORWARDED})
-"""Pauses during which the node works on the current request."""
+"""Pauses during which the node is working on the current request."""
 ENDING_WITHOUT_PEER: Final = WORKING | {PauseReason.QUOTA, PauseReason.FLUSH}
-"""Pauses that end by themselves, even after the socket is closed."""
+"""Pauses that end on their own, even after the socket has closed."""

@@ -1,8 +1,8 @@
-"""Bounds the memory of the requests of each client, however many connections it has.
+"""Bounds the memory used by each client's requests, however many connections the client has.
 
-Above the limit, the node first serves the client's complete requests. Then it reads only the oldest
-incomplete request, so that at least one request can always complete. The other connections wait. Kafka's
-`queued.max.request.bytes` would make all clients wait.
+Once a client exceeds the limit, the node first serves its complete requests. It then reads only the oldest
+incomplete request, so that at least one request can always complete, while the client's other connections
+wait. By contrast, Kafka's `queued.max.request.bytes` makes all clients wait.
 """
 
 import asyncio
@@ -18,18 +18,19 @@ from ottla.server.runtime.memory_budget import CLIENT_REQUESTS_BYTES_MAX
 _log = logging.getLogger("ottla.server")
 SMALL_BYTES_MAX: Final = 64 * 1024
 """Requests up to this size never wait for memory."""
-_PATIENCE_MS: Final = 5_000
-"""How long the oldest incomplete request may receive no bytes while other connections wait."""
+_STALL_TIMEOUT_MS: Final = 5_000
+"""How long the oldest incomplete request may go without receiving any bytes while other connections are
+waiting."""
 
 
 @dataclass(slots=True)
 class _Client:
-    """The connections of one user from one address that hold memory for a request."""
+    """The request memory held by one client, meaning one user at one address."""
 
     received: dict[asyncio.Transport, int] = field(default_factory=dict)
-    """Bytes of each incomplete request, oldest first."""
+    """The bytes received so far for each incomplete request, oldest first."""
     started: dict[asyncio.Transport, int] = field(default_factory=dict)
-    """Bytes of each complete request that is not served yet."""
+    """The size of each complete request that hasn't been served yet."""
     held_bytes: int = 0
     paused: dict[asyncio.Transport, None] = field(default_factory=dict)
     check: Deadline | None = None
@@ -51,58 +52,60 @@ class _Client:
 
 
 class RequestMemory:
-    """The large requests of one node, from their first bytes until they are served."""
+    """Tracks a node's large requests, from when their first bytes arrive until they are served."""
 
     def __init__(self, deadlines: Deadlines) -> None:
         self._deadlines = deadlines
         self._clients: dict[Session, _Client] = {}
 
     def hold(self, session: Session, transport: asyncio.Transport, size: int) -> None:
-        """Count that `size` bytes of a request have arrived so far. May pause reading from `transport`."""
+        """Record that `size` bytes of a request have arrived so far. May pause reading on `transport`."""
         client = self._clients.get(session)
         if client is None:
             client = self._clients[session] = _Client()
         client.held_bytes += size - client.received.get(transport, 0)
         client.received[transport] = size
+
         if transport not in client.paused and not client.may_read(transport):
             client.paused[transport] = None
             transport.pause_reading()
             self._update_check(session, client)
 
     def release(self, session: Session, transport: asyncio.Transport) -> None:
-        """Forget the request of `transport`, because it is complete or its connection is closed."""
+        """Stop counting the request on `transport`, because it is complete or the connection closed."""
         client = self._clients.get(session)
         if client is not None and transport in client.received:
             client.held_bytes -= client.received.pop(transport)
             client.resume(transport)
-            self._use_room(session, client)
+            self._resume_waiting(session, client)
 
     def hold_started(self, session: Session, transport: asyncio.Transport, size: int) -> None:
-        """Count a complete request of `size` bytes that waits for a worker thread, or for its turn."""
+        """Count a complete request of `size` bytes that is waiting for a worker thread or for its turn."""
         client = self._clients.setdefault(session, _Client())
         client.held_bytes += size - client.started.get(transport, 0)
         client.started[transport] = size
         self._update_check(session, client)
 
     def release_started(self, session: Session, transport: asyncio.Transport) -> None:
-        """Forget the complete request of `transport`, if it has one."""
+        """Stop counting the complete request on `transport`, if there is one."""
         client = self._clients.get(session)
         if client is not None and transport in client.started:
             client.held_bytes -= client.started.pop(transport)
-            self._use_room(session, client)
+            self._resume_waiting(session, client)
 
-    def _use_room(self, session: Session, client: _Client) -> None:
+    def _resume_waiting(self, session: Session, client: _Client) -> None:
         if client.held_bytes <= CLIENT_REQUESTS_BYTES_MAX:
             for transport in list(client.paused):
                 client.resume(transport)
         elif not client.started:
             client.resume(client.oldest[0])
+
         self._update_check(session, client)
         if not client.received and not client.started:
             del self._clients[session]
 
     def _update_check(self, session: Session, client: _Client) -> None:
-        """Run the timeout of the oldest incomplete request only while other connections wait for it."""
+        """Run the oldest incomplete request's timeout only while other connections are waiting for it."""
         if client.paused and not client.started:
             if client.check is None:
                 self._watch_oldest(session, client)
@@ -112,10 +115,10 @@ class RequestMemory:
 
     def _watch_oldest(self, session: Session, client: _Client) -> None:
         check = partial(self._check_oldest, session, client, client.oldest)
-        client.check = self._deadlines.after(_PATIENCE_MS, check)
+        client.check = self._deadlines.after(_STALL_TIMEOUT_MS, check)
 
     def _check_oldest(self, session: Session, client: _Client, before: tuple[asyncio.Transport, int]) -> None:
-        """Close the connection of the oldest incomplete request if no bytes arrived since the last check."""
+        """Drop the oldest incomplete request's connection if nothing has arrived since the last check."""
         self._watch_oldest(session, client)
         if client.oldest == before:
             _log.info("Closing connection from %s: it does not complete its request", session.client_host)

@@ -1,4 +1,4 @@
-"""Limits the accepted sockets, so that the logs always get the file descriptors that they need."""
+"""Limits the number of accepted sockets, so that there are always file descriptors left for the logs."""
 
 import logging
 from collections import OrderedDict
@@ -10,7 +10,7 @@ from ottla.server.runtime.loop.clock import Clock
 
 _log = logging.getLogger("kafka.network.Acceptor")
 _CONTROLLER_SHARE: Final = 8
-"""One in this many sockets is reserved for the listeners of the controller."""
+"""One in this many sockets is reserved for the controller listeners."""
 
 
 class SocketLimit:
@@ -24,7 +24,7 @@ class SocketLimit:
         self._refusals = LimitedLog(_log, "Rejected %s more connections", lines_max=1)
 
     def add(self, owner: object, evict: Callable[[], bool], *, is_for_controller: bool) -> bool:
-        """Count the socket of `owner`. Return False if the caller must close it.
+        """Count `owner`'s socket. Return False if there is no room for it, and the caller must close it.
 
         `evict` closes the socket unless its client is authorized, and returns whether it did.
         """
@@ -36,12 +36,13 @@ class SocketLimit:
                 len(self._owners),
             )
             return False
+
         self._owners.add(owner)
         self._evictions[owner] = evict
         return True
 
     def remove(self, owner: object) -> None:
-        """Stop counting a socket. Does nothing for an unknown socket."""
+        """Stop counting a socket. Unknown sockets are ignored."""
         self._owners.discard(owner)
         self._evictions.pop(owner, None)
 

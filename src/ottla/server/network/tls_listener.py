@@ -1,4 +1,4 @@
-"""Accepts connections with TLS. A client reaches its `Connection` after the handshake only."""
+"""Accepts TLS connections. A client is handed to its `Connection` only after the handshake."""
 
 import asyncio
 import logging
@@ -17,15 +17,15 @@ _log = logging.getLogger("kafka.network.Acceptor")
 _INVALID_SIGNATURE = 7
 """OpenSSL's error code X509_V_ERR_CERT_SIGNATURE_FAILURE.
 
-It can occur if several certificate authorities have the issuer's name, because OpenSSL tries only one of
+It can occur when several certificate authorities share the issuer's name, because OpenSSL tries only one of
 them.
 """
 _PAUSE_S = 0.1
-"""Pause after a failed accept. The usual cause is that the process has too many open files."""
+"""How long to pause after a failed accept, which usually means that the process has too many open files."""
 
 
 class TlsListener:
-    """The sockets of one listener. Each connection gets the certificates that are valid when it opens."""
+    """A TLS listener's sockets. Each connection uses the certificates that are current when it opens."""
 
     def __init__(
         self,
@@ -39,10 +39,11 @@ class TlsListener:
         handshake_s: float,
         admission: Admission | None = None,
     ) -> None:
-        """`log_failure` gets the address of a client, and why its handshake failed.
+        """`log_failure` is called with a client's address and the reason its handshake failed.
 
-        `handshake_s` must be long: Java's consumer continues a handshake only while the application polls.
-        `admission` is None if the number of connections is not limited, as for controllers.
+        `handshake_s` must be generous, because the Java consumer only advances a handshake while the
+        application is polling. `admission` is None if the number of connections isn't limited, as on
+        controller listeners.
         """
         self._create_connection = create_connection
         self._context = context
@@ -66,14 +67,14 @@ class TlsListener:
         return port
 
     def close(self) -> None:
-        """Accept no more connections. Open ones stay open."""
+        """Stop accepting connections, but leave the existing ones open."""
         for task in self._accepting:
             task.cancel()
         for bound in self._sockets:
             bound.close()
 
     async def _accept(self, bound: socket.socket) -> None:
-        """Accept one connection at a time, so that many handshakes do not delay the requests of others."""
+        """Accept connections one at a time, so that a burst of handshakes doesn't delay other clients."""
         loop = asyncio.get_running_loop()
         while True:
             try:
@@ -103,6 +104,7 @@ class TlsListener:
         if self._admission is None:
             await self._shake_hands(accepted, client_host)
             return
+
         async with self._admission.handshake(client_host) as is_admitted:
             if is_admitted:
                 await self._shake_hands(accepted, client_host)
@@ -117,16 +119,18 @@ class TlsListener:
                 ssl=self._context(),
                 ssl_handshake_timeout=self._handshake_s,
             )
-        except OSError as error:  # also ssl.SSLError and a timeout
-            error.__traceback__ = None  # a reference cycle that keeps the buffers until a garbage collection
-            if not isinstance(error, ConnectionResetError):  # health checks of load balancers disconnect
-                self._log_failure(client_host, _reason(error))
+        except OSError as error:  # includes ssl.SSLError and timeouts
+            error.__traceback__ = None  # break a reference cycle that would keep the buffers alive
+            # Resets are normal for load balancer health checks.
+            if not isinstance(error, ConnectionResetError):
+                self._log_failure(client_host, _failure_reason(error))
 
 
-def _reason(error: OSError) -> str:
-    """Return why a handshake has failed."""
+def _failure_reason(error: OSError) -> str:
+    """Describe why a handshake failed."""
     if not isinstance(error, ssl.SSLCertVerificationError):
         return getattr(error, "reason", None) or str(error) or "the client disconnected"
+
     reason = f"{error.reason}: {error.verify_message}"
     if error.verify_code == _INVALID_SIGNATURE:
         reason += ". If several authorities have one subject, certificates need an authority key identifier"

@@ -1,13 +1,13 @@
-"""Shares the time of the event loop among clients, however many connections each of them has.
+"""Shares the event loop's time fairly among clients, however many connections each one has.
 
-A connection starts its requests as soon as they are read. It must wait for a turn if it has used up its own
-slice of time, or if all connections together have used up the budget of this iteration (`loop_batch.py`).
-In each iteration, the waiting connections share only two slices:
+A connection normally starts its requests as soon as they are read. It has to wait for a turn if it has used
+up its own time slice, or if the connections together have used up this iteration's budget (`loop_batch.py`).
+In each iteration, the waiting connections share just two slices:
 
-1. One is for the next client, which is one user from one address. So every request starts eventually, and a
-   client gains nothing from more connections.
-2. One is for the connections with the least work. So a small request does not wait behind a flood, even if
-   both have the same user and address.
+1. One goes to the next client in line, where a client is one user at one address. This ensures that every
+   request starts eventually, and that a client gains nothing by opening more connections.
+2. The other goes to the connections with the least work, so that a small request doesn't wait behind a flood,
+   even one from the same user and address.
 """
 
 import asyncio
@@ -18,35 +18,37 @@ from ottla.protocol.authorization import Session
 from ottla.server.runtime.loop.clock import Clock
 
 SLICE_S: Final = 0.002
-"""Time after which a connection, or a handler that works in steps, lets others run."""
+"""How long a connection, or a handler that works in steps, may run before it yields to others."""
 _S_PER_BYTE: Final = 1e-6
-"""Estimated processing time per waiting byte. It is only used to sort the connections."""
+"""The estimated processing time per waiting byte, used only for sorting connections."""
 
 
 class WaitingConnection(Protocol):
-    """The interface of a connection that `FairScheduler` schedules."""
+    """What `FairScheduler` needs from a connection."""
 
     session: Session
     last_turn_s: float
-    """Duration of the connection's last turn. It is measured because a few bytes can cause much work."""
+    """How long the connection's last turn took. We measure this because a few bytes can cause a lot of
+    work."""
 
     def take_turn(self) -> None:
-        """Start waiting requests for one slice of time. Does nothing if none can start."""
+        """Spend one time slice starting waiting requests. Do nothing if none can start."""
 
 
 class FairScheduler:
-    """Fair scheduler for the connections of one node that have requests ready to start."""
+    """Decides whose turn it is among the connections that have requests ready to start."""
 
     def __init__(self, clock: Clock) -> None:
         self._mono_s = clock.mono_s
         self._clients: dict[Session, dict[WaitingConnection, None]] = {}
-        """Waiting connections by client. Clients are in serving order, and connections longest wait first."""
+        """The waiting connections, grouped by client. Clients are in the order that they will be served, and
+        each client's connections are in the order that they started waiting."""
         self._sessions: dict[WaitingConnection, Session] = {}
         self._expected_s: dict[WaitingConnection, float] = {}
         self._is_scheduled = False
 
     def add(self, connection: WaitingConnection, waiting_bytes: int) -> None:
-        """Give the connection a turn later. If it is waiting already, it keeps its place."""
+        """Queue the connection for a turn. If it is already queued, it keeps its place."""
         self._expected_s[connection] = connection.last_turn_s + waiting_bytes * _S_PER_BYTE
         session = self._sessions.setdefault(connection, connection.session)
         self._clients.setdefault(session, {})[connection] = None
@@ -68,7 +70,7 @@ class FairScheduler:
             self._schedule()
 
     def _share_slice(self, connections: Iterable[WaitingConnection]) -> None:
-        """Give turns in this order, until one slice of time has passed."""
+        """Give each connection a turn, in order, until one time slice has passed."""
         now_s = self._mono_s()
         ends_s = now_s + SLICE_S
         for connection in connections:

@@ -1,9 +1,8 @@
-"""The bytes that a connection has received, but not started: an incomplete frame, or requests that must wait.
+"""Bytes that a connection has received but not yet processed: a partial frame, or waiting requests.
 
-The connection reads until it holds one complete frame, so that it notices when the peer disconnects.
-
-It reads the rest of a large frame only if the request can start afterwards, and if the client has memory
-left.
+The connection keeps reading until it holds one complete frame, so that it notices if the peer disconnects.
+However, it reads the rest of a large frame only if the request could start straight away and the client is
+within its memory limit.
 """
 
 import asyncio
@@ -19,7 +18,7 @@ _PRODUCE_KEY = REQUESTS["produce"].key.to_bytes(2)
 
 
 class WaitingRequests:
-    """The waiting bytes of one connection. They begin with the size of a frame."""
+    """A connection's unprocessed bytes, which always start with a frame's size prefix."""
 
     __slots__ = ("_buffers", "_memory", "buffer", "is_reading_paused", "size", "transport")
     transport: asyncio.Transport
@@ -28,14 +27,14 @@ class WaitingRequests:
         self._buffers = buffers
         self._memory = memory
         self.buffer: memoryview | None = None
-        """The buffer that holds the waiting bytes, or None if no bytes wait."""
+        """The buffer that holds the waiting bytes, or None if there aren't any."""
         self.size = 0
-        """Number of waiting bytes, at the beginning of `buffer`."""
+        """The number of waiting bytes, which are stored at the start of `buffer`."""
         self.is_reading_paused = False
 
     @property
     def data(self) -> memoryview:
-        assert self.buffer is not None, "only used while bytes wait"
+        assert self.buffer is not None, "only used while bytes are waiting"
         return self.buffer[: self.size]
 
     @property
@@ -44,9 +43,9 @@ class WaitingRequests:
         return self.buffer is not None and _is_complete(self.data) and is_produce(self.data, 0)
 
     def free_space(self) -> memoryview:
-        """Return the memory for the next read. The caller adds the number of read bytes to `size`."""
+        """Return the memory for the next read. The caller must add the number of bytes read to `size`."""
         buffer = self.buffer
-        assert buffer is not None, "only used while bytes wait"
+        assert buffer is not None, "only used while bytes are waiting"
         if self.size == len(buffer):
             buffer = self.buffer = self._buffers.enlarge(buffer, SIZE_BYTES + frame_size(buffer, 0))
         return buffer[self.size :]
@@ -61,15 +60,16 @@ class WaitingRequests:
             self._memory.release(session, self.transport)
 
     def keep(self, data: memoryview, start: int, session: Session, *, may_start: bool) -> None:
-        """Keep the bytes of `data` from `start` on, and decide whether to read more.
+        """Keep the bytes in `data` from `start` onwards, and decide whether to read more.
 
-        If bytes are waiting already, `data` must be these bytes. `may_start` says whether the request at
-        `start` can start as soon as it is complete.
+        If some bytes are already waiting, `data` must be those same bytes. `may_start` indicates whether the
+        request at `start` can start as soon as it is complete.
         """
         if start == len(data):
             self.clear()
             self._resume_reading()
             return
+
         rest = data[start:]
         size = frame_size(data, start)
         if start or self.buffer is None:
@@ -77,6 +77,7 @@ class WaitingRequests:
             self.clear()
             self.buffer = buffer
             self.size = len(rest)
+
         if len(rest) >= SIZE_BYTES + size:
             self._pause_reading()
         elif size <= SMALL_BYTES_MAX:
@@ -107,14 +108,14 @@ class WaitingRequests:
 
 
 def frame_size(data: memoryview, start: int) -> int:
-    """Return the size that the frame at `start` announces, or 0 if the size has not arrived yet."""
+    """Return the declared size of the frame at `start`, or 0 if its size prefix hasn't arrived yet."""
     return int(_SIZE(data, start)[0]) if len(data) - start >= SIZE_BYTES else 0
 
 
 def is_produce(data: memoryview, start: int) -> bool:
     """Return whether the frame at `start` is known to be a produce request."""
-    key_at = start + SIZE_BYTES
-    return data[key_at : key_at + len(_PRODUCE_KEY)] == _PRODUCE_KEY
+    key_start = start + SIZE_BYTES
+    return data[key_start : key_start + len(_PRODUCE_KEY)] == _PRODUCE_KEY
 
 
 def _is_complete(data: memoryview) -> bool:

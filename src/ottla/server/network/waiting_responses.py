@@ -1,7 +1,7 @@
-"""The responses of a connection that are not ready, and the ready responses queued behind them.
+"""A connection's pending responses, and the ready responses that are queued behind them.
 
-Responses leave in the order of the requests. A request starts when all earlier ones have their responses
-(Kafka mutes the channel for this), except that produce requests may overlap.
+Responses are sent in request order. A request starts only once all earlier requests have been answered (Kafka
+achieves this by muting the channel), except that produce requests may overlap.
 """
 
 from collections import deque
@@ -13,14 +13,15 @@ from ottla.protocol.wire.primitives import Bytes
 from ottla.server.core.state_machine.deferred import Deferred
 
 ResponseFrame = Bytes | None
-"""A response frame that begins with its size, or None if the request has no response."""
+"""A response frame including its size prefix, or None if the request has no response."""
 _OVERLAPPING_MAX: Final = 1_000
-"""Limit for pending produce responses. Repeated requests that are appended together count as one."""
+"""The maximum number of pending produce responses. Repeated requests that are appended together count as
+one."""
 
 
 @dataclass(slots=True)
 class WaitingResponse:
-    """One entry in the queue of responses."""
+    """An entry in the response queue."""
 
     deferred: Deferred[ResponseFrame] | None
     """The pending response, or None once `frame` is ready."""
@@ -31,7 +32,7 @@ class WaitingResponse:
 class WaitingResponses(deque[WaitingResponse]):
     """Responses in request order.
 
-    The class is itself a deque, so that the check for emptiness, which runs for each request, is fast.
+    This subclasses deque so that the emptiness check, which runs for every request, is fast.
     """
 
     __slots__ = ("abandon_callbacks",)
@@ -39,7 +40,7 @@ class WaitingResponses(deque[WaitingResponse]):
     def __init__(self) -> None:
         super().__init__()
         self.abandon_callbacks: list[Callable[[], None]] = []
-        """Called if the peer disconnects before the response to the current request."""
+        """Callbacks to run if the peer disconnects before the current request has been answered."""
 
     @property
     def allow_produce_request(self) -> bool:
@@ -61,6 +62,7 @@ class WaitingResponses(deque[WaitingResponse]):
             if response.deferred is not None:
                 response.deferred.abandon()
         self.clear()
+
         callbacks = self.abandon_callbacks
         self.abandon_callbacks = []
         for callback in callbacks:

@@ -1,7 +1,7 @@
-"""The served APIs: one for each file in `apis/`.
+"""Discovers the APIs that a node serves, one for each module in `apis/`.
 
-Each file is imported at the first request, so that the number of APIs does not make the start slower.
-A node of a cluster imports them all at its start (`node/roles/preloading.py`).
+Each module is imported on its first request, so that adding APIs doesn't slow down startup. A node that is
+part of a cluster imports them all at startup instead (`node/roles/preloading.py`).
 """
 
 import pkgutil
@@ -19,18 +19,18 @@ from ottla.protocol.wire.index import REQUESTS
 
 
 class Api:
-    """One API, in the versions that Apache Kafka serves."""
+    """A Kafka API, served in the same versions as in Apache Kafka."""
 
     def __init__(self, name: str, module: str, entry: ApiEntry) -> None:
         self.name = name
         self.module = module
         self.entry = entry
         self.title = entry.request[1].removesuffix("Request")
-        """Kafka's name, such as JoinGroup."""
+        """Kafka's name for the API, such as JoinGroup."""
 
     @cached_property
     def handle(self) -> Callable[[Any, Any], Any]:
-        """The handler: the function that has the same name as the API's file."""
+        """The handler, which is the function with the same name as the API's module."""
         handler: Callable[[Any, Any], Any] = getattr(import_module(self.module), self.name)
         return handler
 
@@ -41,12 +41,12 @@ class Api:
 
     @cached_property
     def remember(self) -> Callable[[memoryview, Any, Any], Any] | None:
-        """The function that prepares the fast path for repeated requests. Only a few APIs define it."""
+        """The function that sets up the fast path for repeated requests, if this API defines one."""
         return getattr(import_module(self.module), "remember", None)
 
     @cached_property
     def forwarded_by(self) -> Literal["pipeline", "handler"] | None:
-        """Which code forwards requests from a broker to the active controller (`forwarding.py`), if any."""
+        """Which code, if any, forwards a broker's requests to the active controller (`forwarding.py`)."""
         return getattr(import_module(self.module), "FORWARDED_BY", None)
 
     @cached_property
@@ -60,7 +60,7 @@ class Api:
     def error_response(self, error: ApiError) -> Any:
         """Return the response for a request that failed as a whole.
 
-        APIs that report errors only per item have no such response.
+        This can't be used for APIs that only report errors per item.
         """
         fields = self.response.__slots__
         assert "error_code" in fields, f"{self.name} has errors per item, so its handler must not raise"
@@ -71,13 +71,13 @@ class Api:
 
 
 def served_apis(package: ModuleType, listener: str) -> Mapping[int, Api]:
-    """Return the APIs under `package` that listeners of a kind (broker, controller) serve, by key."""
-    modules = pkgutil.walk_packages(package.__path__, f"{package.__name__}.", onerror=_refuse)
+    """Return the APIs under `package` that a "broker" or "controller" listener serves, by API key."""
+    modules = pkgutil.walk_packages(package.__path__, f"{package.__name__}.", onerror=_raise_import_error)
     apis = [_api(info.name) for info in modules if not info.ispkg]
     return {api.entry.key: api for api in apis if listener in api.entry.listeners}
 
 
-def _refuse(module: str) -> None:
+def _raise_import_error(module: str) -> None:
     raise ImportError(f"{module} can't be imported, so its APIs would be missing")
 
 

@@ -1,4 +1,4 @@
-"""The audit log of authentications, denied requests and changes. One JSON object per line."""
+"""The audit log, which records authentications, denied requests and changes as JSON lines."""
 
 import json
 from collections import Counter
@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 
 _REFUSALS_PER_SECOND_MAX: Final = 20
 _LINES_PER_HOUR_MAX: Final = 1_000
-"""Most lines per hour for each client and kind of event.
+"""The maximum number of lines per hour for each client and kind of event.
 
-At this rate, one client needs months to push older events out of the rotated files.
+At this rate, it would take a single client months to push older events out of the rotated files.
 """
 _CHANGING: Final = (Operation.CREATE, Operation.DELETE, Operation.ALTER, Operation.ALTER_CONFIGS)
 """Operations that are logged when they are allowed, not only when they are denied."""
@@ -29,8 +29,8 @@ _Key = tuple[str, str]
 """A client and a kind of event."""
 
 
-class _Allowance:
-    """A rate limit per key. At the end of each period, it reports how many events exceeded the limit."""
+class _RateLimit:
+    """A per-key rate limit that reports, after each period, how many events exceeded it."""
 
     def __init__(self, events_max: int, period_ms: int, report: Callable[[_Key, int], None]) -> None:
         self._events_max = events_max
@@ -57,24 +57,24 @@ class _Allowance:
 
 
 class AuditLog:
-    """Writes the events of one node."""
+    """Writes a node's audit events, with per-client rate limits."""
 
     def __init__(self, write: Callable[[str], None], clock: Clock) -> None:
-        """`write` appends a line."""
+        """`write` is called to append each line to the log."""
         self._write_line = write
         self._clock = clock
-        self._per_second = _Allowance(_REFUSALS_PER_SECOND_MAX, 1_000, self._write_omitted)
-        self._per_hour = _Allowance(_LINES_PER_HOUR_MAX, 3_600_000, self._write_omitted)
+        self._per_second = _RateLimit(_REFUSALS_PER_SECOND_MAX, 1_000, self._write_omitted)
+        self._per_hour = _RateLimit(_LINES_PER_HOUR_MAX, 3_600_000, self._write_omitted)
 
     def login(self, session: Session, listener: str, mechanism: str) -> None:
-        """Record a successful authentication, for example with the mechanism `SCRAM-SHA-256`."""
-        if self._admits(_name(session), "login"):
+        """Record a successful authentication, using a mechanism such as `SCRAM-SHA-256`."""
+        if self._admits(_client_label(session), "login"):
             self._write("login", _client(session) | {"listener": listener, "mechanism": mechanism})
 
     def failed_login(
         self, host: str, listener: str, mechanism: str, reason: str, user: str | None = None
     ) -> None:
-        """Record a failed authentication of the claimed `user`. `reason` must not contain a secret."""
+        """Record a failed attempt to authenticate as `user`. `reason` must not contain any secrets."""
         if self._admits(host, "failed login"):
             client = {"host": host, "listener": listener, "mechanism": mechanism}
             claimed = {} if user is None else {"user": shortened(user)}
@@ -83,13 +83,14 @@ class AuditLog:
     def decision(
         self, decision: "Decision", session: Session, operation: Operation, resource: Resource, request: str
     ) -> None:
-        """Record a permission check if it was denied, or if it allows a change."""
+        """Record an authorization decision if it denies access, or if it allows a change."""
         if decision.is_allowed:
             event = "allowed"
-            is_written = operation in _CHANGING and self._admits(_name(session), "allowed")
+            is_written = operation in _CHANGING and self._admits(_client_label(session), "allowed")
         else:
             event = "denied"
-            is_written = self._admits(_name(session), "denied")
+            is_written = self._admits(_client_label(session), "denied")
+
         if is_written:
             question = {
                 "request": request,
@@ -101,15 +102,16 @@ class AuditLog:
     def changed(self, delta: "MetadataDelta", session: Session, request: str) -> None:
         """Record each changed topic, configuration, ACL, credential and quota."""
         for change in changes(delta):
-            if _needs_permission(change, session) or self._admits(_name(session), "changed"):
+            if _needs_permission(change, session) or self._admits(_client_label(session), "changed"):
                 self._write("changed", _client(session) | {"request": request, **change._asdict()})
 
     def _admits(self, client: str, event: str) -> bool:
-        """Count an event of a client, and return whether it may be written."""
+        """Count an event against a client's limits, and return whether it may be logged."""
         now_ms = self._clock.mono_ms()
         key = (client, event)
         self._per_second.advance(now_ms)
         self._per_hour.advance(now_ms)
+
         if event in _REFUSALS and not self._per_hour.is_used_up(key) and not self._per_second.admits(key):
             return False
         return self._per_hour.admits(key)
@@ -119,18 +121,18 @@ class AuditLog:
 
     def _write(self, event: str, details: dict[str, object]) -> None:
         time = datetime.fromtimestamp(self._clock.now().wall_ms / 1_000, UTC)
-        shown = time.isoformat(timespec="milliseconds").replace("+00:00", "Z")
-        self._write_line(json.dumps({"time": shown, "event": event, **details}, ensure_ascii=False))
+        timestamp = time.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+        self._write_line(json.dumps({"time": timestamp, "event": event, **details}, ensure_ascii=False))
 
 
 def _needs_permission(change: AuditedChange, session: Session) -> bool:
-    """Return whether the change needed an ACL. Any user may create, renew and expire its own tokens."""
+    """Return whether the change required an ACL. Users can create, renew and expire their own tokens."""
     if change.kind != "delegation token":
         return True
     return change.before is None and (change.after or {}).get("owner") != str(session.principal)
 
 
-def _name(session: Session) -> str:
+def _client_label(session: Session) -> str:
     return f"{shortened(str(session.principal))} at {session.client_host}"
 
 

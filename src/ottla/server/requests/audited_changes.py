@@ -1,4 +1,4 @@
-"""Describes changes of metadata for the audit log, without secrets."""
+"""Describes metadata changes for the audit log, omitting any secrets."""
 
 from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
@@ -38,16 +38,18 @@ class AuditedChange(NamedTuple):
 
 
 def changes(delta: "MetadataDelta") -> Iterator[AuditedChange]:
-    """Yield all changes that a client can request."""
+    """Yield every change in `delta` that a client could have requested."""
     yield from _topics(delta)
     for config in delta.configs():
         name = f"{config.key.type.name}:{config.key.name or 'all'}"
         before, after = _differences(config.before or NO_OVERRIDES, config.after or NO_OVERRIDES)
-        yield AuditedChange("configuration", name, _shown(config.key, before), _shown(config.key, after))
+        yield AuditedChange("configuration", name, _redact(config.key, before), _redact(config.key, after))
+
     for quota in delta.client_quotas():
         entity = ", ".join(f"{type_}:{name or 'default'}" for type_, name in quota.key)
         values = _differences(quota.before or NO_QUOTAS, quota.after or NO_QUOTAS)
         yield AuditedChange("quota", entity, *values)
+
     for acl in delta.acls():
         yield _change("acl", uuid_text(acl.key), _acl, acl.before, acl.after)
     for credential in delta.scram():
@@ -73,12 +75,14 @@ def _topics(delta: "MetadataDelta") -> Iterator[AuditedChange]:
         yield _change("topic", topic.name, _topic, topic, None)
     for topic in delta.created_topics():
         yield _change("topic", topic.name, _topic, None, topic)
+
     extended = set[bytes]()
     for topic, index, before, after in delta.partitions():
         old = delta.before.topics.by_id(topic.id)
         new = delta.after.topics.by_id(topic.id)
         if old is None or new is None:
             continue
+
         if before is None and topic.id not in extended:
             extended.add(topic.id)
             yield _change("topic", topic.name, _topic, old, new)
@@ -90,14 +94,14 @@ def _topics(delta: "MetadataDelta") -> Iterator[AuditedChange]:
 def _differences(
     before: "PersistentMap[str, Value]", after: "PersistentMap[str, Value]"
 ) -> tuple[dict[str, Value | None], dict[str, Value | None]]:
-    """Return the values of all settings that differ. None means that a setting is not set."""
+    """Return the old and new values of the settings that changed, with None for an unset value."""
     keys = {key for values in (before, after) for key, _ in values.sorted_items()}
     changed = sorted(key for key in keys if before.get(key) != after.get(key))
     return {key: before.get(key) for key in changed}, {key: after.get(key) for key in changed}
 
 
-def _shown(resource: ConfigResource, values: Mapping[str, str | None]) -> Described:
-    """Return `values` for the log. Broker settings are hidden unless they are known not to be secret."""
+def _redact(resource: ConfigResource, values: Mapping[str, str | None]) -> Described:
+    """Return `values` as they should be logged, hiding broker settings that might be secret."""
     if resource.type is not ConfigResourceType.BROKER:
         return values
     return {

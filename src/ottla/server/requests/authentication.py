@@ -1,4 +1,4 @@
-"""SASL authentication of clients. Until it succeeds, a client may send only authentication requests."""
+"""Authenticates clients with SASL, and allows only authentication requests until that succeeds."""
 
 import logging
 from collections.abc import Callable
@@ -22,14 +22,15 @@ _HANDSHAKE = REQUESTS["sasl_handshake"].key
 _API_VERSIONS = REQUESTS["api_versions"].key
 _AUTHENTICATE = REQUESTS["sasl_authenticate"].key
 _EARLY_REQUESTS_MAX: Final = 10
-"""Limit for requests before authentication. Kerberos needs six: 2 ApiVersions, 1 handshake, 3 tokens."""
+"""The maximum number of requests before authentication. Kerberos needs six: two ApiVersions, one handshake
+and three tokens."""
 _TEXT_CHARACTERS_MAX: Final = 500
-"""Length limit for logged user names and failure reasons, whose content clients control."""
+"""The maximum length of logged user names and failure reasons, since clients control their content."""
 Response = TypeVar("Response")
 
 
 class ListenerAuthenticator:
-    """Authenticates the clients of one listener."""
+    """Authenticates the clients that connect to one listener."""
 
     def __init__(self, listener: str, security: ListenerSecurity, services: Services) -> None:
         self._listener = listener
@@ -38,7 +39,7 @@ class ListenerAuthenticator:
         self._failures = LimitedLog(_log, "%s more clients failed to authenticate")
 
     def open_session(self, connection: Connection) -> None:
-        """Give a new connection its session, or require authentication."""
+        """Create a session for a new connection, or require it to authenticate first."""
         connection.session = Session(ANONYMOUS, connection.client_host)
         if self._security.mechanisms is not None:
             connection.sasl = SaslServerAuthenticator(self._security.mechanisms)
@@ -54,6 +55,7 @@ class ListenerAuthenticator:
         certificate = connection.transport.get_extra_info("ssl_object").getpeercert(binary_form=True)
         if certificate is None:
             return
+
         try:
             self._start_session(connection, Identity(user_of_certificate(certificate)), "certificate")
         except AuthenticationError as error:
@@ -75,10 +77,11 @@ class ListenerAuthenticator:
         user: str | None = None,
         is_repeated: bool = False,
     ) -> None:
-        """Log a failed authentication. `user` is the name that the client has sent."""
+        """Log a failed authentication. `user` is the name that the client claimed."""
         repeat = "re-" if is_repeated else ""
         reason = reason[:_TEXT_CHARACTERS_MAX]
         user = None if user is None else user[:_TEXT_CHARACTERS_MAX]
+
         self._failures.info(
             self._services.clock.now(), "Failed %sauthentication with /%s (%s)", repeat, client_host, reason
         )
@@ -91,6 +94,7 @@ class ListenerAuthenticator:
         allowed = (_AUTHENTICATE,) if sasl.is_started else (_HANDSHAKE, _API_VERSIONS)
         if key in allowed:
             return
+
         if sasl.identity is not None and not sasl.is_started:
             raise ProtocolError("authentication session expiration")
         name = BY_KEY[key].request[1].removesuffix("Request") if key in BY_KEY else f"key {key}"
@@ -98,13 +102,14 @@ class ListenerAuthenticator:
         raise ProtocolError(f"Unexpected Kafka request of type {name} during SASL {state}.")
 
     def respond(self, message: bytes, connection: Connection) -> SaslStep:
-        """Return the response to a SASL token. Raises AuthenticationError with a message for the client.
+        """Return the response to a SASL token. Raises AuthenticationError with a client-facing message.
 
-        After the last token the client may send any request.
+        Once the last token has been exchanged, the client may send any request.
         """
         sasl = connection.sasl
         assert sasl is not None, "this listener uses SASL"
         repeat = "" if sasl.identity is None else "re-"
+
         try:
             step = sasl.respond(message, self._services.clock.now().wall_ms)
         except AuthenticationRefused as refusal:
@@ -117,14 +122,18 @@ class ListenerAuthenticator:
                 f"mechanism {sasl.mechanism}"
             )
             raise AuthenticationError(reason, failure.detail) from None
+
         if sasl.is_open:
             assert sasl.identity is not None, "an authenticated client has an identity"
             self._start_session(connection, sasl.identity, sasl.mechanism)
             connection.frame_bytes_max = self._security.frame_bytes_max
-            end = None
+
+            session_end = None
             if step.session_ms is not None:
-                end = self._services.deadlines.after(step.session_ms, partial(_expire, sasl, connection))
-            connection.limit_session(end)
+                session_end = self._services.deadlines.after(
+                    step.session_ms, partial(_expire, sasl, connection)
+                )
+            connection.limit_session(session_end)
             if step.session_ms == 0:  # otherwise pipelined requests would start before the timer fires
                 _expire(sasl, connection)
         return step
@@ -132,7 +141,7 @@ class ListenerAuthenticator:
     def respond_without_header(
         self, message: bytes, connection: Connection
     ) -> ResponseFrame | Deferred[ResponseFrame]:
-        """Return the response frame for a raw SASL token, which has no Kafka header (SaslHandshake 0)."""
+        """Return the response frame for a raw SASL token, sent without a Kafka header (SaslHandshake v0)."""
         assert connection.sasl is not None, "this listener uses SASL"
         _count_early_request(connection.sasl)
         try:
@@ -149,6 +158,7 @@ class ListenerAuthenticator:
         assert sasl is not None, "this listener uses SASL"
         if not sasl.is_refused:
             self._log_sasl_failure(failure, sasl, connection)
+
         deferred: Deferred[Response] = Deferred()
 
         def respond() -> None:
@@ -171,7 +181,7 @@ class ListenerAuthenticator:
 
 
 def _count_early_request(sasl: SaslServerAuthenticator) -> None:
-    """Raise ProtocolError if the client has sent too many requests before it first authenticates."""
+    """Raise ProtocolError if the client has sent too many requests without ever authenticating."""
     if sasl.identity is None:
         sasl.early_requests += 1
         if sasl.early_requests > _EARLY_REQUESTS_MAX:
@@ -179,6 +189,6 @@ def _count_early_request(sasl: SaslServerAuthenticator) -> None:
 
 
 def _expire(sasl: SaslServerAuthenticator, connection: Connection) -> None:
-    """Expire a session. The client must re-authenticate, or its next request disconnects it (KIP-368)."""
+    """Expire a session, so that the client must re-authenticate or be disconnected (KIP-368)."""
     sasl.expire()
     connection.repeated = None

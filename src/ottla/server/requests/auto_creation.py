@@ -1,4 +1,4 @@
-"""Creates missing topics that clients use, and the internal topics of the coordinators."""
+"""Auto-creates missing topics when clients use them, as well as the coordinators' internal topics."""
 
 import logging
 from collections.abc import Iterable, Mapping
@@ -21,18 +21,19 @@ from ottla.server.runtime.peers.controller_channel import ControllerChannel, Con
 
 _log = logging.getLogger("kafka.server.DefaultAutoTopicCreationManager")
 _RESERVED_MS = 500
-"""Time after a topic's deletion in which it is not auto-created.
+"""How long after a topic is deleted it can't be auto-created.
 
-Consumers request the topic's metadata as soon as it is deleted. That would auto-create the topic before the
-deleting client can recreate it with its own configuration.
+Consumers request a topic's metadata as soon as it is deleted. Without this delay, that would auto-create the
+topic before the client that deleted it could recreate it with its own configuration.
 """
 _TOPICS_MAX = 1_000
-"""Most topics that one request can auto-create. Further topics are created when the client retries."""
+"""The maximum number of topics that one request can auto-create. The rest are created when the client
+retries."""
 _EXISTS = frozenset({ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS})
 
 
 class AutoCreation:
-    """Asks the controller to create topics, with one request at a time for each topic."""
+    """Asks the controller to create topics, with at most one request in flight per topic."""
 
     def __init__(
         self, channel: ControllerChannel, settings: BrokerSettings, clock: Clock, tasks: Tasks
@@ -42,7 +43,7 @@ class AutoCreation:
         self._clock = clock
         self._tasks = tasks
         self._reserved_until_ms: dict[str, int] = {}
-        """The time until which each deleted topic is not auto-created, by topic name."""
+        """Maps each recently deleted topic's name to the time at which it may be auto-created again."""
         self._being_created: set[str] = set()
         self._last_failure = ("", 0)
 
@@ -57,13 +58,14 @@ class AutoCreation:
         )
 
     def create(self, names: Iterable[str], session: Session | None = None) -> None:
-        """Create topics with the configuration of the broker. See `create_topics`."""
+        """Create topics using the broker's default configuration. See `create_topics`."""
         self.create_topics(map(self._topic, names), session)
 
     def create_topics(self, topics: Iterable[CreatableTopic], session: Session | None = None) -> None:
-        """Create the topics that are not being created already, unless they have just been deleted.
+        """Create the topics, skipping any that are already being created or were just deleted.
 
-        The client of `session` needs permission to create them. Without a session, the broker creates them.
+        If `session` is given, its client needs permission to create them. Otherwise, the broker creates them
+        on its own behalf.
         """
         now_ms = self._clock.mono_ms()
         requested = [
@@ -78,6 +80,7 @@ class AutoCreation:
     async def _create(self, topics: list[CreatableTopic], session: Session | None) -> None:
         names = [topic.name for topic in topics]
         request = CreateTopicsRequest(topics=topics, timeout_ms=int(self._settings.request_timeout_s * 1000))
+
         try:
             timeout_s = self._settings.request_timeout_s
             if session is None:
@@ -87,7 +90,7 @@ class AutoCreation:
             for topic in response.topics:
                 self._log_failure(topic)
         except ControllerUnreachable:
-            pass  # the client repeats its request
+            pass  # the client will retry its request
         except ApiError as error:
             for name in names:
                 self._log_failure(
@@ -97,7 +100,7 @@ class AutoCreation:
             self._being_created.difference_update(names)
 
     def _log_failure(self, topic: CreatableTopicResult) -> None:
-        """Log why a topic can't be created, but not again for each retry of the client."""
+        """Log why a topic couldn't be created, without repeating the message each time a client retries."""
         failure = topic.name, topic.error_code
         if topic.error_code not in _EXISTS and failure != self._last_failure:
             self._last_failure = failure

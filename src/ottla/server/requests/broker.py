@@ -1,4 +1,4 @@
-"""The parts of a broker that handlers use."""
+"""The broker components that request handlers use."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True)
 class Broker:
-    """The parts of one broker. Those behind a function are imported and built on first use."""
+    """A broker's components. Those wrapped in a function are imported and built on first use."""
 
     settings: BrokerSettings
     metadata: NodeMetadata
@@ -59,16 +59,16 @@ class Broker:
     directories: LogDirectories
     is_disk_hanging: Callable[[], bool]
     lost_leaders: Callable[[], frozenset[int]]
-    """Returns brokers that have probably failed, although they are not fenced in the metadata yet."""
+    """Returns the brokers that have probably failed, but aren't fenced in the metadata yet."""
     moves: DirectoryMoves
     workers: Workers
     tiering: "RemoteLogManager | None" = None
-    """None if this broker has no tiered storage."""
+    """The remote log manager, or None if tiered storage is disabled on this broker."""
 
     @property
     def image(self) -> MetadataImage:
         return self.metadata.image
 
     def forward(self, frame: bytes, session: Session, on_abandon: "OnAbandon") -> Deferred[Bytes | ApiError]:
-        """Return the response frame of the active controller, or an error."""
+        """Forward a request to the active controller, and return its response frame or an error."""
         return self.forwarding.forward(frame, session, self.settings.controller_socket_timeout_s, on_abandon)

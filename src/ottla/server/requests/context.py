@@ -1,4 +1,4 @@
-"""The context of a request: its session and header, permissions, and the parts of the node."""
+"""The request context, through which handlers reach the session, authorization and node components."""
 
 import logging
 from collections.abc import Callable, Mapping
@@ -42,14 +42,14 @@ if TYPE_CHECKING:
 
 _groups_log = logging.getLogger("org.apache.kafka.coordinator.group.GroupMetadataManager")
 Response = TypeVar("Response")
-_new = tuple.__new__  # half the time of `Resource(…)`, which most requests need
-# Reading an enum member costs as much as a call.
+_new = tuple.__new__  # most requests need a `Resource`, and this builds one twice as fast
+# Aliases for the hot path, because looking up an enum member costs as much as a function call.
 _TOPIC = ResourceType.TOPIC
 _GROUP = ResourceType.GROUP
 
 
 class Services:
-    """The parts of a node that handlers use. A node has a broker, a controller, or both."""
+    """The node components that request handlers use. A node runs a broker, a controller, or both."""
 
     def __init__(
         self,
@@ -87,13 +87,13 @@ class Services:
 
     def image(self) -> "MetadataImage":
         """Return the latest metadata that this node has applied."""
-        half = self.broker or self.controller
-        assert half is not None, "a node has a broker or a controller"
-        return half.image
+        component = self.broker or self.controller
+        assert component is not None, "a node has a broker or a controller"
+        return component.image
 
 
 class RequestContext:
-    """One request with its session, and access to the node."""
+    """Everything that a handler needs besides the request: its header, its session, and the node."""
 
     __slots__ = (
         "_lost_leaders",
@@ -124,10 +124,11 @@ class RequestContext:
         self.header = header
         self.session = session
         self.started_s = started_s
-        """When the request started, by the monotonic clock."""
+        """When the request started, in seconds on the monotonic clock."""
         self.is_forwarded = is_forwarded
         self.has_later_steps = False
-        """Whether the handler continues in steps after a deferred result. Its response may then be large."""
+        """Whether the handler continues in steps after a deferred result, in which case its response may be
+        large."""
         self._now: Now | None = None
         self._lost_leaders: frozenset[int] | None = None
 
@@ -137,11 +138,11 @@ class RequestContext:
 
     @property
     def apis(self) -> "Mapping[int, Api]":
-        """The APIs of this listener, by key."""
+        """The APIs that this listener serves, by API key."""
         return self.pipeline.apis
 
     def handle_embedded(self, frame: bytes, session: Session) -> "ResponseFrame | Deferred[ResponseFrame]":
-        """Handle the request in an Envelope with the session of the client that sent it to a broker."""
+        """Handle the request inside an Envelope, using the original client's session."""
         return self.pipeline.handle_embedded(frame, session, self.connection)
 
     def authorize(
@@ -155,12 +156,13 @@ class RequestContext:
     ) -> bool:
         """Return whether the client may perform `operation` on `resource`.
 
-        `if_denied` and `if_allowed` are the levels at which the decision is logged. `references` says how
-        often the request names the resource.
+        `if_denied` and `if_allowed` are the levels at which the decision is logged. `references` is the
+        number of times that the request mentions the resource.
         """
         authorizer = self._services.authorizer
         if authorizer is None:
             return True
+
         decision = authorizer.decide(self.session, operation, resource)
         level = if_allowed if decision.is_allowed else if_denied
         if permission_log.LOG.isEnabledFor(level) and (
@@ -172,6 +174,7 @@ class RequestContext:
             permission_log.log_decision(
                 level, decision, self.session, operation, resource, self.title, references
             )
+
         if self._services.audit_log is not None and level > TRACE:
             self._services.audit_log.decision(decision, self.session, operation, resource, self.title)
         return decision.is_allowed
@@ -186,16 +189,18 @@ class RequestContext:
         if_allowed: int = logging.DEBUG,
         references: int = 1,
     ) -> bool:
-        """Return whether the client may perform `operation` on a topic, given by name or by id.
+        """Return whether the client may perform `operation` on a topic, identified by name or by id.
 
-        Return True for an unknown id, because the caller then returns UNKNOWN_TOPIC_ID.
+        An unknown id is treated as authorized, because the caller goes on to return UNKNOWN_TOPIC_ID.
         """
         if self._services.authorizer is None:
             return True
-        found = name if topic_id == ZERO else self.topic_name(topic_id)
-        if found is None:
+
+        topic_name = name if topic_id == ZERO else self.topic_name(topic_id)
+        if topic_name is None:
             return True
-        topic = _new(Resource, (_TOPIC, found))
+
+        topic = _new(Resource, (_TOPIC, topic_name))
         return self.authorize(
             operation, topic, if_denied=if_denied, if_allowed=if_allowed, references=references
         )
@@ -216,7 +221,7 @@ class RequestContext:
         return authorizer.authorize_any(self.session, operation, type_)
 
     def submit(self, command: "Command[ControllerContext, Response]") -> "Deferred[Response]":
-        """Return the active controller's response to the client's command. The audit log gets the changes."""
+        """Submit a client's command to the active controller, and record its changes in the audit log."""
         if self._services.audit_log is None:
             return self.controller.submit(command)
         from ottla.server.core.controller.audited_command import AuditedCommand
@@ -236,21 +241,22 @@ class RequestContext:
 
     @property
     def quotas(self) -> "ClientQuotas | None":
-        """The quotas of the client, or None if it has none."""
+        """The client's quotas, or None if it doesn't have any."""
         throttler = self._services.throttler
         return throttler.quotas_of(self.session, self.header.client_id) if throttler.is_used else None
 
     def mutations(self, *, strict_from: int) -> "Mutations":
         """Return the counter for the controller mutation quota.
 
-        From the given request version on, changes above the quota are refused instead of only throttled.
+        From request version `strict_from` onwards, changes that exceed the quota are rejected instead of just
+        throttled.
         """
         is_strict = self.version >= strict_from
         return self.throttler.mutations(self.session, self.client_id, is_strict=is_strict)
 
     @property
     def title(self) -> str:
-        """Kafka's name of the request, such as JoinGroup."""
+        """Kafka's name for the request, such as JoinGroup."""
         return self.apis[self.header.key].title
 
     @property
@@ -263,7 +269,10 @@ class RequestContext:
 
     @property
     def authorizer(self) -> StandardAuthorizer | None:
-        """The authorizer, or None if all is allowed. Callers may cache decisions until `version` changes."""
+        """The authorizer, or None if everything is allowed.
+
+        Callers may cache its decisions until its `version` changes.
+        """
         return self._services.authorizer
 
     @property
@@ -287,7 +296,7 @@ class RequestContext:
 
     @property
     def lost_leaders(self) -> frozenset[int]:
-        """Brokers to leave out as leaders in this response. Computed once per request."""
+        """The brokers that this response shouldn't report as leaders. Computed once per request."""
         if self._lost_leaders is None:
             self._lost_leaders = self.broker.lost_leaders()
         return self._lost_leaders
@@ -344,8 +353,8 @@ class RequestContext:
 
     @property
     def kraft_version(self) -> int:
-        half = self._services.broker or self.controller
-        return half.metadata.kraft_version
+        component = self._services.broker or self.controller
+        return component.metadata.kraft_version
 
     def topic_name(self, topic_id: bytes) -> str | None:
         topic = self.image.topics.by_id(topic_id)
@@ -358,12 +367,12 @@ class RequestContext:
         return RequestContext(self.pipeline, self.connection, header, self.session, started_s)
 
     def encode(self, response: "Message") -> "bytes | bytearray":
-        """Return the frame of a response, and count its errors."""
+        """Encode a response as a frame, and count its errors in the metrics."""
         counts = self.request_metrics[self.title, self.version]
         frame = self.pipeline.encode(self.apis[self.header.key], self.header, response, counts)
         assert isinstance(frame, bytes | bytearray), "only produce requests have no response"
         return frame
 
     def on_close(self, action: Callable[[], None]) -> None:
-        """Run `action` if the connection closes before this request has its response."""
+        """Run `action` if the connection closes before this request has been answered."""
         self.connection.on_abandon(action)

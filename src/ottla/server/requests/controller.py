@@ -1,4 +1,4 @@
-"""The parts of a controller that handlers use."""
+"""The controller components that request handlers use."""
 
 from dataclasses import dataclass
 from typing import Any, TypeVar
@@ -17,7 +17,7 @@ Response = TypeVar("Response")
 
 @dataclass(slots=True)
 class Controller:
-    """The parts of one controller."""
+    """A controller's components."""
 
     driver: QuorumDriver
     metadata: NodeMetadata
@@ -32,5 +32,5 @@ class Controller:
         return self.active_controller.submit(command)
 
     def handle_request(self, request: Message, version: int, listener: str) -> Deferred[Any]:
-        """Return the response of the raft core."""
+        """Pass a request to the Raft core, and return its response."""
         return self.driver.handle_request(request, version, listener)

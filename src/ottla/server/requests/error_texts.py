@@ -1,4 +1,4 @@
-"""Error texts that repeat what a client has sent, and can therefore be too long for the protocol."""
+"""Truncates error messages that quote client input, and so can be too long for the protocol."""
 
 from typing import Final
 
@@ -9,7 +9,7 @@ _KEPT_CHARACTERS: Final = 1_000
 
 
 def cut_error_texts(message: Message) -> None:
-    """Cut the error texts of a response, and of all its parts, that can't be encoded."""
+    """Truncate, in place, any error message in a response that is too long to encode."""
     for name in message.__slots__:
         value = getattr(message, name)
         if isinstance(value, str):

@@ -1,7 +1,7 @@
-"""Requests that a broker forwards to the active controller, in an Envelope (KIP-590).
+"""Forwards requests from a broker to the active controller, wrapped in an Envelope (KIP-590).
 
-An API file declares this with the constant FORWARDED_BY. The `pipeline` forwards requests as they are; a
-`handler` checks them first and forwards what remains.
+An API module opts in by defining the constant FORWARDED_BY. With `pipeline`, requests are forwarded
+unchanged. With `handler`, the handler checks each request first and forwards whatever remains of it.
 """
 
 from copy import copy
@@ -27,11 +27,11 @@ from ottla.server.requests.request_metrics import RequestMetrics
 
 _SIZE_BYTES = 4
 _ALLOWING: Final = StandardAuthorizer([], allows_without_acls=True)
-"""An authorizer that allows everything. Only the active controller authorizes forwarded requests."""
+"""An authorizer that allows everything, since only the active controller authorizes forwarded requests."""
 
 
 class _RefusingController(Controller):
-    """A stand-in for an active controller that did not respond. It refuses every request."""
+    """A stand-in that rejects every request, used when the active controller didn't respond."""
 
     def __init__(self, error: ApiError) -> None:
         self._error = error
@@ -44,21 +44,21 @@ class _RefusingController(Controller):
 
 
 def forward(frame: Bytes, context: RequestContext) -> Deferred[Any]:
-    """Return the active controller's response to a request frame.
+    """Forward a request frame to the active controller, and return its response.
 
-    If the controller does not respond within `controller.socket.timeout.ms`, return a response with
-    REQUEST_TIMED_OUT. Return None if the client was disconnected. Raises ProtocolError.
+    If the controller doesn't respond within `controller.socket.timeout.ms`, the result is a response with
+    REQUEST_TIMED_OUT. If the client was disconnected, it is None. Raises ProtocolError.
     """
     check_forwarded_size(len(frame), context)
-    kept = bytes(frame)
+    frame_copy = bytes(frame)
     connection = context.connection
-    connection.pause(PauseReason.FORWARDED)  # so the request counts for the client's memory
-    forwarded = context.broker.forward(kept, context.session, connection.on_abandon)
-    return forwarded.and_then(partial(_response, kept, context))
+    connection.pause(PauseReason.FORWARDED)  # so the request counts towards the client's memory
+    forwarded = context.broker.forward(frame_copy, context.session, connection.on_abandon)
+    return forwarded.and_then(partial(_response, frame_copy, context))
 
 
 def forward_request(request: Message, context: RequestContext) -> Deferred[Any]:
-    """Forward `request` in place of the one that the client sent, under the client's header."""
+    """Forward `request` in place of the client's original request, keeping the client's header."""
     header = context.header
     frame = bytearray()
     put_request_header(frame, header.key, header.version, header.correlation_id, header.client_id)
@@ -66,30 +66,33 @@ def forward_request(request: Message, context: RequestContext) -> Deferred[Any]:
     return forward(frame, context)
 
 
-def _response(frame: bytes, context: RequestContext, found: Bytes | ApiError) -> Deferred[Any]:
+def _response(frame: bytes, context: RequestContext, result: Bytes | ApiError) -> Deferred[Any]:
     context.connection.resume(PauseReason.FORWARDED)
-    if not isinstance(found, ApiError):
+    if not isinstance(result, ApiError):
         try:
-            return settled(_read_response(context, found))
+            return settled(_read_response(context, result))
         except (ProtocolError, UnsupportedVersion):
-            found = ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
-    if found.code is ErrorCode.UNSUPPORTED_VERSION:
-        # The client reconnects and requests the supported versions again, because the controller has changed.
+            result = ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
+
+    if result.code is ErrorCode.UNSUPPORTED_VERSION:
+        # The controller has changed, so make the client reconnect and ask for the supported versions again.
         context.connection.close_for("the active controller does not support this version of the request")
         return settled(None)
-    is_timeout = found.code is ErrorCode.REQUEST_TIMED_OUT
-    error = found if is_timeout else ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
+
+    is_timeout = result.code is ErrorCode.REQUEST_TIMED_OUT
+    error = result if is_timeout else ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
     return _refuse(frame, context, error).then(partial(_read_response, context))
 
 
 def _refuse(frame: bytes, context: RequestContext, error: ApiError) -> Deferred[ResponseFrame]:
-    """Return the response frame of a controller that refuses the request with `error`."""
+    """Build the response frame that a controller would send if it rejected the request with `error`."""
     pipeline = context.pipeline
     services = copy(pipeline.services)
     services.authorizer = _ALLOWING
     services.audit_log = None
     services.controller = _RefusingController(error)
     services.request_metrics = RequestMetrics(services.clock)
+
     controller = type(pipeline)(pipeline.apis, replace(pipeline.listener, kind="controller"), services)
     response = controller.handle_embedded(frame, context.session, context.connection)
     return response if isinstance(response, Deferred) else settled(response)
@@ -98,6 +101,7 @@ def _refuse(frame: bytes, context: RequestContext, error: ApiError) -> Deferred[
 def _read_response(context: RequestContext, frame: ResponseFrame) -> Message | None:
     if frame is None:
         return None  # the client has disconnected
+
     body = memoryview(frame)[_SIZE_BYTES:]
     key = context.header.key
     version = context.version

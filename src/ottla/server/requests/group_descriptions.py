@@ -1,6 +1,6 @@
-"""What ConsumerGroupDescribe, ShareGroupDescribe and StreamsGroupDescribe have in common.
+"""Code shared by ConsumerGroupDescribe, ShareGroupDescribe and StreamsGroupDescribe.
 
-Each API has its own class `DescribedGroup` for the entries of its response, with the same fields for errors.
+Each API has its own `DescribedGroup` class for response entries, but they all have the same error fields.
 """
 
 from collections.abc import Callable, Sequence
@@ -26,7 +26,7 @@ def describe_each(
     entry_class: Callable[..., Entry],
     describe: Callable[[str, Any], Entry],
 ) -> Steps[Deferred[list[Entry]]]:
-    """Return an entry for each group: an error, or what `describe` makes of the result of `command`."""
+    """Run `command` for each group, and return the entries that `describe` builds, or error entries."""
 
     def read(group_id: str) -> Deferred[Entry]:
         def translate(result: object) -> Entry:
@@ -40,6 +40,7 @@ def describe_each(
             return settled(entry_class(group_id=group_id, error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED))
         if not group_id:
             return settled(entry_class(error_code=ErrorCode.INVALID_GROUP_ID))
+
         return context.broker.groups.read(group_id, command(group_id)).then(translate)
 
     entries = yield from map_in_steps(read, group_ids)
@@ -49,11 +50,15 @@ def describe_each(
 def with_permissions(
     entry: Entry, topics: set[str], context: RequestContext, *, include_operations: bool
 ) -> Entry:
-    """Add the client's operations on the group. Return an error if it may not describe all `topics`."""
+    """Add the client's authorized operations to a group's entry, if they were requested.
+
+    Return an error entry instead if the client isn't allowed to describe all of `topics`.
+    """
     if include_operations:
         entry.authorized_operations = authorized_operations(
             Resource(ResourceType.GROUP, entry.group_id), context
         )
+
     if permitted_topics(Operation.DESCRIBE, topics, context) == topics:
         return entry
     entry_class: Callable[..., Entry] = type(entry)

@@ -1,16 +1,16 @@
-"""Which group protocols the clients may use."""
+"""Determines which group protocols clients may use."""
 
 from ottla.server.core.metadata.features import GROUP_VERSION, STREAMS_VERSION
 from ottla.server.requests.context import RequestContext
 
 
 def supports_consumer_protocol(context: RequestContext) -> bool:
-    """Return whether the brokers assign partitions to consumers (KIP-848)."""
+    """Return whether the consumer protocol, in which brokers assign partitions, is enabled (KIP-848)."""
     return _supports("consumer", GROUP_VERSION, context)
 
 
 def supports_streams_protocol(context: RequestContext) -> bool:
-    """Return whether the brokers assign tasks to Kafka Streams applications (KIP-1071)."""
+    """Return whether the streams protocol, in which brokers assign tasks, is enabled (KIP-1071)."""
     return _supports("streams", STREAMS_VERSION, context)
 
 

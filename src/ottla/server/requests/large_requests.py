@@ -1,9 +1,9 @@
 """Serves large requests without making other clients wait.
 
-A request is large if it has many elements, or if its handler needs many steps (`steps.py`). A worker thread
-decodes the request and encodes its response, which needs no state of the node. The handler runs on the event
-loop, for one slice of time in each iteration. Each client has one large request at a time, which bounds its
-memory.
+A request counts as large if it has many elements, or if its handler needs many steps (`steps.py`). Decoding
+the request and encoding its response don't touch the node's state, so they run in a worker thread. The
+handler runs on the event loop, for one time slice per iteration. To bound memory use, each client is served
+only one large request at a time.
 """
 
 import asyncio
@@ -35,14 +35,15 @@ from ottla.server.runtime.loop.tasks import Tasks
 
 Result = TypeVar("Result")
 _Call = Callable[[], Coroutine[Any, Any, tuple[Message, Any]]]
-"""Returns the request, and what its handler returns."""
+"""A coroutine function that returns the request and its handler's result."""
 _WORKERS_MAX: Final = 2
-"""Threads for large requests. The executor's other threads stay free for DNS lookups."""
+"""The maximum number of threads for large requests, which leaves the executor's other threads free for DNS
+lookups."""
 _RESPONSE_BYTES_MAX: Final = 100 * 1024 * 1024
 
 
 class LargeRequests:
-    """The large requests of one listener."""
+    """Serves the large requests that arrive on one listener."""
 
     def __init__(self, tasks: Tasks) -> None:
         self._tasks = tasks
@@ -51,11 +52,12 @@ class LargeRequests:
         """A FIFO lock for each client with large requests."""
 
     def start(self, api: Api, frame: memoryview, context: RequestContext) -> Deferred[ResponseFrame]:
-        """Serve a request that has too many elements to be decoded at once. Raises ProtocolError."""
+        """Serve a request that has too many elements to decode on the event loop. Raises ProtocolError."""
         limit = elements_max(context, is_in_steps=api.is_in_steps)
         if limit == SMALL_ELEMENTS_MAX:
             raise _too_large(api, limit, context)
-        data = bytearray(frame)  # the connection reuses its buffer, and appending sets offsets in place
+
+        data = bytearray(frame)  # copy: the buffer gets reused, and appends set offsets in place
         free = free_text_bytes(context)
         source = LimitedReader(data, context.header.body_at, elements_max=limit, free_text_bytes=free)
 
@@ -73,7 +75,7 @@ class LargeRequests:
     def resume(
         self, api: Api, request: Message, steps: Steps[Any], size: int, context: RequestContext
     ) -> Deferred[ResponseFrame]:
-        """Serve a request of `size` bytes whose handler has more steps."""
+        """Continue serving a request of `size` bytes whose handler still has steps to run."""
 
         async def call() -> tuple[Message, Any]:
             return request, steps
@@ -81,7 +83,7 @@ class LargeRequests:
         return self._start(api, call, size, context)
 
     def finish(self, api: Api, steps: Steps[Any], context: RequestContext) -> Deferred[Any]:
-        """Return the result of `steps`, or None if the client has left."""
+        """Run `steps` to completion and return the result, or None if the client has disconnected."""
 
         async def run() -> Deferred[Any]:
             async with self._locks.setdefault(context.session, asyncio.Lock()):
@@ -93,7 +95,7 @@ class LargeRequests:
         return self._run(run())
 
     def _start(self, api: Api, call: _Call, size: int, context: RequestContext) -> Deferred[ResponseFrame]:
-        if not context.is_forwarded:  # the connection of a broker must outlive a request that fails
+        if not context.is_forwarded:  # a broker's connection must outlive a failed request
             context.connection.pause(PauseReason.LARGE_REQUEST)  # or a produce request would overtake it
         return self._run(self._serve(api, call, size, context))
 
@@ -111,25 +113,28 @@ class LargeRequests:
             except Exception as fault:
                 context.pipeline.count_failure(api, fault, size, context)
                 raise
+
             context.connection.resume(PauseReason.LARGE_REQUEST)
             response, counts = context.pipeline.account(api, request, response, size, context)
             if isinstance(response, Deferred) and response.available is not None:
                 response = response.available
+
             if isinstance(response, Message):
                 frame = await self._encode(api, counts, context, response)
             else:
-                # The lock is released while the response is pending: it may depend on other requests.
+                # Release the lock while the response is pending, because it may depend on other requests.
                 pending = response if isinstance(response, Deferred) else settled(response)
                 frame = pending.and_then(partial(self.encode_later, api, counts, context))
             return counts.record_pending(frame, size, context.started_s)
 
     async def _run_in_slices(self, api: Api, steps: Steps[Any], context: RequestContext) -> Any:
-        """Return the response of a handler that works in steps."""
+        """Run a handler's steps, one time slice at a time, and return its response."""
         mono_s = context.clock.mono_s
         work = None
         while True:
             await (asyncio.sleep(0) if work is None else self._in_worker(work))
             _check_connected(context)
+
             ends_s = mono_s() + SLICE_S
             try:
                 while (work := next(steps)) is None and mono_s() < ends_s:
@@ -145,15 +150,15 @@ class LargeRequests:
         """Encode a deferred response, and return its frame."""
         if isinstance(response, Message):
             return self._run(self._encode(api, counts, context, response))
-        return settled(context.pipeline.encode(api, context.header, response, counts))  # it reads log files
+        return settled(context.pipeline.encode(api, context.header, response, counts))  # reads log files
 
     async def _encode(
         self, api: Api, counts: RequestCounts, context: RequestContext, response: Message
     ) -> Deferred[ResponseFrame]:
-        own = RequestCounts(context.clock)  # only the event loop may change the counts of the node
-        encode = partial(context.pipeline.encode, api, context.header, response, own, _BoundedFrame)
+        worker_counts = RequestCounts(context.clock)  # only the event loop may update the node's counts
+        encode = partial(context.pipeline.encode, api, context.header, response, worker_counts, _BoundedFrame)
         frame = await self._in_worker(encode)
-        for error, count in own.errors.items():
+        for error, count in worker_counts.errors.items():
             counts.errors[error] += count
         return settled(frame)
 
@@ -174,13 +179,13 @@ class LargeRequests:
 
 
 class _Disconnected(Exception):
-    """The client no longer waits for the response."""
+    """Raised when the client is no longer waiting for the response."""
 
 
 class _BoundedFrame(bytearray):
-    """A response frame that raises ProtocolError if it grows too much.
+    """A response frame that raises ProtocolError if it grows too large.
 
-    A small request can cause a huge response by naming a large item many times.
+    Even a small request can produce a huge response, by naming a large item many times.
     """
 
     def __iadd__(self, data: Any) -> Self:  # type: ignore[misc]  # `+` is not used
@@ -191,7 +196,7 @@ class _BoundedFrame(bytearray):
 
 
 def _check_connected(context: RequestContext) -> None:
-    """Raise _Disconnected if the client has left. A connection does not end during a produce request."""
+    """Raise _Disconnected if the client has gone, which never happens during a produce request."""
     if context.connection.is_closed:
         raise _Disconnected
 

@@ -1,4 +1,4 @@
-"""Leaders, replicas and the controller in responses to clients, which depend on the listener."""
+"""The leaders, replicas and controller as clients see them, which depends on their listener."""
 
 from collections.abc import Sequence
 
@@ -8,12 +8,12 @@ from ottla.server.requests.context import RequestContext
 
 
 class ReplicaView:
-    """The state of replicas in one image. Results are cached, because many partitions share them."""
+    """Replica state in one metadata image. Results are cached, because many partitions share them."""
 
     __slots__ = ("_brokers", "_context", "_leaders", "_no_listener", "_offline")
 
     def __init__(self, context: RequestContext, *, has_listener_error: bool) -> None:
-        """`has_listener_error` means that the version of the request supports LISTENER_NOT_FOUND."""
+        """`has_listener_error` is whether this request version supports LISTENER_NOT_FOUND."""
         self._context = context
         self._brokers = context.image.brokers
         self._no_listener = (
@@ -23,10 +23,10 @@ class ReplicaView:
         self._offline: dict[object, list[int]] = {}
 
     def usable_leader(self, partition: PartitionRegistration) -> tuple[ErrorCode, int]:
-        """Return NONE and the leader, or LEADER_NOT_AVAILABLE or LISTENER_NOT_FOUND and -1.
+        """Return an error code and the leader's id, which is -1 unless the code is NONE.
 
-        A leader that has just failed counts as unavailable. Otherwise librdkafka would wait one or two
-        seconds before it retries.
+        The possible errors are LEADER_NOT_AVAILABLE and LISTENER_NOT_FOUND. A leader that has just failed is
+        reported as unavailable, because librdkafka would otherwise wait a second or two before retrying.
         """
         if partition.leader not in self._leaders:
             self._leaders[partition.leader] = self._check_leader(partition.leader)
@@ -41,7 +41,7 @@ class ReplicaView:
     def offline_replicas(self, partition: PartitionRegistration) -> list[int]:
         """Return the replicas whose broker is not reachable or whose directory is offline.
 
-        Several partitions share the returned list, so the caller must not change it.
+        The returned list is shared between partitions, so the caller must not modify it.
         """
         placement = partition.replicas, partition.directories
         if placement not in self._offline:
@@ -66,11 +66,11 @@ class ReplicaView:
 
 
 def controller_for_clients(alive: Sequence[int], context: RequestContext) -> int:
-    """Return the broker to which clients send requests for the controller, or -1 if none is alive.
+    """Return the broker that clients should send controller requests to, or -1 if none is alive.
 
-    Every broker forwards these requests, and Apache Kafka returns a random broker. If that broker has just
-    failed, the admin client of librdkafka retries until the request times out. Therefore return this broker
-    if possible.
+    Any broker can forward these requests, so Apache Kafka picks one at random. But if that broker has just
+    failed, librdkafka's admin client keeps retrying until the request times out. To avoid that, we return
+    this broker whenever possible.
     """
     if context.node_id in alive:
         return context.node_id

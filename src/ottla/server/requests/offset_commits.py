@@ -1,4 +1,4 @@
-"""Validates the offsets of OffsetCommit and TxnOffsetCommit requests and builds the response."""
+"""Validates the offsets in OffsetCommit and TxnOffsetCommit requests, and builds the response."""
 
 from typing import Any, NamedTuple
 
@@ -10,29 +10,29 @@ from ottla.server.requests.context import RequestContext
 
 
 class ResponseTypes(NamedTuple):
-    """The response classes of OffsetCommit or TxnOffsetCommit. Both APIs use the same field names."""
+    """The response classes for OffsetCommit or TxnOffsetCommit, which use the same field names."""
 
     topic: Any
     partition: Any
 
 
 class OffsetCommits:
-    """The offsets of a request, and the response that is being filled."""
+    """Collects the valid offsets from a request, and builds up its response."""
 
     def __init__(
         self, topics: list[Any], types: ResponseTypes, context: RequestContext, *, by_id: bool
     ) -> None:
-        """`by_id`: whether the request names topics by id."""
+        """`by_id` is whether the request identifies topics by id rather than by name."""
         self._types = types
         self._context = context
         self._by_id = by_id
         self._accepted: list[tuple[OffsetToCommit, Any]] = []
         self.topics = [self._topic(topic) for topic in topics]
-        """The topics of the response."""
+        """The response's topic entries."""
 
     @property
     def accepted(self) -> tuple[OffsetToCommit, ...]:
-        """The offsets that the group's coordinator must decide on."""
+        """The offsets that passed validation, for the group coordinator to accept or reject."""
         return tuple([offset for offset, _ in self._accepted])
 
     def fill(self, errors: tuple[ErrorCode, ...] | CommandRefused) -> None:
@@ -44,21 +44,23 @@ class OffsetCommits:
 
     def _topic(self, topic: Any) -> Any:
         topics = self._context.image.topics
-        known = topics.by_id(topic.topic_id) if self._by_id else topics.by_name(topic.name)
-        if known is None and self._by_id:
+        existing = topics.by_id(topic.topic_id) if self._by_id else topics.by_name(topic.name)
+        if existing is None and self._by_id:
             return refused_topic(topic, self._types, ErrorCode.UNKNOWN_TOPIC_ID)
         if not self._context.authorize_topic(Operation.READ, topic.name, topic.topic_id):
             return refused_topic(topic, self._types, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+
         response = self._types.topic(name=topic.name, topic_id=topic.topic_id)
         for partition in topic.partitions:
             result = self._types.partition(partition_index=partition.partition_index)
             response.partitions.append(result)
-            if known is None or partition.partition_index not in known.partitions:
+            if existing is None or partition.partition_index not in existing.partitions:
                 result.error_code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
                 continue
+
             offset = OffsetToCommit(
-                known.name,
-                known.id,
+                existing.name,
+                existing.id,
                 partition.partition_index,
                 partition.committed_offset,
                 partition.committed_leader_epoch,
@@ -69,7 +71,7 @@ class OffsetCommits:
 
 
 def refused_topic(topic: Any, types: ResponseTypes, error: ErrorCode) -> Any:
-    """Return the part of the response for a topic whose partitions all have the same error."""
+    """Build a topic's response entry, with the same error for every partition."""
     return types.topic(
         name=topic.name,
         topic_id=topic.topic_id,

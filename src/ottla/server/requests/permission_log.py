@@ -1,4 +1,4 @@
-"""Kafka's log of permission checks, `kafka.authorizer.logger`."""
+"""Logs authorization decisions to `kafka.authorizer.logger`, in the same format as Kafka."""
 
 import logging
 from typing import TYPE_CHECKING, Final
@@ -18,11 +18,11 @@ if TYPE_CHECKING:
 
 LOG: Final = logging.getLogger("kafka.authorizer.logger")
 TRACE: Final = 5
-"""Log level of a denial after which another check may still allow the request."""
+"""The log level for a denial that isn't final, because another check may still allow the request."""
 
 
 def limit_denials() -> LimitedLog:
-    """Return the rate limit for the denied requests that one node logs by default."""
+    """Create the rate limit that applies, by default, when a node logs denied requests."""
     return LimitedLog(LOG, "%s more operations were denied", lines_max=500, period_ms=60_000)
 
 
@@ -35,7 +35,7 @@ def log_decision(
     request: str,
     references: int,
 ) -> None:
-    """Log a decision. `references` says how often the request names the resource."""
+    """Log a decision. `references` is the number of times that the request mentions the resource."""
     LOG.log(
         level,
         "Principal = %s is %s operation = %s from host = %s on resource = %s for request = %s with "
@@ -52,7 +52,7 @@ def log_decision(
 
 
 def rule_text(decision: "Decision") -> str:
-    """Return Kafka's text for the rule behind a decision."""
+    """Describe the rule behind a decision, in the same words as Kafka."""
     rule = decision.rule
     if not isinstance(rule, Acl):
         return rule

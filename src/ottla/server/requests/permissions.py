@@ -36,7 +36,7 @@ def check_group(operation: Operation, group_id: str, context: RequestContext) ->
 def submit(
     command: "Command[ControllerContext, Response]", operation: Operation, context: RequestContext
 ) -> Deferred[Response]:
-    """Submit `command` to the active controller. Raises ApiError if the client is not authorized."""
+    """Submit `command` to the active controller, or reject it if the client isn't authorized."""
     if context.authorize(operation, CLUSTER):
         is_client = operation is not Operation.CLUSTER_ACTION
         return context.submit(command) if is_client else context.controller.submit(command)
@@ -46,7 +46,7 @@ def submit(
 def permitted_topics(
     operation: Operation, names: Iterable[str], context: RequestContext, *, if_denied: int = logging.INFO
 ) -> frozenset[str]:
-    """Return the names of those topics on which the client may perform `operation`."""
+    """Return the topics in `names` on which the client may perform `operation`."""
     return frozenset(
         [name for name in names if context.authorize_topic(operation, name, if_denied=if_denied)]
     )
@@ -78,7 +78,7 @@ def may_use_tokens(context: RequestContext) -> bool:
 
 
 def no_authorizer() -> ApiError:
-    """Return the error for a change of ACLs that would have no effect."""
+    """Return the error for an ACL change that would have no effect, as there is no authorizer."""
     return ApiError(ErrorCode.SECURITY_DISABLED, "No Authorizer is configured.")
 
 

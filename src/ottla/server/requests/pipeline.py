@@ -1,9 +1,9 @@
-"""The stages that every request passes: header, session, handler, response, accounting.
+"""The stages that every request passes through: header, session, handler, response and accounting.
 
     frame -> header -> session -> handler (authorizes) or forwarding -> response -> metrics
 
-Repeated produce and heartbeat requests skip the stages in between (`fast/`). The same metrics count
-these requests. Large requests pass the same stages, but in slices (`large_requests.py`).
+Repeated produce and heartbeat requests skip the intermediate stages (`fast/`), but are counted in the same
+metrics. Large requests go through all the stages, but in time slices (`large_requests.py`).
 """
 
 import logging
@@ -51,14 +51,14 @@ _FETCH = REQUESTS["fetch"].key
 _API_VERSIONS = REQUESTS["api_versions"].key
 _ENVELOPE = REQUESTS["envelope"].key
 _STEPS_AT_ONCE = range(100)
-"""Steps that run immediately. A handler with more steps counts as a large request."""
+"""The steps that run immediately. A handler that needs more than this counts as a large request."""
 _HEAD = Struct(">ii")
 _SIZE = Struct(">i")
 Response = Message | FileBackedResponse | None
 
 
 class RequestPipeline:
-    """Handles the requests of one listener."""
+    """Handles the requests that arrive on one listener."""
 
     def __init__(
         self,
@@ -93,21 +93,25 @@ class RequestPipeline:
         sasl = connection.sasl
         if sasl is not None and sasl.takes_raw_tokens:
             return self.authenticator.respond_without_header(bytes(frame), connection)
+
         header = read_header(frame)
         if sasl is not None and not sasl.is_open:
             self.authenticator.check_request(header.key, sasl)
+
         api = self.apis.get(header.key)
         if api is None:
             raise ProtocolError(f"Received request api key {header.key} which is not enabled")
+
         lowest, highest = api.entry.versions
         if lowest <= header.version <= highest:
             context = RequestContext(self, connection, header, connection.session, started_s)
             return self._handle(api, frame, context)
+
         if header.key != _API_VERSIONS:
             raise ProtocolError(
                 f"Received request for api with key {header.key} and unsupported version {header.version}"
             )
-        # A newer client gets the supported versions in a response of version 0, and sends the request again.
+        # Send a newer client the supported versions in a v0 response, so that it can retry with one of them.
         counts = self.services.request_metrics[api.title, 0]
         response = self.encode(api, header._replace(version=0), _unsupported_version(api), counts)
         counts.record(response, len(frame), started_s)
@@ -116,15 +120,17 @@ class RequestPipeline:
     def handle_embedded(
         self, frame: bytes, session: Session, connection: Connection
     ) -> ResponseFrame | Deferred[ResponseFrame]:
-        """Handle the request in an Envelope. Raises ProtocolError, UnsupportedVersion and ApiError."""
+        """Handle the request inside an Envelope. Raises ProtocolError, UnsupportedVersion or ApiError."""
         started_s = self._clock.mono_s()
         header = read_header(frame)
         api = self.apis.get(header.key)
         if api is None or api.forwarded_by is None:
             raise ApiError(ErrorCode.INVALID_REQUEST, f"API {header.key} is not forwarded")
+
         lowest, highest = api.entry.versions
         if not lowest <= header.version <= highest:
             raise UnsupportedVersion(f"{api.name} has no version {header.version}")
+
         context = RequestContext(self, connection, header, session, started_s, is_forwarded=True)
         return self._handle(api, memoryview(frame), context)
 
@@ -152,8 +158,10 @@ class RequestPipeline:
         except Exception as fault:
             self.count_failure(api, fault, size, context)
             raise
+
         if type(response) is GeneratorType:
             return self._large.resume(api, request, response, size, context)
+
         response, counts = self.account(api, request, response, size, context)
         if isinstance(response, Deferred):
             if context.has_later_steps:
@@ -161,15 +169,16 @@ class RequestPipeline:
             else:
                 frames = response.then(lambda response: self.encode(api, header, response, counts))
             return counts.record_pending(frames, size, context.started_s)
+
         encoded = self.encode(api, header, response, counts)
         counts.record(encoded, size, context.started_s)
         return encoded
 
     def call_handler(self, api: Api, request: Message, frame: memoryview, context: RequestContext) -> Any:
-        """Return the response, which may be deferred, or the remaining steps of the handler."""
+        """Call the handler, and return its response (possibly deferred) or its remaining steps."""
         try:
             if api.forwarded_by == "pipeline" and self.listener.kind == "broker":
-                from ottla.server.requests.forwarding import forward  # imports modules of the controller
+                from ottla.server.requests.forwarding import forward  # pulls in controller modules
 
                 return forward(frame, context)
             response = api.handle(request, context)
@@ -177,6 +186,7 @@ class RequestPipeline:
                 return self._take_first_steps(response, context.started_s)
         except ApiError as error:
             return api.error_response(error)
+
         if api.remember is not None and _may_repeat(context):
             context.connection.repeated = api.remember(frame, request, context)
         return response
@@ -187,12 +197,13 @@ class RequestPipeline:
         """Wait for `awaited`, then run the handler's steps with the result, and return the response."""
         if awaited.available is not None:
             return steps_for(awaited.available)
+
         context.has_later_steps = True
         api = self.apis[context.header.key]
         return awaited.and_then(lambda result: self._large.finish(api, steps_for(result), context))
 
     def _take_first_steps(self, steps: Steps[Any], started_s: float) -> Any:
-        """Return the result of `steps`, or `steps` if they need a worker thread or more than one slice."""
+        """Run `steps` and return the result, or return `steps` if they need a worker or another slice."""
         mono_s = self._clock.mono_s
         ends_s = started_s + SLICE_S
         try:
@@ -206,12 +217,13 @@ class RequestPipeline:
     def account(
         self, api: Api, request: Message, response: Any, size: int, context: RequestContext
     ) -> tuple[Any, RequestCounts]:
-        """Charge a request of `size` bytes to the client's quotas. Return its response, and its metrics."""
+        """Charge a request of `size` bytes to the client's quotas, and return its response and metrics."""
         key = context.header.key
         name = fetch_name(request) if key == _FETCH else api.title
         counts = self.services.request_metrics[name, context.header.version]
         if key == _ENVELOPE and not getattr(response, "error_code", ErrorCode.NONE):
-            counts = RequestCounts(self._clock)  # Like Apache Kafka, count only the request in the Envelope.
+            counts = RequestCounts(self._clock)  # like Apache Kafka, count only the embedded request
+
         if (
             self.services.throttler.is_used
             and is_charged(name, context.connection)
@@ -224,7 +236,7 @@ class RequestPipeline:
         return response, counts
 
     def count_failure(self, api: Api, fault: Exception, size: int, context: RequestContext) -> None:
-        """Count a request of `size` bytes that has no response because of `fault`."""
+        """Count a request of `size` bytes that failed with `fault` before it produced a response."""
         is_invalid = isinstance(fault, ProtocolError | UnsupportedVersion)
         counts = self.services.request_metrics[api.title, context.version]
         counts.errors[ErrorCode.INVALID_REQUEST if is_invalid else ErrorCode.UNKNOWN_SERVER_ERROR] += 1
@@ -245,17 +257,20 @@ class RequestPipeline:
             for error in response.errors:
                 counts.errors[error] += 1
             return counts.count_sent(*response.encode(header))
+
         count_errors(response, counts.errors)
         out = frame_class(_HEAD.pack(0, header.correlation_id))
         if header.version >= api.entry.flexible_from and header.key != _API_VERSIONS:
             out.append(0)
-        body_at = len(out)
+
+        body_start = len(out)
         try:
             response.write(out, header.version)
         except StringTooLong:
             cut_error_texts(response)
-            del out[body_at:]
+            del out[body_start:]
             response.write(out, header.version)
+
         _SIZE.pack_into(out, 0, len(out) - 4)
         return out
 
@@ -265,14 +280,14 @@ def _may_repeat(context: RequestContext) -> bool:
     sasl = context.connection.sasl
     quotas = context.quotas
     if sasl is not None and not sasl.is_open:
-        return False  # the session has ended while a large request was decoded
+        return False  # the session expired while a large request was being decoded
     if context.authorizer is not None and permission_log.LOG.isEnabledFor(logging.DEBUG):
-        return False  # each allowed request is logged
+        return False  # every allowed request has to be logged
     return quotas is None or not quotas.measures_requests
 
 
 def _unsupported_version(api: Api) -> Message:
-    """Return the supported versions for an ApiVersions request of an unsupported version."""
+    """Build the response to an ApiVersions request whose own version is unsupported."""
     from ottla.protocol.wire.messages.api_versions_response import ApiVersion, ApiVersionsResponse
 
     lowest, highest = api.entry.versions

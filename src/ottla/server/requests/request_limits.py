@@ -1,4 +1,4 @@
-"""How large a client's request may be. The time and memory of a request grow with its elements."""
+"""Limits the size of a client's requests, whose time and memory cost grows with their element count."""
 
 from typing import Final
 
@@ -8,20 +8,21 @@ from ottla.protocol.wire.primitives import ELEMENTS_MAX, Bytes, ProtocolError, R
 from ottla.server.requests.context import RequestContext
 
 SMALL_ELEMENTS_MAX: Final = 1_000
-"""Requests with up to this many elements are allowed for every client, and are handled at once."""
+"""Any client may send requests with up to this many elements, and they are handled immediately."""
 _WITH_PERMISSION: Final = 10_000
 _PER_PARTITION: Final = 3
-"""Elements allowed per partition: the partition, its topic, and one further element."""
+"""The elements allowed per partition: one for the partition, one for its topic, and one extra."""
 _IN_STEPS: Final = 20_000
 """Additional elements that a request may have if its handler works in steps (`steps.py`)."""
 _FORWARDED_BYTES_PER_ELEMENT: Final = 500
-"""Bytes allowed per element, so that a forwarded request fits a controller's default request size."""
+"""The bytes allowed per element, chosen so that a forwarded request fits within a controller's default
+request size limit."""
 _WITH_OFFSET_METADATA: Final = frozenset({REQUESTS["offset_commit"].key, REQUESTS["txn_offset_commit"].key})
 _OFFSET_METADATA_BYTES_MAX: Final = 20_000_000
 
 
 class LimitedReader(Reader):
-    """Decodes a large request. The first `free_text_bytes` of its long strings do not count as elements."""
+    """Decodes a large request. The first `free_text_bytes` of long strings don't count as elements."""
 
     __slots__ = ("_free_text_bytes",)
 
@@ -36,7 +37,7 @@ class LimitedReader(Reader):
 
 
 def free_text_bytes(context: RequestContext) -> int:
-    """Return how many bytes of strings are exempt from the element limit, for the metadata of offsets."""
+    """Return how many string bytes are exempt from the element limit, to allow for offset metadata."""
     if context.header.key not in _WITH_OFFSET_METADATA:
         return 0
     per_partition = context.broker.groups.config.offset_metadata_max_bytes
@@ -49,9 +50,11 @@ def elements_max(context: RequestContext, *, is_in_steps: bool) -> int:
     session = context.session
     if context.connection.must_authenticate:
         return SMALL_ELEMENTS_MAX
+
     trusted = (Operation.CLUSTER_ACTION, Operation.ALTER, Operation.CREATE)
     if authorizer is None or any(authorizer.authorize(session, operation, CLUSTER) for operation in trusted):
         return ELEMENTS_MAX
+
     limit = SMALL_ELEMENTS_MAX
     if authorizer.allows_anything(session):
         limit = _WITH_PERMISSION + _PER_PARTITION * context.image.topics.count_partitions()

@@ -1,4 +1,4 @@
-"""Counters and times of requests, which Kafka publishes as `kafka.network:type=RequestMetrics`."""
+"""Request counters and timings, which Kafka publishes as `kafka.network:type=RequestMetrics`."""
 
 import sys
 from collections import defaultdict
@@ -13,11 +13,12 @@ from ottla.server.network.waiting_responses import ResponseFrame
 from ottla.server.runtime.loop.clock import Clock
 
 REQUESTS_PER_TIMING = 16
-"""On the fast path, one in this many requests is timed: reading the clock costs more than counting."""
+"""On the fast path, only one in this many requests is timed, because reading the clock costs more than
+counting."""
 
 
 class RequestCounts:
-    """All requests of one API in one version since the node started."""
+    """Cumulative metrics for one version of one API, since the node started."""
 
     __slots__ = (
         "_mono_s",
@@ -35,18 +36,20 @@ class RequestCounts:
         self.requests = 0
         self.request_bytes = self.response_bytes = 0
         self.errors: defaultdict[int, int] = defaultdict(int)
-        """Number of errors by code. A response may have one for each partition, topic or group."""
+        """Error counts by error code. A single response may contain an error for each partition, topic or
+        group."""
         self.local_time_s = 0.0
-        """Processing time on this node, until the response is ready or the request begins to wait."""
+        """The time spent processing on this node, until the response was ready or the request started
+        waiting."""
         self.remote_time_s = 0.0
-        """Time in which responses waited for other brokers, the controller, new records or commits."""
+        """The time that responses spent waiting for other brokers, the controller, new records or commits."""
         self.total_times = [0] * 48
         """Histogram of total times: bucket n counts requests that took from 2**(n-1) to 2**n µs."""
 
     def record(
         self, response: ResponseFrame, request_bytes: int, started_s: float, requests: int = 1
     ) -> None:
-        """Count and time requests whose responses are sent together, after their handler."""
+        """Count and time requests whose handler has finished, and whose responses are sent together."""
         self._record_time(self._mono_s() - started_s, 0.0, requests)
         self.requests += requests
         self.request_bytes += request_bytes
@@ -64,9 +67,9 @@ class RequestCounts:
     def record_pending(
         self, response: Deferred[ResponseFrame], request_bytes: int, started_s: float, requests: int = 1
     ) -> Deferred[ResponseFrame]:
-        """Count requests whose response is not ready, and time them until it is ready.
+        """Count requests whose response is still pending, and time them until it is ready.
 
-        Return the response.
+        Return a deferred that settles with the same response.
         """
         now_s = self._mono_s()
         self.requests += requests
@@ -81,7 +84,7 @@ class RequestCounts:
         return response.then(record_response)
 
     def count_sent(self, sent_bytes: int, rest: Bytes) -> Bytes:
-        """Count the part of a response that is already sent. Return `rest`, which is counted later."""
+        """Count the bytes of a response that were already sent, and return `rest` to be counted later."""
         self.response_bytes += sent_bytes
         return rest
 
@@ -92,7 +95,7 @@ class RequestCounts:
 
 
 class RequestMetrics(dict[tuple[str, int], RequestCounts]):
-    """The counts of one node, by Kafka's name of the request, such as JoinGroup, and version."""
+    """A node's request metrics, keyed by Kafka's request name (such as JoinGroup) and version."""
 
     def __init__(self, clock: Clock) -> None:
         super().__init__()
@@ -104,33 +107,34 @@ class RequestMetrics(dict[tuple[str, int], RequestCounts]):
 
 
 def fetch_name(request: Any) -> str:
-    """Return Kafka's name for a fetch request in metrics, which differs between followers and consumers."""
+    """Return Kafka's metric name for a fetch request, which differs for followers and consumers."""
     is_from_follower = request.replica_id >= 0 or request.replica_state.replica_id >= 0
     return "FetchFollower" if is_from_follower else "FetchConsumer"
 
 
 def count_errors(response: Message, errors: defaultdict[int, int]) -> None:
-    """Add the error codes of a response and of everything in it to `errors`."""
-    _count(response, _error_fields(type(response)), errors)  # type: ignore[arg-type]  # classes have a hash
+    """Add every error code in a response, including the nested ones, to `errors`."""
+    _count(response, _error_fields(type(response)), errors)  # type: ignore[arg-type]  # classes are hashable
 
 
 def _count(message: Any, fields: "_ErrorFields", errors: defaultdict[int, int]) -> None:
     has_error_code, lists = fields
     if has_error_code and message.error_code:
         errors[message.error_code] += 1
+
     for name, item_fields in lists:
         items = getattr(message, name) or ()
         if item_fields.lists:
             for item in items:
                 _count(item, item_fields, errors)
         else:
-            for item in items:  # without a call for each, because there may be thousands
+            for item in items:  # avoid a call per item, since there may be thousands
                 if item.error_code:
                     errors[item.error_code] += 1
 
 
 class _ErrorFields(NamedTuple):
-    """The fields of one message class that contain error codes."""
+    """The fields in a message class that contain error codes."""
 
     has_error_code: bool
     lists: "tuple[tuple[str, _ErrorFields], ...]"

@@ -1,4 +1,4 @@
-"""The part of the broker's configuration that handlers use."""
+"""The subset of the broker's configuration that request handlers use."""
 
 from typing import NamedTuple
 
@@ -6,7 +6,7 @@ from ottla.server.core.metadata.delegation_tokens import TokenSecret
 
 
 class BrokerSettings(NamedTuple):
-    """The values of the broker settings that handlers use. Sizes are in bytes."""
+    """The broker settings that request handlers use. Sizes are in bytes."""
 
     fetch_max_bytes: int = 55 * 1024 * 1024
     auto_create_topics_enable: bool = True
@@ -15,7 +15,7 @@ class BrokerSettings(NamedTuple):
     offsets_topic_num_partitions: int = 50
     offsets_topic_replication_factor: int = 3
     partitions_per_response_max: int = 2_000
-    """`max.request.partition.size.limit`"""
+    """The value of `max.request.partition.size.limit`."""
     request_timeout_s: float = 30.0
     controller_socket_timeout_s: float = 30.0
     offsets_topic_segment_bytes: int = 100 * 1024 * 1024
@@ -29,4 +29,4 @@ class BrokerSettings(NamedTuple):
     share_state_topic_min_isr: int = 2
     share_state_topic_segment_bytes: int = 100 * 1024 * 1024
     token_secret: TokenSecret | None = None
-    """The secret of delegation tokens, or None if they are disabled."""
+    """The secret key for delegation tokens, or None if they are disabled."""

@@ -1,4 +1,4 @@
-"""Changes the states of share groups, for members and administrators of groups."""
+"""Initializes and deletes share group state on behalf of group members and administrators."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -22,7 +22,7 @@ Errors = Mapping[TopicIdPartition, ErrorCode]
 
 
 def check_administrator(operation: Operation, group_id: str, context: RequestContext) -> None:
-    """Raise ApiError, with Kafka's message, if the client may not change the offsets of the group."""
+    """Raise ApiError, with Kafka's message, if the client may not change the group's offsets."""
     error = ErrorCode.NONE
     if not context.image.features.get(SHARE_VERSION):
         error = ErrorCode.UNSUPPORTED_VERSION
@@ -30,6 +30,7 @@ def check_administrator(operation: Operation, group_id: str, context: RequestCon
         error = ErrorCode.GROUP_AUTHORIZATION_FAILED
     elif not group_id:
         error = ErrorCode.INVALID_GROUP_ID
+
     if error:
         raise ApiError(error, error.text)
 
@@ -37,7 +38,7 @@ def check_administrator(operation: Operation, group_id: str, context: RequestCon
 def initialize_states(
     group_id: str, states: Iterable[tuple[TopicIdPartition, int, int]], context: RequestContext
 ) -> Deferred[Errors]:
-    """Set state epoch and start offset of partitions."""
+    """Set each partition's state epoch and start offset."""
 
     def initialize(partition: TopicIdPartition, state_epoch: int, start_offset: int) -> InitializeState:
         data = initialize_share_group_state_request.PartitionData(
@@ -51,7 +52,7 @@ def initialize_states(
 def delete_states(
     group_id: str, topics: Mapping[bytes, Iterable[int]], context: RequestContext
 ) -> Deferred[Errors]:
-    """Delete the states of these partitions, by topic id."""
+    """Delete the state for the given partitions, which are grouped by topic id."""
     return _submit(
         {
             TopicIdPartition(topic_id, index): DeleteState(

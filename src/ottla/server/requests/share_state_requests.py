@@ -1,4 +1,4 @@
-"""Passes the requests of brokers for the state of share groups to the share coordinators."""
+"""Passes brokers' share group state requests on to the share coordinators."""
 
 from typing import Any
 
@@ -12,13 +12,14 @@ from ottla.server.requests.context import RequestContext
 def submit_each(
     request: Any, context: RequestContext, command_class: Any, topic_class: Any, response_class: Any
 ) -> Deferred[Any]:
-    """Run a command for each partition of the request.
+    """Run a command for each partition in the request.
 
-    The arguments are the classes of the command, of its results for one topic, and of the response. As in
-    Kafka, the response is empty if the group, the topics or the partitions of a topic are missing.
+    The last three arguments are the classes for the command, the per-topic result, and the response. As in
+    Kafka, the response is empty if the request has no group, no topics, or a topic without partitions.
     """
     if not request.group_id.strip() or not all(topic.partitions for topic in request.topics):
         return settled(response_class())
+
     is_allowed = context.authorize(Operation.CLUSTER_ACTION, CLUSTER)
 
     def submit(topic_id: bytes, data: Any) -> Deferred[Any]:

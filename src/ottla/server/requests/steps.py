@@ -1,7 +1,7 @@
-"""Handlers that work in steps, between which the node may serve other clients.
+"""Support for handlers that work in steps, so that the node can serve other clients in between.
 
-Such a handler is a generator: it yields after each step, and returns its response. The state of the node may
-change between two steps.
+Such a handler is a generator that yields after each step and returns its response. The node's state may
+change between steps.
 """
 
 from collections.abc import Callable, Generator, Iterable
@@ -10,19 +10,20 @@ from typing import Any, TypeVar
 Item = TypeVar("Item")
 Result = TypeVar("Result")
 Steps = Generator[Any, None, Result]
-"""Yields None after a step, or a function that a worker thread must call (`in_worker`)."""
+"""A generator that yields None after each step, or a function to be called in a worker thread (see
+`in_worker`)."""
 
 
 def in_worker(work: Callable[[], Result]) -> Steps[Result]:
-    """Return the result of `work`, which is too long for one step and uses no state of the node."""
+    """Run `work` in a worker thread and return its result. It must not touch the node's state."""
     results: list[Result] = []
-    while not results:  # the pipeline leaves the call to `large_requests.py`
+    while not results:  # the pipeline doesn't call it, so yield it again for `large_requests.py`
         yield lambda: results.append(work())
     return results[0]
 
 
 def at_once(steps: Steps[Result]) -> Result:
-    """Return the result of `steps` without a pause.
+    """Run `steps` to completion without pausing, and return the result.
 
     The number of steps must not depend on a request, or a client could block the event loop.
     """
@@ -32,11 +33,11 @@ def at_once(steps: Steps[Result]) -> Result:
         except StopIteration as end:
             result: Result = end.value
             return result
-        assert work is None, "these steps need no worker thread"
+        assert work is None, "these steps must not need a worker thread"
 
 
 def map_in_steps(handle: Callable[[Item], Result], items: Iterable[Item]) -> Steps[list[Result]]:
-    """Return the results of `handle` for all items, with one step for each."""
+    """Call `handle` on each item, one per step, and return the results."""
     results = []
     for item in items:
         results.append(handle(item))

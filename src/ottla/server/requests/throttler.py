@@ -1,6 +1,7 @@
 """Measures requests, and throttles clients that exceed their quotas (KIP-13, KIP-219).
 
-A response says how long its client is throttled. During this time the connection starts no new requests.
+Each response tells the client how long it is being throttled for, and the connection doesn't start any new
+requests during that time.
 """
 
 from functools import partial
@@ -19,9 +20,11 @@ from ottla.server.runtime.loop.clock import Clock
 from ottla.server.runtime.loop.deadlines import Deadline, Deadlines
 
 _REQUEST_THROTTLE_MAX_MS: Final = 1_000
-_OF_BROKERS: Final = {"FetchFollower", "WriteTxnMarkers", "Envelope", "AlterPartition"}
-_OF_QUORUM: Final = {"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "FetchSnapshot", "UpdateRaftVoter"}
-_WITHOUT_QUOTA: Final = frozenset({*_OF_BROKERS, *_OF_QUORUM, "SaslHandshake", "SaslAuthenticate"})
+_INTER_BROKER_REQUESTS: Final = {"FetchFollower", "WriteTxnMarkers", "Envelope", "AlterPartition"}
+_QUORUM_REQUESTS: Final = {"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "FetchSnapshot", "UpdateRaftVoter"}
+_WITHOUT_QUOTA: Final = frozenset(
+    {*_INTER_BROKER_REQUESTS, *_QUORUM_REQUESTS, "SaslHandshake", "SaslAuthenticate"}
+)
 Response = Message | FileBackedResponse | None
 
 
@@ -30,21 +33,21 @@ class QuotaUsage(NamedTuple):
 
     produced_bytes: int
     seconds: float
-    """Processing time of the request."""
+    """The time spent processing the request."""
 
 
 def is_charged(request_name: str, connection: Connection) -> bool:
-    """Return whether a request counts for quotas.
+    """Return whether a request counts towards quotas.
 
-    Replication and elections are never throttled. Nor is authentication, because all unauthenticated clients
-    have the same principal.
+    Replication and elections are never throttled. Neither is authentication, because all unauthenticated
+    clients share the same principal.
     """
     sasl = connection.sasl
     return request_name not in _WITHOUT_QUOTA and (sasl is None or sasl.identity is not None)
 
 
 class Throttler:
-    """The quotas of the clients of one node."""
+    """Enforces client quotas on one node."""
 
     def __init__(self, manager: QuotaManager, clock: Clock, deadlines: Deadlines) -> None:
         self._manager = manager
@@ -55,18 +58,18 @@ class Throttler:
         self._pause_ends: dict[Connection, Deadline] = {}
 
     def use_image(self, image: MetadataImage) -> bool:
-        """Apply changed quotas. Return whether any has changed."""
+        """Apply the quotas in a new metadata image, and return whether any of them changed."""
         has_changed = self._manager.use_image(image.client_quotas)
         self.is_used = self._manager.is_used
         return has_changed
 
     def quotas_of(self, session: Session, client_id: str | None) -> ClientQuotas | None:
-        """Return the quotas of a client, or None if it has none."""
+        """Return a client's quotas, or None if it doesn't have any."""
         quotas = self._manager.quotas_of(session.principal.name, client_id or "")
         return None if quotas is UNLIMITED or quotas == UNLIMITED else quotas
 
     def throttle_fetch(self, quotas: ClientQuotas, record_bytes: int, now_ms: int) -> int:
-        """Charge fetched bytes to a consumer's quota. Return the throttle time."""
+        """Charge fetched bytes to a consumer's quota, and return the throttle time."""
         if quotas.fetched_bytes is None:
             return 0
         throttle_ms = self._manager.use(FETCHED_BYTES, quotas.fetched_bytes, record_bytes, now_ms)
@@ -75,21 +78,21 @@ class Throttler:
         return throttle_ms
 
     def charge_sent_records(self, quotas: ClientQuotas, record_bytes: int, now_ms: int) -> int:
-        """Charge bytes that are sent even above the quota. Return the throttle time."""
+        """Charge bytes that are sent even if they exceed the quota, and return the throttle time."""
         if quotas.fetched_bytes is None:
             return 0
         return self._manager.use(FETCHED_BYTES, quotas.fetched_bytes, record_bytes, now_ms)
 
     def fetch_bytes_max(self, quotas: ClientQuotas) -> int:
-        """Return the maximum size of a response that a consumer can ever get."""
+        """Return the size of the largest response that a consumer's quota could ever allow."""
         quota = quotas.fetched_bytes
         return 2**31 - 1 if quota is None else self._manager.burst_max(quota)
 
     def mutations(self, session: Session, client_id: str | None, *, is_strict: bool) -> "Mutations":
         """Return the counter for the partitions that a request creates or deletes (KIP-599).
 
-        With `is_strict`, changes above the quota are refused. Otherwise, for older clients, the changes
-        succeed and the client is throttled afterwards.
+        With `is_strict`, changes that exceed the quota are rejected. Otherwise, as older clients expect, the
+        changes succeed and the client is throttled afterwards.
         """
         quota = self._manager.mutations(session.principal.name, client_id or "") if self.is_used else None
         return Mutations(quota, self._clock, is_strict=is_strict)
@@ -97,20 +100,25 @@ class Throttler:
     def charge(
         self, quotas: ClientQuotas, used: QuotaUsage, connection: Connection | None, response: Response
     ) -> Response:
-        """Count a request whose response is ready. Return the response with the time to wait.
+        """Charge a completed request to the quotas, and return its response with the throttle time set.
 
-        `connection` pauses for this time. It is None for a forwarded request, which comes from a broker.
+        `connection` is paused for that long. It is None for a forwarded request, whose connection belongs to
+        a broker.
         """
         now_ms = self._clock.mono_ms()
         message = response.response if isinstance(response, FileBackedResponse) else response
-        throttles_ms = [getattr(message, "throttle_time_ms", 0)]  # of a fetch, or from the controller
+        throttles_ms = [getattr(message, "throttle_time_ms", 0)]  # already set by a fetch or the controller
+
         if used.produced_bytes and quotas.produced_bytes is not None:
             throttles_ms.append(
                 self._manager.use(PRODUCED_BYTES, quotas.produced_bytes, used.produced_bytes, now_ms)
             )
         if quotas.request_time is not None:
-            waits_ms = self._manager.use(REQUEST_TIME, quotas.request_time, 100 * used.seconds, now_ms)
-            throttles_ms.append(min(waits_ms, _REQUEST_THROTTLE_MAX_MS))
+            request_throttle_ms = self._manager.use(
+                REQUEST_TIME, quotas.request_time, 100 * used.seconds, now_ms
+            )
+            throttles_ms.append(min(request_throttle_ms, _REQUEST_THROTTLE_MAX_MS))
+
         throttle_ms = max(throttles_ms)
         if throttle_ms:
             if message is not None and hasattr(message, "throttle_time_ms"):
@@ -132,7 +140,7 @@ class Throttler:
         connection.resume(PauseReason.QUOTA)
 
     def _forget(self, connection: Connection) -> None:
-        """Drop the reference to a closed connection, because its throttle time could last for weeks."""
+        """Stop referencing a closed connection, since its throttle time could last for weeks."""
         if (end := self._pause_ends.pop(connection, None)) is not None:
             end.cancel()
 
@@ -148,13 +156,15 @@ class Mutations:
         """How long the client must wait."""
 
     def charge(self, partitions: int) -> None:
-        """Count a change. Raises ApiError if the client has used up its quota."""
+        """Charge a change to the quota. Raises ApiError if the client has used up its quota."""
         if self._quota is None:
             return
+
         now_ms = self._clock.mono_ms()
         self.throttle_ms = self._quota.throttle_ms(now_ms)
         if self.throttle_ms and self._is_strict:
             raise ApiError(ErrorCode.THROTTLING_QUOTA_EXCEEDED)
+
         self._quota.take(partitions, now_ms)
         if not self._is_strict:
             self.throttle_ms = self._quota.throttle_ms(now_ms)

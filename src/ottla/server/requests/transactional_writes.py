@@ -1,6 +1,6 @@
 """Verifies that a partition is part of a transaction before records are appended (KIP-890).
 
-Otherwise a delayed request could start a transaction that never ends.
+Without this check, a delayed request could start a transaction that never ends.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -28,13 +28,15 @@ def when_verified(
     *,
     add: bool,
 ) -> Response | Deferred[Response]:
-    """Call `write` when the transaction of `producer` is known to include `partitions`.
+    """Call `write` once the producer's transaction is known to include `partitions`.
 
-    `write` gets the partitions that it must refuse, with their errors. If it is called later, `keep_request`
-    is called first, because the receive buffer is used again. With `add`, the coordinator adds the partitions
-    to the transaction. Only the check itself depends on `transaction.partition.verification.enable`.
-    Partitions that already have records of the transaction need no check, but their batches must not overtake
-    earlier batches that are still being verified.
+    `write` is passed the partitions that it must reject, along with their errors. If the call has to be
+    deferred, `keep_request` is called first, because the receive buffer will be reused in the meantime.
+
+    With `add`, the coordinator adds the partitions to the transaction.
+    `transaction.partition.verification.enable` applies only when they are merely being checked. Partitions
+    that already contain records from the transaction don't need a check, but their batches still mustn't
+    overtake earlier ones that are being verified.
     """
     verifier = context.broker.transaction_verifier()
     unverified = {
@@ -42,10 +44,12 @@ def when_verified(
         for partition in partitions
         if not _is_open(entry := partition.log.producer(producer.id), producer)
     }
+
     if not add and not context.broker.settings.transaction_partition_verification_enable:
         return write({})
     if not unverified and not verifier.is_verifying(producer):
         return write({})
+
     verified = verifier.verify(transactional_id, producer, unverified, add=add)
     if verified.available is not None:  # the usual case if this broker is the coordinator
         return write(verified.available)
@@ -54,12 +58,13 @@ def when_verified(
     def on_verified(errors: PartitionErrors) -> Deferred[Response]:
         refused = dict(errors)
         if not add:
-            # The transaction may have ended meanwhile. The log does not notice, because older clients use one
-            # epoch for all their transactions.
+            # The transaction may have ended in the meantime. The log can't detect that, because older clients
+            # use the same epoch for all their transactions.
             for topic_partition, (partition, before) in unverified.items():
                 after = partition.log.producer(producer.id)
                 if after != before and not _is_open(after, producer):
                     refused[topic_partition] = ErrorCode.INVALID_TXN_STATE
+
         response = write(refused)
         return response if isinstance(response, Deferred) else settled(response)
 
@@ -69,7 +74,7 @@ def when_verified(
 def is_in_transaction(
     transactional_id: str | None, producer: ProducerIdAndEpoch, partition: Partition, context: RequestContext
 ) -> bool:
-    """Return whether a batch of `producer` can be appended immediately, without waiting for a check."""
+    """Return whether the producer's batch can be appended immediately, without verification."""
     verifier = context.broker.transaction_verifier()
     entry = partition.log.producer(producer.id)
     if transactional_id is None or entry is None or verifier.is_verifying(producer):
@@ -82,19 +87,20 @@ def is_in_transaction(
 def overtakes_first_batch(
     header: BatchHeader, partition: Partition, context: RequestContext, *, starts_at_zero: bool
 ) -> bool:
-    """Return whether this batch would overtake the first batch of a producer that is new to the log.
+    """Return whether this batch would overtake the first batch from a producer that is new to the log.
 
-    Call this function also for batches that are temporarily refused, because it records a producer's first
-    attempt. `starts_at_zero` is for producers with a new epoch for each transaction. Other producers continue
-    their sequence numbers, even if the log no longer has their state.
+    Call this even for batches that are being rejected temporarily, because it records the producer's first
+    attempt. Set `starts_at_zero` for producers that get a new epoch for each transaction. Other producers
+    continue their sequence numbers, even if the log no longer has their state.
     """
     is_known = partition.log.producer(header.producer_id) is not None
     if is_known or not header.is_transactional or header.base_sequence < 0:
         return False
+
     first = 0 if starts_at_zero else partition.log.note_first_attempt(header, context.now)
     return header.base_sequence > first
 
 
 def _is_open(entry: ProducerEntry | None, producer: ProducerIdAndEpoch) -> bool:
-    """Return whether the log has records of the producer's current transaction."""
+    """Return whether the log contains records from the producer's current transaction."""
     return entry is not None and entry.transaction_start != NO_OFFSET and entry.epoch == producer.epoch

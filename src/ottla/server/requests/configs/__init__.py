@@ -1,1 +1,1 @@
-"""Checks and changes of configurations that several APIs share."""
+"""Code for validating and changing configuration, shared by several APIs."""

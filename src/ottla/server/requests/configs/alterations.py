@@ -1,4 +1,4 @@
-"""Checks of AlterConfigs and IncrementalAlterConfigs before a broker forwards them (`ConfigAdminManager`)."""
+"""Validates (Incremental)AlterConfigs requests before a broker forwards them (`ConfigAdminManager`)."""
 
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
@@ -22,7 +22,7 @@ _STORED = (
 
 
 class AlteredResource(Protocol):
-    """One resource in a request, with the changes to its configurations."""
+    """One resource in a request, along with the requested configuration changes."""
 
     resource_type: int
     resource_name: str
@@ -42,7 +42,7 @@ class Result(NamedTuple):
 
 Results = Sequence[Result]
 Outcomes = Mapping[int, ApiError | None]
-"""Errors by position of the resource in the request, or None for success."""
+"""Maps a resource's position in the request to its error, or to None if it succeeded."""
 RequestedResource = TypeVar("RequestedResource", bound=AlteredResource)
 
 
@@ -51,16 +51,17 @@ def handle_on_broker(
     handle: Callable[[RequestedResource], bool],
     deletes: Callable[[Any], bool] = lambda config: False,
 ) -> Outcomes:
-    """Return the outcomes of the resources that must not be forwarded to the controller.
+    """Return the outcomes for the resources that shouldn't be forwarded to the controller.
 
-    `handle` validates a resource and returns whether its changes are complete, so that it is not forwarded.
-    It raises ApiError to refuse the resource. `deletes` returns whether a change needs no value.
+    `handle` validates a resource, and returns True if it has been fully handled and doesn't need forwarding.
+    It rejects a resource by raising ApiError. `deletes` returns whether a change is a deletion, which doesn't
+    need a value.
     """
-    times = Counter((resource.resource_type, resource.resource_name) for resource in resources)
+    occurrences = Counter((resource.resource_type, resource.resource_name) for resource in resources)
     outcomes: dict[int, ApiError | None] = {}
     for position, resource in enumerate(resources):
         try:
-            if times[resource.resource_type, resource.resource_name] > 1:
+            if occurrences[resource.resource_type, resource.resource_name] > 1:
                 raise ApiError(ErrorCode.INVALID_REQUEST, "Each resource must appear at most once.")
             _check_keys(resource, deletes)
             if handle(resource):
@@ -73,26 +74,28 @@ def handle_on_broker(
 def merge_results(
     resources: Sequence[AlteredResource], outcomes: Outcomes, forwarded: Sequence[Any]
 ) -> Results:
-    """Return a result for each resource, from the outcomes on the broker and the controller's results."""
+    """Combine the broker's outcomes with the controller's results into one result per resource."""
     responses = {(result.resource_type, result.resource_name): result for result in forwarded}
+
     results = []
     for position, resource in enumerate(resources):
-        named = (resource.resource_type, resource.resource_name)
+        key = (resource.resource_type, resource.resource_name)
         if position in outcomes:
             refusal = outcomes[position]
             code, text = (ErrorCode.NONE, None) if refusal is None else (refusal.code, refusal.message)
-        elif named in responses:
-            code = ErrorCode(responses[named].error_code)
-            text = responses[named].error_message
+        elif key in responses:
+            code = ErrorCode(responses[key].error_code)
+            text = responses[key].error_message
         else:
             code = ErrorCode.REQUEST_TIMED_OUT
             text = None
-        results.append(Result(code, text, *named))
+        results.append(Result(code, text, *key))
+
     return results
 
 
 def check_resource_type(resource: AlteredResource) -> None:
-    """Raise ApiError unless the metadata has configurations of this type of resource."""
+    """Raise ApiError unless this resource type's configuration is stored in the cluster metadata."""
     if resource.resource_type not in _STORED:
         raise ApiError(ErrorCode.INVALID_REQUEST, f"Unknown resource type {resource.resource_type}")
 
@@ -106,20 +109,20 @@ def check_broker_change(name: str, properties: Mapping[str, str], context: Reque
 
 
 def check_broker_name(name: str, context: RequestContext) -> None:
-    """Raise ApiError unless `name` is the id of this broker, or empty for all brokers."""
+    """Raise ApiError unless `name` is this broker's id, or is empty to mean all brokers."""
     if name:
         check_node_id(name, context.node_id, "Node id", "Unexpected broker id, expected {}, but received {}")
 
 
 def stored_configs(name: str, context: RequestContext) -> dict[str, str]:
-    """Return the stored configurations of one or all brokers, without those that are no longer valid."""
+    """Return the stored settings for one broker or all brokers, omitting any that are now invalid."""
     stored = context.image.configs.get(ConfigResource(ConfigResourceType.BROKER, name))
     properties, _ = usable(dict(stored.sorted_items()), per_broker=bool(name))
     return properties
 
 
 def apply_operation(properties: dict[str, str], name: str, operation: int, value: str | None) -> None:
-    """Apply one operation of IncrementalAlterConfigs to the configurations of a broker. Raises ApiError."""
+    """Apply one IncrementalAlterConfigs operation to a broker's settings. Raises ApiError."""
     if operation == AlterConfigOp.SET:
         properties[name] = value or ""
     elif operation == AlterConfigOp.DELETE:
@@ -146,13 +149,15 @@ def _words(properties: Mapping[str, str], name: str, operation: str) -> list[str
         raise ApiError(
             ErrorCode.INVALID_CONFIG, f"Config value {operation} is not allowed for config key: {name}"
         )
+
     return properties.get(name, key.default or "").split(",")
 
 
 def _check_keys(resource: AlteredResource, deletes: Callable[[Any], bool]) -> None:
-    times = Counter(config.name for config in resource.configs)
-    if any(count > 1 for count in times.values()):
+    occurrences = Counter(config.name for config in resource.configs)
+    if any(count > 1 for count in occurrences.values()):
         raise ApiError(ErrorCode.INVALID_REQUEST, "Error due to duplicate config keys")
+
     nulls = [config.name for config in resource.configs if config.value is None and not deletes(config)]
     if nulls:
         raise ApiError(ErrorCode.INVALID_REQUEST, f"Null value not supported for : {', '.join(nulls)}")

@@ -1,4 +1,4 @@
-"""Loggers of this node and their levels, by log4j's names (KIP-412, `RuntimeLoggerManager`)."""
+"""Describes and changes this node's log levels, using log4j's names (KIP-412, `RuntimeLoggerManager`)."""
 
 import logging
 from collections.abc import Iterable, Sequence
@@ -22,7 +22,7 @@ _log = logging.getLogger("kafka.server.ConfigAdminManager")
 
 
 class LevelChange(NamedTuple):
-    """One operation of IncrementalAlterConfigs on one logger."""
+    """One IncrementalAlterConfigs operation on a logger."""
 
     logger: str
     operation: int
@@ -42,11 +42,15 @@ def describe_loggers() -> list[DescribedConfig]:
 def change_levels(
     changes: Sequence[LevelChange], resource_name: str, node_id: int, *, validate_only: bool
 ) -> None:
-    """Change levels until the node stops. Raises ApiError, and changes nothing, if a change is invalid."""
+    """Change log levels until the node restarts.
+
+    If any change is invalid, raise ApiError without applying any of them.
+    """
     check_node_id(resource_name, node_id, "Node id", "Unexpected node id. Expected {}, but received {}")
     known = _names()
     for change in changes:
         _check(change, known)
+
     if not validate_only:
         _apply(changes)
 
@@ -73,6 +77,7 @@ def _check(change: LevelChange, known: set[str]) -> None:
             ErrorCode.INVALID_REQUEST,
             f"Unknown operation type {operation} is not allowed for the BROKER_LOGGER resource",
         )
+
     if name not in known:
         raise ApiError(ErrorCode.INVALID_CONFIG, f"Logger {name} does not exist!")
     if operation == AlterConfigOp.SET and level not in LEVELS:

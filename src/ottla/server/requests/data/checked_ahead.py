@@ -1,4 +1,4 @@
-"""Checks the batches of a produce request before any is appended, if that may take long."""
+"""Validates all of a produce request's batches before appending any, in case validation is slow."""
 
 from functools import partial
 
@@ -19,19 +19,19 @@ from ottla.server.requests.permission_log import TRACE
 
 
 class PrevalidationResults:
-    """The results of the checks of one request."""
+    """The validation results for one request's batches."""
 
     def __init__(self, version: int, now_ms: int) -> None:
         self._version = version
         self._now_ms = now_ms
         self._results: dict[int, BatchHeader | AppendRefused] = {}
-        """Results by the `id()` of the partition's data in the request."""
+        """The results, keyed by the `id()` of each partition's data in the request."""
         self._record_errors_left = RECORD_ERRORS_MAX
 
     def check(
         self, data: PartitionProduceData, config: LogConfig, partition: TopicPartition, allowance: WorkBudget
     ) -> None:
-        """Check the records of `data`, and replace them by the batch to append."""
+        """Validate the records in `data`, and replace them with the batch to append."""
         try:
             batch = one_batch(data.records, self._version)
             data.records, self._results[id(data)] = check_batch(
@@ -41,12 +41,12 @@ class PrevalidationResults:
             self._results[id(data)] = AppendRefused(refused.error, str(refused))
         except AppendRefused as refused:
             # Copy the error, because its traceback keeps the decompressed records in memory.
-            named = refused.record_errors[: max(self._record_errors_left, 1)]
-            self._results[id(data)] = AppendRefused(refused.error, refused.message, named)
-            self._record_errors_left -= len(named)
+            record_errors = refused.record_errors[: max(self._record_errors_left, 1)]
+            self._results[id(data)] = AppendRefused(refused.error, refused.message, record_errors)
+            self._record_errors_left -= len(record_errors)
 
     def header_of(self, data: PartitionProduceData) -> BatchHeader:
-        """Return the header of the checked batch in `data`. Raises AppendRefused."""
+        """Return the header of the validated batch in `data`, or raise AppendRefused if it failed."""
         result = self._results.get(id(data))
         if result is None:
             raise AppendRefused(ErrorCode.NOT_LEADER_OR_FOLLOWER, "The leader changed during the check")
@@ -56,11 +56,11 @@ class PrevalidationResults:
 
 
 def check_ahead(request: ProduceRequest, context: RequestContext) -> WithJobs[PrevalidationResults]:
-    """Check the batches of the partitions that this broker leads and the client may write to."""
+    """Validate the batches for the partitions that this broker leads and the client may write to."""
     checked = PrevalidationResults(context.version, context.now.wall_ms)
     allowance = WorkBudget()
     for topic in request.topic_data:
-        # The append logs the decision.
+        # Check quietly here, because the decision is logged again when the batch is appended.
         if context.authorize_topic(
             Operation.WRITE, topic.name, topic.topic_id, if_denied=TRACE, if_allowed=TRACE
         ):

@@ -1,4 +1,4 @@
-"""Reads the parameters and partitions of a fetch request."""
+"""Extracts the parameters and partitions from a fetch request."""
 
 from ottla.protocol.wire.messages.fetch_request import FetchPartition, FetchRequest, FetchTopic
 from ottla.server.core.replication.fetch_plan import NO_EPOCH, FetchingFollower, FetchParams
@@ -11,7 +11,10 @@ TOPIC_IDS_FROM = 13
 
 
 def follower_of(request: FetchRequest) -> FetchingFollower | None:
-    """Return the broker that sent the request, or None for a consumer. Version 15 moved the field."""
+    """Return the broker that sent the request, or None if it came from a consumer.
+
+    Two fields have to be checked, because version 15 moved the replica id.
+    """
     state = request.replica_state
     if state.replica_id >= 0:
         return FetchingFollower(state.replica_id, state.replica_epoch)
@@ -19,12 +22,13 @@ def follower_of(request: FetchRequest) -> FetchingFollower | None:
 
 
 def fetch_params(request: FetchRequest, context: RequestContext) -> FetchParams:
-    """Return the fetch parameters that all partitions of the request share."""
+    """Return the fetch parameters that apply to every partition in the request."""
     max_bytes = min(request.max_bytes, context.broker.settings.fetch_max_bytes)
     follower = follower_of(request)
     quotas = context.quotas
     if quotas is not None and follower is None:
         max_bytes = min(max_bytes, context.throttler.fetch_bytes_max(quotas))
+
     return FetchParams(
         min_bytes=min(request.min_bytes, max_bytes),
         max_bytes=max_bytes,
@@ -37,7 +41,7 @@ def fetch_params(request: FetchRequest, context: RequestContext) -> FetchParams:
 
 
 def requested_partition(topic: FetchTopic, partition: FetchPartition) -> RequestedPartition:
-    """Return one entry of a request."""
+    """Convert a partition's entry in a fetch request to a `RequestedPartition`."""
     return RequestedPartition(
         topic=topic.topic,
         topic_id=topic.topic_id,
@@ -51,7 +55,7 @@ def requested_partition(topic: FetchTopic, partition: FetchPartition) -> Request
 
 
 def fetched_partitions(request: FetchRequest) -> dict[Key, RequestedPartition]:
-    """Return the partitions of the request. If it names a partition twice, the last entry counts."""
+    """Return the requested partitions. If a partition is listed twice, the last entry wins."""
     return {
         (topic.topic, topic.topic_id, partition.partition): requested_partition(topic, partition)
         for topic in request.topics
@@ -60,7 +64,7 @@ def fetched_partitions(request: FetchRequest) -> dict[Key, RequestedPartition]:
 
 
 def forgotten_partitions(request: FetchRequest) -> list[Key]:
-    """Return the partitions that the client removes from its session."""
+    """Return the partitions that the client wants to remove from its session."""
     return [
         (topic.topic, topic.topic_id, partition)
         for topic in request.forgotten_topics_data

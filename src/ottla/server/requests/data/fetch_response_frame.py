@@ -1,8 +1,8 @@
-"""Encodes fetch responses, with records that go from the log files directly into the socket or the frame.
+"""Encodes fetch responses, moving records straight from the log files into the socket or the frame.
 
-The generated message class would copy the records once more, which for 1 MiB is a third of the total cost.
-Therefore the class encodes the response without records, and this module inserts them. For small responses
-the copy is cheaper.
+The generated message class would make an extra copy of the records, which accounts for a third of the total
+cost of a 1 MiB response. Instead, that class encodes the response without any records, and this module
+inserts them. Small responses still use the copy, because it is cheaper for them.
 """
 
 from collections.abc import Callable
@@ -31,9 +31,10 @@ _FLEXIBLE_FROM = 12
 _HEAD = Struct(">ii")
 _INT32 = Struct(">i")
 COPIED_MAX = 64 * 1024
-"""Records up to this size in bytes are copied into the response, which is cheaper for small sizes.
+"""Records up to this total size in bytes are simply copied into the response, which is cheaper when they are
+small.
 
-`FrameMemory` reuses only larger buffers.
+`FrameMemory` only reuses buffers that are larger than this.
 """
 _LEADERS_FROM = 16
 _NOT_LEADER: frozenset[int] = frozenset({ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH})
@@ -44,7 +45,7 @@ _UNFOUND = frozenset(
         ErrorCode.TOPIC_AUTHORIZATION_FAILED,
     }
 )
-"""Errors for which the response has an empty list of aborted transactions instead of null, as in Kafka."""
+"""For these errors, the list of aborted transactions is empty rather than null, as in Kafka."""
 
 
 class _EncodedPartition(PartitionData):
@@ -62,7 +63,7 @@ class _EncodedPartition(PartitionData):
 
 
 class EncodedResult(FetchResult):
-    """The result of an idle partition, for all responses of one version. Only `entry` has its offsets."""
+    """An idle partition's result, pre-encoded for one API version. Only `entry` holds its offsets."""
 
     __slots__ = ("entry",)
 
@@ -73,21 +74,22 @@ class EncodedResult(FetchResult):
 
 
 class FileBackedResponse(NamedTuple):
-    """A fetch response without records, and the slice of the log to insert for each partition, in order."""
+    """A fetch response without its records, plus the log slice to insert for each partition, in order."""
 
     response: FetchResponse
     slices: list[Slice | None]
     memory: FrameMemory
     idle_socket: Callable[[], int | None]
-    """`Connection.idle_socket` of the client."""
+    """The `idle_socket` method of the client's `Connection`."""
     errors: list[ErrorCode]
-    """The errors of partitions."""
+    """The partition-level errors in the response."""
     results: list[FetchResult]
 
     def encode(self, header: RequestHeader) -> tuple[int, Bytes]:
-        """Return how many bytes of the frame are sent already, and the rest."""
-        if sum([found.length for found in self.slices if found is not None]) <= COPIED_MAX:
+        """Encode the frame, and return how many bytes have already been sent, along with the rest."""
+        if sum([log_slice.length for log_slice in self.slices if log_slice is not None]) <= COPIED_MAX:
             return 0, self._encode_with_copy(header)
+
         is_consumer = any(result.traffic is not None for result in self.results)
         return send_or_copy(self._parts(header), self.idle_socket(), self.memory, is_consumer=is_consumer)
 
@@ -95,9 +97,10 @@ class FileBackedResponse(NamedTuple):
         slices = iter(self.slices)
         for topic in self.response.responses:
             for partition in topic.partitions:
-                found = next(slices)
-                if found is not None:
-                    partition.records = read_slice(found)
+                log_slice = next(slices)
+                if log_slice is not None:
+                    partition.records = read_slice(log_slice)
+
         out = bytearray(_HEAD.pack(0, header.correlation_id))
         if header.version >= _FLEXIBLE_FROM:
             out.append(0)
@@ -106,18 +109,21 @@ class FileBackedResponse(NamedTuple):
         return out
 
     def _parts(self, header: RequestHeader) -> list[Part]:
-        """Return the frame as the slices with the records, and the bytes around them."""
+        """Split the frame into the log slices that hold the records, and the encoded bytes around them."""
         version = header.version
         flexible = version >= _FLEXIBLE_FROM
         parts: list[Part] = []
         topics = self.response.responses
         self.response.responses = []
+
         out = first = bytearray(9 if flexible else 8)
         self.response.write(out, version)
-        # Remove the empty list of topics. In flexible versions tags follow it.
+        # Remove the empty topic list. In flexible versions it is followed by the tags, which we keep for the
+        # end.
         end = out[-1:] if flexible else b""
         del out[-(2 if flexible else 4) :]
         _put_count(out, len(topics), flexible)
+
         slices = iter(self.slices)
         for topic in topics:
             partitions = topic.partitions
@@ -125,17 +131,19 @@ class FileBackedResponse(NamedTuple):
             topic.write(out, version)
             del out[-(2 if flexible else 4) :]
             _put_count(out, len(partitions), flexible)
+
             for partition in partitions:
                 partition.write(out, version)
-                found = next(slices)
-                if found is not None:
-                    # Remove the empty records, and write the length of the real ones.
+                log_slice = next(slices)
+                if log_slice is not None:
+                    # Replace the empty records field with the length of the real records.
                     del out[-(2 if flexible else 4) :]
-                    _put_count(out, found.length, flexible)
-                    parts += out, found
+                    _put_count(out, log_slice.length, flexible)
+                    parts += out, log_slice
                     out = bytearray(b"\0" if flexible else b"")
             if flexible:
                 out.append(0)
+
         parts.append(out + end)
         _HEAD.pack_into(first, 0, size_of(parts) - 4, header.correlation_id)
         return parts
@@ -151,10 +159,11 @@ def _put_count(out: bytearray, count: int, flexible: bool) -> None:
 def build_fetch_response(
     context: RequestContext, session_id: int, results: list[FetchResult]
 ) -> FileBackedResponse:
-    """Return the response with all `results`. Results of one topic that follow each other are grouped."""
+    """Build a response from `results`, grouping consecutive results for the same topic."""
     response = FetchResponse(session_id=session_id)
     slices: list[Slice | None] = []
     topic: FetchableTopicResponse | None = None
+
     for result in results:
         requested = result.requested
         if topic is None or topic.topic_id != requested.topic_id or topic.topic != requested.topic:
@@ -162,6 +171,7 @@ def build_fetch_response(
             response.responses.append(topic)
         topic.partitions.append(result.entry if isinstance(result, EncodedResult) else _partition(result))
         slices.append(result.slice)
+
     errors = [result.error for result in results if result.error]
     if errors and context.version >= _LEADERS_FROM:
         _add_leaders(response, context)
@@ -171,7 +181,7 @@ def build_fetch_response(
 
 
 def _add_leaders(response: FetchResponse, context: RequestContext) -> None:
-    """Add the current leader to errors of partitions that another broker leads (KIP-951)."""
+    """Add the current leader to the errors for partitions that another broker leads (KIP-951)."""
     leaders: set[int] = set()
     for topic in response.responses:
         failed = [
@@ -202,6 +212,7 @@ def _partition(result: FetchResult) -> PartitionData:
         log_start_offset=result.log_start_offset,
         records=b"",
     )
+
     if result.error not in _UNFOUND:
         data.aborted_transactions = _aborted(result)
     if result.preferred_replica is not None:

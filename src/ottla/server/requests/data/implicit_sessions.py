@@ -1,8 +1,9 @@
-"""Fetch sessions for consumers that ask for none, such as librdkafka.
+"""Server-side fetch sessions for consumers that don't ask for one, such as librdkafka.
 
-Such a consumer names all its partitions in each request, and each response must list them all. So its
-connection gets a session that the client does not know about. The broker reads only the partitions that have
-changed in the request or in the log, and repeats the encoded results of the others.
+Such a consumer lists all its partitions in every request, and every response has to list them all too. To
+make that cheaper, its connection is given a session that the client doesn't know about. The broker reads only
+the partitions that have changed, either in the request or in the log, and reuses the encoded results for the
+rest.
 """
 
 from typing import Final, NamedTuple
@@ -24,11 +25,11 @@ from ottla.server.requests.data.fetch_params import TOPIC_IDS_FROM, requested_pa
 from ottla.server.requests.data.fetch_response_frame import EncodedResult
 
 PARTITIONS_MAX: Final = 40_000
-"""Limit for the partitions in all implicit sessions of a broker. Each needs about 1 kB."""
+"""The maximum number of partitions across all of a broker's implicit sessions. Each one takes about 1 kB."""
 
 
 class _Scope(NamedTuple):
-    """What the result of an idle partition depends on, besides the partition and the ACLs."""
+    """What an idle partition's result depends on, apart from the partition itself and the ACLs."""
 
     client: Session
     version: int
@@ -36,7 +37,7 @@ class _Scope(NamedTuple):
 
 
 class ImplicitSession(FetchSession):
-    """The partitions that one connection has fetched last, and the results of the idle ones."""
+    """The partitions that a connection last fetched, with cached results for the idle ones."""
 
     def __init__(self, scope: _Scope, authorizer: StandardAuthorizer | None, now_ms: int) -> None:
         super().__init__(
@@ -52,46 +53,49 @@ class ImplicitSession(FetchSession):
         self._authorizer = authorizer
         self._acl_version: int | None = None
         self._positions: dict[Key, int] = {}
-        """The position of each partition in the current request. Empty between requests."""
+        """Each partition's position in the current request. Empty between requests."""
         self._idle: dict[Key, FetchResult] = {}
-        """The result with which each partition last became idle."""
+        """Each partition's result at the time that it last became idle."""
 
     def begin(self, request: FetchRequest) -> None:
-        """Make the request's partitions those of the session. New and changed partitions become due."""
+        """Update the session to match the request's partitions, marking new and changed ones as due."""
         positions = self._positions
         assert not positions, "a connection has one fetch at a time"
+
         for topic in request.topics:
-            for named in topic.partitions:
-                key = topic.topic, topic.topic_id, named.partition
+            for wanted in topic.partitions:
+                key = topic.topic, topic.topic_id, wanted.partition
                 positions.setdefault(key, len(positions))
-                known = self.partitions.get(key)
+                cached = self.partitions.get(key)
                 if (
-                    known is None
-                    or known.fetch_offset != named.fetch_offset
-                    or known.current_leader_epoch != named.current_leader_epoch
-                    or known.last_fetched_epoch != named.last_fetched_epoch
-                    or known.max_bytes != named.partition_max_bytes
+                    cached is None
+                    or cached.fetch_offset != wanted.fetch_offset
+                    or cached.current_leader_epoch != wanted.current_leader_epoch
+                    or cached.last_fetched_epoch != wanted.last_fetched_epoch
+                    or cached.max_bytes != wanted.partition_max_bytes
                 ):
-                    self.update({key: requested_partition(topic, named)}, [])
+                    self.update({key: requested_partition(topic, wanted)}, [])
+
         if len(self.partitions) > len(positions):
             self.update({}, [key for key in self.partitions if key not in positions])
 
     def due_partitions(self) -> list[RequestedPartition]:
-        """Return the partitions to read, in the request's order. A change of the ACLs makes all due."""
+        """Return the partitions to read, in request order. An ACL change makes all of them due."""
         if self._authorizer is not None and self._authorizer.version != self._acl_version:
             self._acl_version = self._authorizer.version
             self.due = dict.fromkeys(self.partitions)
         return [self.partitions[key] for key in sorted(self.due, key=self._positions.__getitem__)]
 
     def mark_idle(self, result: FetchResult, *, needs_recheck: bool) -> None:
-        """Repeat `result` until its partition changes."""
+        """Reuse `result` until its partition changes."""
         super().mark_idle(result, needs_recheck=needs_recheck)
         self._idle[result.requested.key] = result
 
     def notify(self, key: Key) -> None:
-        """Read the partition again if a request waits, or else drop it until a request names it.
+        """Reread the partition if a request is waiting. Otherwise, drop it until it is requested again.
 
-        A connection that stops fetching therefore slows down no commits, and keeps no deleted log in memory.
+        This way, a connection that stops fetching neither slows down commits nor keeps a deleted log in
+        memory.
         """
         if key in self._positions:
             super().notify(key)
@@ -99,9 +103,10 @@ class ImplicitSession(FetchSession):
             self._forget(key)
 
     def complete(self, results: list[FetchResult]) -> list[FetchResult]:
-        """End the request. Return `results` and those of the idle partitions, in the request's order.
+        """Finish the request, and return `results` merged with the idle results, in request order.
 
-        Partitions with errors leave the session, so that it keeps nothing that a client has invented.
+        Partitions with errors are removed from the session, so that it doesn't retain partitions that the
+        client has made up.
         """
         self.record_sent(results)
         read = {result.requested.key: result for result in results}
@@ -122,36 +127,39 @@ class ImplicitSession(FetchSession):
 
 
 class ImplicitSessions:
-    """The implicit sessions of a broker. Each ends with its connection, and takes no slot of the cache."""
+    """A broker's implicit sessions, which end with their connections and don't use session cache slots."""
 
     def __init__(self) -> None:
         self._sessions: dict[Connection, ImplicitSession] = {}
         self.reserved = 0
-        """The number of partitions that the sessions may have now."""
+        """The total number of partitions that the sessions have currently reserved."""
 
     def begin(
         self, request: FetchRequest, params: FetchParams, context: RequestContext
     ) -> ImplicitSession | None:
-        """Return the connection's session for a consumer's request, or None to read all its partitions."""
+        """Return the connection's session for this request, or None if every partition must be read."""
         connection = context.connection
         scope = _Scope(context.session, context.version, params.read_committed)
         size = sum([len(topic.partitions) for topic in request.topics])
         session = self._sessions.get(connection)
-        of_others = self.reserved - (0 if session is None else session.reserved)
-        fits = size <= (PARTITIONS_MAX - of_others) // 2  # a large session leaves room for smaller ones
+
+        reserved_by_others = self.reserved - (0 if session is None else session.reserved)
+        fits = size <= (PARTITIONS_MAX - reserved_by_others) // 2  # leave room for smaller sessions
         # The preferred read replica can change while a partition is idle.
         may_redirect = params.rack and context.broker.partitions.config.replica_selector_class is not None
         if not fits or may_redirect or connection.is_closed:
             self._close(connection)
             return None
-        # Dictionaries don't shrink, so a much smaller request starts a new session.
+
+        # Dictionaries never shrink, so start a new session if the request has become much smaller.
         if session is None or session.scope != scope or size < session.reserved // 4:
             self._close(connection)
             session = ImplicitSession(scope, context.authorizer, context.now.mono_ms)
             self._sessions[connection] = session
             connection.on_disconnect(self._close)
+
         session.reserved = max(session.reserved, size)
-        self.reserved = of_others + session.reserved
+        self.reserved = reserved_by_others + session.reserved
         session.begin(request)
         return session
 

@@ -1,4 +1,4 @@
-"""Runs a handler whose work on records may be too long for the event loop (`protocol/records/work.py`)."""
+"""Runs handlers whose record processing may be too slow for the event loop (`protocol/records/work.py`)."""
 
 from collections.abc import Callable
 from typing import TypeVar
@@ -16,16 +16,18 @@ def respond_after_jobs(
     context: RequestContext,
     keep_request: Callable[[], None] | None = None,
 ) -> Response | Deferred[Response]:
-    """Return the result of `computation`, whose jobs run in worker threads.
+    """Run `computation`, with its jobs in worker threads, and return its result.
 
-    Meanwhile the connection starts no request, so that no batch overtakes an earlier one. `keep_request` is
-    called before the first job, because the receive buffer is reused for later requests.
+    The connection doesn't start any other requests in the meantime, so that no batch can overtake an earlier
+    one. `keep_request` is called before the first job, because the receive buffer will be reused for later
+    requests.
     """
     try:
         job = next(computation)
     except StopIteration as end:
         response: Response | Deferred[Response] = end.value
         return response
+
     if keep_request is not None:
         keep_request()
     connection = context.connection

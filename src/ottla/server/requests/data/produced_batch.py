@@ -1,4 +1,4 @@
-"""Checks that a produce request has one batch for each partition (`ProduceRequest.validateRecords`)."""
+"""Checks that a produce request has exactly one batch per partition (`ProduceRequest.validateRecords`)."""
 
 from ottla.protocol.errors import ErrorCode
 from ottla.protocol.records.batch import MAGIC, MAGIC_AT, TRANSACTIONAL_FLAG, batch_size, check_magic
@@ -15,7 +15,7 @@ _CHEAP_BYTES_MAX = 32 * 1024
 
 
 class BatchRefused(Exception):
-    """The records are not one valid batch."""
+    """Raised when a partition's records aren't a single valid batch."""
 
     def __init__(self, error: ErrorCode) -> None:
         super().__init__(error.name)
@@ -23,12 +23,13 @@ class BatchRefused(Exception):
 
 
 def one_batch(records: Records | None, version: int) -> memoryview | bytearray:
-    """Return the batch in `records`. Ignores a second, incomplete batch. Raises BatchRefused."""
+    """Return the single batch in `records`, ignoring an incomplete second one. Raises BatchRefused."""
     size = _size_unless_corrupt(records or b"")
     if records is None or size is None or records[MAGIC_AT] != MAGIC:
         raise BatchRefused(ErrorCode.INVALID_RECORD)
     if version < _ZSTD_FROM and records[_ATTRIBUTES_LOW_BYTE] & _CODEC == Codec.ZSTD:
         raise BatchRefused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
+
     if size == len(records):
         return records  # type: ignore[return-value]  # requests are read from writable memory
     if _size_unless_corrupt(memoryview(records)[size:]) is not None:
@@ -37,7 +38,7 @@ def one_batch(records: Records | None, version: int) -> memoryview | bytearray:
 
 
 def is_cheap(request: ProduceRequest) -> bool:
-    """Return whether the records are so few that checking them can't take long."""
+    """Return whether the records are small and uncompressed, so that validating them is quick."""
     size = 0
     for topic in request.topic_data:
         for data in topic.partition_data:
@@ -57,7 +58,7 @@ def _size_unless_corrupt(records: Records) -> int | None:
 
 
 def is_transactional(records: Records) -> bool:
-    """Return whether the first batch is transactional. Raises CorruptBatch for bytes of no known format."""
+    """Return whether the first batch is transactional. Raises CorruptBatch if the format is unknown."""
     size = _whole_batch(records)
     return (
         size is not None
@@ -73,7 +74,7 @@ def _whole_batch(records: Records) -> int | None:
     size = batch_size(records)
     if len(records) <= MAGIC_AT:
         return None
-    check_magic(records[MAGIC_AT])  # the caller refuses older formats
+    check_magic(records[MAGIC_AT])  # older formats are rejected by the caller
     if size <= _ATTRIBUTES_LOW_BYTE:
         raise CorruptBatch(f"Record size {size} is smaller than a batch's header")
     return size if size <= len(records) else None

@@ -1,4 +1,4 @@
-"""What ShareFetch and ShareAcknowledge have in common: checks of the member, and acknowledgements."""
+"""Member checks and acknowledgement handling, shared by ShareFetch and ShareAcknowledge."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
@@ -28,7 +28,7 @@ Results = Mapping[SharePartitionKey, PartitionFailure | None]
 
 
 def check_member(request: MemberRequest, context: RequestContext) -> tuple[str, str]:
-    """Return group and member id. Raises ApiError if the request is not allowed."""
+    """Return the group id and member id, or raise ApiError if the request isn't allowed."""
     if not context.image.features.get(SHARE_VERSION):
         raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
     if request.group_id is None:
@@ -40,7 +40,7 @@ def check_member(request: MemberRequest, context: RequestContext) -> tuple[str, 
 
 
 def partition_error(key: SharePartitionKey, context: RequestContext) -> ErrorCode:
-    """Return the error if the client may not read the partition, or if it does not exist."""
+    """Return an error if the partition doesn't exist or the client may not read it, or else NONE."""
     topic = context.image.topics.by_id(key.topic_id)
     if topic is None:
         return ErrorCode.UNKNOWN_TOPIC_ID
@@ -52,9 +52,10 @@ def partition_error(key: SharePartitionKey, context: RequestContext) -> ErrorCod
 def acknowledge(
     request: MemberRequest, group_id: str, member_id: str, context: RequestContext
 ) -> Deferred[Results]:
-    """Accept the acknowledgements in a request. Return the failures of all partitions in the request."""
+    """Apply a request's acknowledgements, and return each partition's failure, or None on success."""
     types = len(AcknowledgeType) if context.version >= _RENEWAL_FROM else AcknowledgeType.RENEW.value
     allowed = frozenset(range(types)) - (frozenset() if request.is_renew_ack else {AcknowledgeType.RENEW})
+
     results: dict[SharePartitionKey, Deferred[PartitionFailure | None]] = {}
     for topic in request.topics:
         for data in topic.partitions:
@@ -83,6 +84,7 @@ def _acknowledge(
         error = ErrorCode.INVALID_REQUEST
     if error or not batches:
         return settled(PartitionFailure(error) if error else None)
+
     leader = context.broker.share_partitions().find(key)
     if leader is None:
         error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -108,9 +110,9 @@ def _are_valid(batches: list[Acknowledgement], allowed: frozenset[int]) -> bool:
 
 
 def add_leaders(responses: Sequence[Any], context: RequestContext, endpoint_class: Any) -> list[Any]:
-    """Add the current leaders to errors of partitions that other brokers lead.
+    """Add the current leader to the errors for partitions that another broker leads.
 
-    Return the leaders' addresses.
+    Return the addresses of those leaders.
     """
     leaders: set[int] = set()
     for topic in responses:

@@ -1,7 +1,7 @@
-"""Finds the fetch sessions that a broker must not keep.
+"""Detects fetch sessions that aren't worth keeping.
 
-A session keeps each partition that its client names, and each request retries all partitions that had an
-error. Any client could therefore fill the memory and the time of a broker with partitions that it invents.
+A session retains every partition that its client lists, and each request retries all the partitions that had
+an error. Without a limit, any client could exhaust a broker's memory and time by making up partitions.
 """
 
 from typing import Final
@@ -13,11 +13,11 @@ from ottla.server.core.replication.fetch_sessions import FetchSession
 from ottla.server.requests.context import RequestContext
 
 _UNREADABLE_MAX: Final = 50
-"""Limit for the unknown or unauthorized partitions in a consumer's session."""
+"""The maximum number of unknown or unauthorized partitions in a consumer's session."""
 
 
 def is_useless(session: FetchSession, context: RequestContext) -> bool:
-    """Return whether the session has many partitions from which its consumer can't get records."""
+    """Return whether the session has too many partitions that its consumer can't read."""
     topics = context.image.topics
     authorizer = context.authorizer
     unreadable = 0

@@ -1,7 +1,8 @@
-"""Appends produce requests of several connections with one write, if they arrive in one event-loop iteration.
+"""Combines produce requests from several connections into one write, if they arrive together.
 
-Each is a repeat of the previous request on its connection (`repeated_produce.py`). With eight producers of
-one partition this saves a fifth of the cost.
+The requests must arrive in the same event-loop iteration, and each must be a repeat of the previous request
+on its connection (`repeated_produce.py`). With eight producers writing to one partition, this cuts the cost
+by a fifth.
 """
 
 from collections import defaultdict
@@ -20,28 +21,32 @@ _Gathered = tuple[Connection, RepeatedProduce, Repeat]
 
 
 def start_together(clock: Clock, connections: Sequence[Connection]) -> None:
-    """Append the gathered requests that can take the fast path in time. Leave others to their connections."""
+    """Append the gathered requests that can take the fast path within the time budget.
+
+    The remaining requests are left for their connections to handle.
+    """
     by_partition: dict[Partition, list[_Gathered]] = defaultdict(list)
     for connection in connections:
         repeated = connection.repeated
         data = connection.gathered
         if not isinstance(repeated, RepeatedProduce) or data is None:
-            continue  # meanwhile the session has ended, or the client has got a quota
+            continue  # the session has since expired, or the client now has a quota
         repeat = repeated.repeat(data, 0)
         if repeat is not None and repeat[2] == len(data):
             by_partition[repeated.partition].append((connection, repeated, repeat))
+
     started_s = clock.mono_s()
     now = clock.now_at(started_s)
     for partition, gathered in by_partition.items():
         for start in range(0, len(gathered), RUN_MAX):
             if clock.mono_s() > started_s + BUDGET_S:
                 return
-            some = gathered[start : start + RUN_MAX]
+            run = gathered[start : start + RUN_MAX]
             try:
-                _append(partition, some, now, started_s)
-            except Exception as fault:  # noqa: BLE001  a bug costs some connections, not the node
-                for connection, _, _ in some:
-                    if connection.gathered is not None:  # None if it has its response
+                _append(partition, run, now, started_s)
+            except Exception as fault:  # noqa: BLE001  # a bug must not take down the whole node
+                for connection, _, _ in run:
+                    if connection.gathered is not None:  # None once it has its response
                         connection.fail(fault)
 
 
@@ -52,9 +57,11 @@ def _append(partition: Partition, gathered: list[_Gathered], now: Now, started_s
         if end:
             connection.respond_to_gathered(response)
         return
-    required_acks = min(repeated.acks for _, repeated, _ in gathered)  # the strictest
+
+    required_acks = min(repeated.acks for _, repeated, _ in gathered)  # use the strictest setting
     offsets = append_run(partition, [repeat for _, _, repeat in gathered], now, required_acks)
     last = partition.log.log_end_offset - 1
+
     for (connection, repeated, (correlation, _, end)), first in zip(gathered, offsets, strict=False):
         response = repeated.response(correlation, first, last, NO_TIMESTAMP, now, end - SIZE_BYTES, started_s)
         connection.respond_to_gathered(response)

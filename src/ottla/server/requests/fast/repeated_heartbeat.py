@@ -1,9 +1,9 @@
-"""Fast path for heartbeats that are equal to the previous one on their connection.
+"""A fast path for heartbeats that are identical to the previous one on their connection.
 
-Most heartbeats of a group member report nothing new, so they are the same bytes, except for the correlation
-id. The connection keeps these bytes and the last response. If the next request is equal, it is not decoded:
-the coordinator only processes the heartbeat again. If its result is equal too, no response is encoded. After
-a change in a group, all its consumers send a new epoch, which takes this path too.
+Most of a group member's heartbeats report nothing new, so their bytes differ only in the correlation id. The
+connection remembers those bytes and the last response. If the next request matches, it is passed to the
+coordinator again without being decoded, and if the result is also the same, the encoded response is reused.
+After a group changes, all its consumers send a new epoch, and those heartbeats take this path too.
 """
 
 from collections.abc import Callable
@@ -25,12 +25,12 @@ if TYPE_CHECKING:
 
 _EPOCH: Final = Struct(">i")
 REPEATED_BYTES_MAX: Final = 1024
-"""Largest heartbeat that is cached. Larger heartbeats report changes, so they do not repeat."""
+"""The largest heartbeat that is cached. Larger ones report changes, so they aren't repeated."""
 Result = TypeVar("Result")
 
 
 class RepeatedHeartbeat(Generic[Result]):
-    """The last heartbeat of one connection. Valid until permissions or the features of the cluster change."""
+    """A connection's last heartbeat, which stays valid until the ACLs or cluster features change."""
 
     __slots__ = (
         "_after",
@@ -53,20 +53,21 @@ class RepeatedHeartbeat(Generic[Result]):
         submit: Callable[[], Deferred[Result]],
         respond: Callable[[Result], Any],
     ) -> None:
-        """`submit` returns the result of the coordinator, from which `respond` creates the response."""
+        """`submit` returns the coordinator's result, and `respond` turns that into a response."""
         self._context = context
         self._submit = submit
         self._respond = respond
         self._counts = context.request_metrics[context.title, context.version]
         self._versions = self._current_versions()
+
         self._before = len(frame).to_bytes(SIZE_BYTES, "big") + bytes(frame[:CORRELATION_AT])
-        """The request before the correlation id, including its size."""
+        """The request bytes that come before the correlation id, including the size prefix."""
         self._after = bytes(frame[AFTER_CORRELATION:])
         self._parts = Struct(f"{len(self._before)}s4s{len(self._after)}s")
         self._result: Result | None = None
-        """The coordinator's last result without an error."""
+        """The coordinator's last successful result."""
         self._encoded = b"", b""
-        """The response frame for that result, before and after the correlation id."""
+        """The encoded response for that result, split into the parts before and after the correlation id."""
 
     def handle(self, data: memoryview, start: int) -> tuple[int, ResponseFrame | Deferred[ResponseFrame]]:
         """Handle the request at `start` if it equals the cached heartbeat. See `Repeated.handle`."""
@@ -78,6 +79,7 @@ class RepeatedHeartbeat(Generic[Result]):
             return start, None
         if after != self._after and not self._change_to(after):
             return start, None
+
         counts = self._counts
         clock = self._context.clock
         started_s = 0.0 if counts.requests % REQUESTS_PER_TIMING else clock.mono_s()
@@ -85,17 +87,18 @@ class RepeatedHeartbeat(Generic[Result]):
         if result.available is None:
             frame: Deferred[ResponseFrame] = result.then(partial(self._encode, correlation))
             return end, counts.record_pending(frame, end - start - SIZE_BYTES, clock.mono_s())
+
         response = self._encode(correlation, result.available)
         counts.record_repeat(response, end - start - SIZE_BYTES, started_s)
         return end, response
 
     def _change_to(self, after: bytes) -> bool:
-        """Try to adopt a request whose bytes after the correlation id differ. Return whether it worked."""
+        """Try to adopt a request that differs after the correlation id, and return whether it worked."""
         del after
         return False
 
     def _current_versions(self) -> tuple[object, ...]:
-        """Return the versions of the permissions and of the features, on which the response depends."""
+        """Return the current ACL version and cluster features, which the response depends on."""
         authorizer = self._context.authorizer
         return None if authorizer is None else authorizer.version, self._context.image.features
 
@@ -103,6 +106,7 @@ class RepeatedHeartbeat(Generic[Result]):
         if result == self._result:
             before, after = self._encoded
             return before + correlation + after
+
         response = self._respond(result)
         frame = self._context.for_repeat(int.from_bytes(correlation, "big", signed=True)).encode(response)
         if not response.error_code:
@@ -112,7 +116,7 @@ class RepeatedHeartbeat(Generic[Result]):
 
 
 class RepeatedConsumerHeartbeat(RepeatedHeartbeat[Result]):
-    """The last ConsumerGroupHeartbeat of one connection. A repeat may differ in its member epoch."""
+    """A connection's last ConsumerGroupHeartbeat. A repeat may have a different member epoch."""
 
     __slots__ = ("_command",)
 
@@ -130,11 +134,17 @@ class RepeatedConsumerHeartbeat(RepeatedHeartbeat[Result]):
         source = Reader(self._after, self._context.header.body_at - AFTER_CORRELATION)
         for _ in ("group id", "member id"):
             source.compact_string()
-        at = source.at
-        end = source.at + _EPOCH.size
-        (epoch,) = _EPOCH.unpack_from(after, at)
-        if epoch <= JOINING or after[:at] != self._after[:at] or after[end:] != self._after[end:]:
+
+        epoch_start = source.at
+        epoch_end = source.at + _EPOCH.size
+        (epoch,) = _EPOCH.unpack_from(after, epoch_start)
+        if (
+            epoch <= JOINING
+            or after[:epoch_start] != self._after[:epoch_start]
+            or after[epoch_end:] != self._after[epoch_end:]
+        ):
             return False
+
         self._after = after
         self._submit = self._submission(self._command._replace(member_epoch=epoch), self._context)
         return True

@@ -1,13 +1,14 @@
-"""Fast path for produce requests that differ from the previous one on their connection only in the batch.
+"""A fast path for produce requests that match the previous one on their connection, apart from the batch.
 
-A producer of one partition sends the same bytes before each batch: version, client id, acks, topic and
-partition. The connection keeps these bytes with the partition and a template of the response. A repeat then
-costs one comparison, without decoding and encoding. Repeats that arrive together are appended with one write.
-The partition may differ too, within its topic, because librdkafka sends a request for each partition.
+A producer that writes to one partition sends the same bytes before every batch: the version, client id, acks,
+topic and partition. The connection remembers these bytes, along with the partition and a response template,
+so a repeat costs a single comparison, with no decoding or encoding. Repeats that arrive together are appended
+in one write. A repeat may also be for another partition in the same topic, because librdkafka sends a
+separate request for each partition.
 
-All other requests take the general path in `apis/data/produce.py`: those before version 7 (without zstd),
-with several partitions or acks other than 1 and -1, those that must wait for a transaction coordinator, those
-that the partition refuses, and those whose records take long to check.
+Every other request takes the general path in `apis/data/produce.py`. That includes requests that predate
+version 7 (and zstd), cover several partitions, use acks other than 1 or -1, have to wait for a transaction
+coordinator, are rejected by the partition, or contain records that are slow to validate.
 """
 
 from collections.abc import Sequence
@@ -47,27 +48,27 @@ from ottla.server.requests.fast.template import AFTER_CORRELATION, CORRELATION_A
 from ottla.server.requests.transactional_writes import is_in_transaction
 from ottla.server.runtime.partitions.partition import ALL_IN_SYNC, Partition
 
-_CLIENT = Origin.CLIENT  # reading an enum member costs as much as a call
+_CLIENT = Origin.CLIENT  # an enum member lookup costs as much as a function call
 _ZSTD_FROM = 7
 _FLEXIBLE_FROM = 9
 _TOPIC_IDS_FROM = 13
 _ATTRIBUTES_LOW_BYTE = 22
 _INT32 = Struct(">i").unpack_from
 _BASE_OFFSET = Struct(">q").unpack_from
-"""Reads the base offset of a batch, which must be 0 on this path.
+"""Reads a batch's base offset, which must be 0 on this path.
 
-`append` resets the base offset to 0 after a refusal, which would hide an invalid value.
+After a rejection, `append` resets the base offset to 0, which would otherwise hide an invalid value.
 """
 _ACKS_AND_TIMEOUT_BYTES = 6
 _INDEX_BYTES = 4
 _NO_ERROR = b"\0\0"
 _TAGS = b"\0\0\0"
-"""The last bytes of a flexible request: no tags for the partition, the topic and the request."""
+"""The last bytes of a flexible request: empty tag lists for the partition, the topic and the request."""
 
 RUN_MAX = 64
-"""Maximum number of repeated requests in one write.
+"""The maximum number of repeated requests in one write.
 
-The number is limited because after a refused request, the following requests are parsed a second time.
+This is limited because when one request is rejected, all the requests after it have to be parsed again.
 """
 
 Repeat = tuple[bytes, memoryview, int]
@@ -75,7 +76,7 @@ Repeat = tuple[bytes, memoryview, int]
 
 
 class RepeatedProduce:
-    """The last simple produce request of one connection. Valid while this broker leads the partition."""
+    """A connection's last simple produce request, valid while this broker leads the partition."""
 
     __slots__ = (
         "_acl_version",
@@ -110,31 +111,35 @@ class RepeatedProduce:
         self._api = bytes(frame[:CORRELATION_AT])
         self._prefix = bytes(frame[AFTER_CORRELATION:prefix_end])
         self._records_at = SIZE_BYTES + prefix_end
+
         self.acks = request.acks
         self._timeout_ms = request.timeout_ms
         self._transactional_id = request.transactional_id
         self._flexible = context.version >= _FLEXIBLE_FROM
         self.partition = partition
+
         self._context = context
         self._clock = context.clock
         self._frame_bytes_max = context.connection.frame_bytes_max
         self._counts = context.request_metrics["Produce", context.version]
         self._authorizer = context.authorizer
         self._acl_version = 0 if self._authorizer is None else self._authorizer.version
+
         topic = request.topic_data[0]
         self._topic = topic.name, topic.topic_id
         self._template: ResponseTemplate | None = None
-        """The template of the response, or None until the first repeat, because many requests never repeat.
-        """
+        """The response template. It isn't created until the first repeat, because many requests are never
+        repeated."""
 
     def handle(self, data: memoryview, start: int) -> tuple[int, ResponseFrame | Deferred[ResponseFrame]]:
-        """Append all repeats from `start` on with one write.
+        """Append all the repeats from `start` onwards in one write.
 
-        Return the position of the next request, and the response.
+        Return the position of the next request, along with the response.
         """
         first = self.repeat(data, start) or self._repeat_in_other_partition(data, start)
         if first is None:
             return start, None
+
         started_s = self._clock.mono_s()
         now = self._clock.now_at(started_s)
         if first[2] == len(data) or len(run := self._run(data, first)) == 1:
@@ -142,19 +147,21 @@ class RepeatedProduce:
         return self._append_run(start, run, now, started_s)
 
     def _repeat_in_other_partition(self, data: memoryview, start: int) -> Repeat | None:
-        """Switch to the partition of the request at `start`, and return that request as a repeat.
+        """Switch to the partition that the request at `start` targets, and return it as a repeat.
 
-        This works only if the request differs from the cached request in nothing but partition and batch.
+        This only works if the request matches the cached one in everything but its partition and batch.
         """
         if start + self._records_at >= len(data):
             return None
         prefix = self._parts(data, start)[3]
         if prefix == self._prefix or prefix[:-_INDEX_BYTES] != self._prefix[:-_INDEX_BYTES]:
             return None
+
         (index,) = _INT32(prefix, len(prefix) - _INDEX_BYTES)
         partition, _ = self._context.broker.partitions.find_leader(*self._topic, index)
         if partition is None:
             return None
+
         self.partition = partition
         self._prefix = prefix
         if self._template is not None:
@@ -173,7 +180,7 @@ class RepeatedProduce:
     ) -> ResponseFrame | Deferred[ResponseFrame]:
         """Count a request whose batch starts at offset `first`, and return its response.
 
-        The response is due when offset `last` is committed.
+        The response is sent once offset `last` is committed.
         """
         template = self._template or self._create_template()
         response = template.filled(correlation, first, append_time, self.partition.log.log_start_offset)
@@ -212,8 +219,9 @@ class RepeatedProduce:
         try:
             first, last, _, append_time, _, _ = self.partition.append(batch, now, _CLIENT, self.acks)
         except (AppendRefused, WorkBudgetExceeded, OSError):
-            set_base_offset(batch, 0)  # the log may have set the offset before it refused the batch
+            set_base_offset(batch, 0)  # the log may have set the offset before rejecting the batch
             return start, None
+
         request_bytes = end - start - SIZE_BYTES
         return end, self.response(correlation, first, last, append_time, now, request_bytes, started_s)
 
@@ -223,6 +231,7 @@ class RepeatedProduce:
         offsets = append_run(self.partition, repeats, now, self.acks)
         if not offsets:
             return start, None
+
         log_start = self.partition.log.log_start_offset
         filled = (self._template or self._create_template()).filled
         correlations = [correlation for correlation, _, _ in repeats[: len(offsets)]]
@@ -232,6 +241,7 @@ class RepeatedProduce:
                 for correlation, first in zip(correlations, offsets, strict=True)
             ]
         )
+
         end = repeats[len(offsets) - 1][2]
         request_bytes = end - start - len(offsets) * SIZE_BYTES
         if not self.partition.is_committed and self._must_wait():
@@ -241,7 +251,7 @@ class RepeatedProduce:
         return end, responses
 
     def _run(self, data: memoryview, first: Repeat) -> list[Repeat]:
-        """Return `first` and the repeats after it, at most `RUN_MAX`."""
+        """Return `first` and the repeats that follow it, up to `RUN_MAX` in total."""
         repeats = [first]
         repeat = self.repeat(data, first[2])
         while repeat is not None and len(repeats) < RUN_MAX:
@@ -250,34 +260,37 @@ class RepeatedProduce:
         return repeats
 
     def repeat(self, data: memoryview, start: int) -> Repeat | None:
-        """Return the repeat at `start`. None if it is incomplete or must take the general path."""
+        """Return the repeat at `start`, or None if it is incomplete or must take the general path."""
         if self.partition.leader is None or self.partition.log.config.flush_messages != FOREVER:
             return None
         if self._authorizer is not None and self._authorizer.version != self._acl_version:
             return None
-        at = start + self._records_at
-        if at >= len(data):
+
+        records_start = start + self._records_at
+        if records_start >= len(data):
             return None
         size, api, correlation, prefix = self._parts(data, start)
-        end = after = start + SIZE_BYTES + size
+        end = frame_end = start + SIZE_BYTES + size
         if prefix != self._prefix or api != self._api or end > len(data) or size > self._frame_bytes_max:
             return None
+
         if self._flexible:
             end -= len(_TAGS)
-            if end - at <= HEADER_SIZE or data[end] or data[end + 1] or data[end + 2]:
+            if end - records_start <= HEADER_SIZE or data[end] or data[end + 1] or data[end + 2]:
                 return None
-            begin, length = _read_compact_length(data, at)
-        elif end - at > HEADER_SIZE:
-            begin = at + 4
-            length = _INT32(data, at)[0]
+            begin, length = _read_compact_length(data, records_start)
+        elif end - records_start > HEADER_SIZE:
+            begin = records_start + 4
+            length = _INT32(data, records_start)[0]
         else:
             return None
+
         if length != end - begin or length < HEADER_SIZE or _BASE_OFFSET(data, begin)[0]:
             return None
         batch = data[begin:end]
         if data[begin + _ATTRIBUTES_LOW_BYTE] & TRANSACTIONAL_FLAG and not self._is_in_transaction(batch):
             return None
-        return correlation, batch, after
+        return correlation, batch, frame_end
 
     def _is_in_transaction(self, batch: memoryview) -> bool:
         """Return whether the partition is known to be part of the batch's transaction."""
@@ -310,9 +323,11 @@ class RepeatedProduce:
             log_start_offset=log_start,
         )
         topic = TopicProduceResponse(name=name, topic_id=topic_id, partition_responses=[result])
+
         response = ProduceResponse(responses=[topic])
         if error is not ErrorCode.NONE:
             add_leaders(response, self._context)
+
         frame = bytearray(9 if self._flexible else 8)
         response.write(frame, self._context.version)
         frame[:CORRELATION_AT] = (len(frame) - 4).to_bytes(4, "big")
@@ -320,7 +335,10 @@ class RepeatedProduce:
 
 
 def _read_compact_length(data: memoryview, at: int) -> tuple[int, int]:
-    """Return the position after the varint at `at`, and the length that it means. Reads at most 4 bytes."""
+    """Read the compact length at `at`, and return the position after it and the decoded length.
+
+    At most four bytes are read. If the varint is longer, the length is -1.
+    """
     byte = data[at]
     value = byte & 0x7F
     shift = 7
@@ -335,7 +353,10 @@ def _read_compact_length(data: memoryview, at: int) -> tuple[int, int]:
 
 
 def append_run(partition: Partition, repeats: Sequence[Repeat], now: Now, required_acks: int) -> list[int]:
-    """Append batches up to the first that must take the general path. Return their first offsets."""
+    """Append batches, stopping at the first one that must take the general path.
+
+    Return the first offset of each batch that was appended.
+    """
     batches = [batch for _, batch, _ in repeats]
     try:
         return partition.append_run(batches, now, required_acks)
@@ -346,13 +367,14 @@ def append_run(partition: Partition, repeats: Sequence[Repeat], now: Now, requir
 
 
 def remember(frame: memoryview, request: ProduceRequest, context: RequestContext) -> RepeatedProduce | None:
-    """Return the handled request if its repeats can take the fast path, else None."""
+    """Remember a handled request so that its repeats can take the fast path, or return None."""
     if context.version < _ZSTD_FROM or PauseReason.WORKER in context.connection.pause_reasons:
         return None
     if request.acks not in (1, ALL_IN_SYNC):
         return None
     if len(request.topic_data) != 1 or len(request.topic_data[0].partition_data) != 1:
         return None
+
     topic = request.topic_data[0]
     partition, _ = context.broker.partitions.find_leader(
         topic.name, topic.topic_id, topic.partition_data[0].index
@@ -361,6 +383,7 @@ def remember(frame: memoryview, request: ProduceRequest, context: RequestContext
         return None
     if partition.log.config.flush_messages != FOREVER:
         return None
+
     transactional_id = request.transactional_id
     if transactional_id is not None and not context.authorize(
         Operation.WRITE, Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
@@ -372,10 +395,10 @@ def remember(frame: memoryview, request: ProduceRequest, context: RequestContext
 
 
 def _prefix_end(frame: memoryview, context: RequestContext) -> int:
-    """Return the position after the partition index, in a request for one partition.
+    """Return the position just after the partition index, in a single-partition request.
 
-    The size of the decoded records can't be used to compute the position, because the handler may have
-    recompressed the records.
+    We can't work this out from the size of the decoded records, because the handler may have recompressed
+    them.
     """
     source = Reader(frame, context.header.body_at)
     if context.version >= _FLEXIBLE_FROM:
@@ -384,6 +407,7 @@ def _prefix_end(frame: memoryview, context: RequestContext) -> int:
     else:
         read_string = source.nullable_string
         read_count = source.int32
+
     read_string()  # the transactional id
     source.take(_ACKS_AND_TIMEOUT_BYTES)
     read_count()

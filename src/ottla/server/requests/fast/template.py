@@ -1,7 +1,7 @@
-"""Response frames that differ only in a few numbers.
+"""Templates for response frames that differ only in a few numbers.
 
-One call of `Struct` writes the whole frame. Slicing and assigning a memoryview costs two to five times as
-much for each number.
+A single `Struct` call writes the whole frame. Assigning to a memoryview slice for each number costs two to
+five times as much.
 """
 
 from struct import Struct
@@ -19,10 +19,10 @@ class ResponseTemplate:
     __slots__ = ("_after", "_before", "_pack", "_size")
 
     def __init__(self, frame: bytes | bytearray) -> None:
-        """`frame` starts with its size."""
-        at = frame.index(_NUMBERS.pack(*MARKED))
-        end = at + _NUMBERS.size
-        self._before = bytes(frame[AFTER_CORRELATION:at])
+        """`frame` must include its size prefix."""
+        start = frame.index(_NUMBERS.pack(*MARKED))
+        end = start + _NUMBERS.size
+        self._before = bytes(frame[AFTER_CORRELATION:start])
         self._after = bytes(frame[end:])
         self._pack = Struct(f">i4s{len(self._before)}sqqq{len(self._after)}s").pack
         self._size = len(frame) - 4
@@ -32,5 +32,5 @@ class ResponseTemplate:
         self._before = self._before[: -len(data)] + data
 
     def filled(self, correlation: bytes, first: int, second: int, third: int) -> bytes:
-        """Return the frame with these numbers."""
+        """Return the frame with the correlation id and the three numbers filled in."""
         return self._pack(self._size, correlation, self._before, first, second, third, self._after)

@@ -1,7 +1,9 @@
-"""AlterClientQuotas (key 49): set and remove quotas of users, client ids and IP addresses (KIP-546).
+"""AlterClientQuotas (key 49): set or remove quotas for users, client ids and IP addresses (KIP-546).
 
-Versions: 0 and 1; 1 is flexible.
+Versions: 0 and 1. Version 1 uses the flexible encoding.
+
 Errors, per entity: INVALID_REQUEST, NOT_CONTROLLER.
+
 Permission: ALTER_CONFIGS on the cluster.
 """
 

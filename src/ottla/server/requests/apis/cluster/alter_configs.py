@@ -1,11 +1,15 @@
-"""AlterConfigs (key 33): replace all configuration overrides of resources.
+"""AlterConfigs (key 33): replace all of a resource's configuration overrides.
 
-Versions: 0 to 2; 2 is flexible. Overrides that the request does not name are removed. That is why clients use
-IncrementalAlterConfigs instead (KIP-339). A broker validates changes to itself and to all brokers; the active
-controller stores them.
+Any override that the request doesn't mention is removed, which is why clients use IncrementalAlterConfigs
+instead (KIP-339). A broker validates changes to its own configuration and to the cluster-wide defaults, and
+the active controller then stores them.
+
+Versions: 0 to 2. Version 2 uses the flexible encoding.
+
 Errors, per resource: INVALID_REQUEST, INVALID_CONFIG, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION,
 BROKER_ID_NOT_REGISTERED, POLICY_VIOLATION, NOT_CONTROLLER, REQUEST_TIMED_OUT.
-Permission: ALTER_CONFIGS on the topic or group; for other resources, on the cluster.
+
+Permission: ALTER_CONFIGS on the topic or group, or on the cluster for other resources.
 """
 
 from ottla.protocol.authorization import CLUSTER, Operation
@@ -37,11 +41,13 @@ def alter_configs(
 ) -> AlterConfigsResponse | Deferred[AlterConfigsResponse]:
     if context.listener.kind == "controller":
         return context.submit(AlterConfigs(request, context.is_forwarded, context.authorize))
+
     resources = request.resources
     outcomes = handle_on_broker(resources, lambda resource: _check(resource, context))
     rest = [resource for position, resource in enumerate(resources) if position not in outcomes]
     if not rest:
         return _response(merge_results(resources, outcomes, ()))
+
     remaining = AlterConfigsRequest(resources=rest, validate_only=request.validate_only)
     return forward_request(remaining, context).then(
         lambda response: _response(merge_results(resources, outcomes, response.responses if response else ()))
@@ -49,9 +55,9 @@ def alter_configs(
 
 
 def _check(resource: AlterConfigsResource, context: RequestContext) -> bool:
-    """Validate a resource.
+    """Validate a resource on the broker, raising ApiError if it is invalid.
 
-    Raises ApiError. Returns False, because the controller must still store the change.
+    Always return False, because the controller still has to store the change.
     """
     check_resource_type(resource)
     if resource.resource_type == ConfigResourceType.BROKER:

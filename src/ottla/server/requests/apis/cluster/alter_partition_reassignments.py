@@ -1,8 +1,10 @@
 """AlterPartitionReassignments (key 45): move replicas to other brokers, or cancel a move (KIP-455).
 
-Versions: 0 to 1; 1 can forbid changes of the replication factor (KIP-860).
-Errors, per partition: INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR, NO_REASSIGNMENT_IN_PROGRESS,
-UNKNOWN_TOPIC_OR_PARTITION; NOT_CONTROLLER.
+Versions: 0 and 1. In version 1, a request can forbid changes to the replication factor (KIP-860).
+
+Errors: NOT_CONTROLLER. Per partition: INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
+NO_REASSIGNMENT_IN_PROGRESS, UNKNOWN_TOPIC_OR_PARTITION.
+
 Permission: ALTER on the cluster.
 """
 

@@ -1,12 +1,14 @@
-"""AlterReplicaLogDirs (key 34): move replicas to other log directories of this broker (KIP-113).
+"""AlterReplicaLogDirs (key 34): move replicas between this broker's log directories (KIP-113).
 
-A replica that does not exist yet gets an error, and is later created in the requested directory. If a request
-names a partition twice, the last directory counts.
+If a replica doesn't exist yet, the request returns an error for it, but the replica is later created in the
+requested directory. If a request lists a partition twice, the last directory wins.
 
-Versions: 1 and 2, which is flexible.
-Errors, per partition: LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR while any directory is offline,
-INVALID_TOPIC_EXCEPTION for a name that is too long to be moved, UNKNOWN_TOPIC_OR_PARTITION;
-REPLICA_NOT_AVAILABLE if this broker has no replica of an existing partition.
+Versions: 1 and 2. Version 2 uses the flexible encoding.
+
+Errors, per partition: LOG_DIR_NOT_FOUND; UNKNOWN_TOPIC_OR_PARTITION; KAFKA_STORAGE_ERROR while any directory
+is offline; INVALID_TOPIC_EXCEPTION if the topic's name is too long for it to be moved; REPLICA_NOT_AVAILABLE
+if the partition exists but has no replica on this broker.
+
 Permission: ALTER on the cluster.
 """
 
@@ -29,12 +31,14 @@ def alter_replica_log_dirs(
 ) -> AlterReplicaLogDirsResponse:
     if not context.authorize(Operation.ALTER, CLUSTER):
         return _refuse(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+
     paths = {
         TopicPartition(topic.name, index): requested.path
         for requested in request.dirs
         for topic in requested.topics
         for index in topic.partitions
     }
+
     topics: dict[str, AlterReplicaLogDirTopicResult] = {}
     for topic_partition, path in paths.items():
         name, index = topic_partition
@@ -68,13 +72,15 @@ def _move(topic_partition: TopicPartition, path: str, context: RequestContext) -
         return ErrorCode.LOG_DIR_NOT_FOUND
     if target.offline:
         return ErrorCode.KAFKA_STORAGE_ERROR
+
     partition, error = broker.partitions.find_replica(topic_partition.topic, ZERO, topic_partition.partition)
     if partition is None:
         if error is not ErrorCode.KAFKA_STORAGE_ERROR:
             broker.directories.prefer(topic_partition, target)
         if error is ErrorCode.NOT_LEADER_OR_FOLLOWER:
-            return ErrorCode.REPLICA_NOT_AVAILABLE  # the only error after which Kafka's tool retries
+            return ErrorCode.REPLICA_NOT_AVAILABLE  # the only error that Kafka's tool retries on
         return error
+
     if any(log_directory.offline for log_directory in broker.directories.all()):
         return ErrorCode.KAFKA_STORAGE_ERROR
     broker.moves.start(partition, target)

@@ -1,8 +1,10 @@
-"""AlterUserScramCredentials (key 51): set and remove the SCRAM credentials of users (KIP-554).
+"""AlterUserScramCredentials (key 51): set or remove users' SCRAM credentials (KIP-554).
 
 Versions: 0.
+
 Errors, per user: RESOURCE_NOT_FOUND, DUPLICATE_RESOURCE, UNACCEPTABLE_CREDENTIAL, UNSUPPORTED_SASL_MECHANISM,
 NOT_CONTROLLER.
+
 Permission: ALTER on the cluster.
 """
 

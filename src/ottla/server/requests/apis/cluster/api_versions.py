@@ -1,10 +1,13 @@
-"""ApiVersions (key 18): list the APIs of this listener and the features of the cluster (KIP-35, KIP-584).
+"""ApiVersions (key 18): list this listener's APIs and the cluster's features (KIP-35, KIP-584).
 
-Versions: 3 adds features, except those whose lowest level is 0, because older clients refuse them; 4 includes
-these features too; 5 can name the cluster and the node that the request is for (KIP-1242). Errors:
-INVALID_REQUEST for a client software name or version with illegal characters, or if only one of cluster and
-node is named; REBOOTSTRAP_REQUIRED if the request is for another broker. For an unknown version, the pipeline
-returns UNSUPPORTED_VERSION in version 0. Permission: none.
+Versions: v3 adds features, but omits those whose minimum level is 0, because older clients reject them; v4
+includes those too; v5 lets a request name the cluster and node that it is meant for (KIP-1242).
+
+Errors: INVALID_REQUEST if the client's software name or version contains illegal characters, or if the
+request names only one of the cluster and the node; REBOOTSTRAP_REQUIRED if the request is meant for another
+broker. If the request's version is unknown, the pipeline returns UNSUPPORTED_VERSION in a v0 response.
+
+Permission: none.
 """
 
 from ottla.protocol.errors import ApiError, ErrorCode
@@ -29,6 +32,7 @@ def api_versions(request: ApiVersionsRequest, context: RequestContext) -> ApiVer
     ):
         raise ApiError(ErrorCode.INVALID_REQUEST)
     _check_destination(request, context)
+
     return ApiVersionsResponse(
         api_keys=[_range(key, *api.entry.versions) for key, api in sorted(context.apis.items())],
         supported_features=[
@@ -45,7 +49,7 @@ def api_versions(request: ApiVersionsRequest, context: RequestContext) -> ApiVer
 
 
 def _check_destination(request: ApiVersionsRequest, context: RequestContext) -> None:
-    """Raise ApiError if the request is for another broker. Controllers accept requests for any node."""
+    """Raise ApiError if the request is meant for another broker. Controllers skip this comparison."""
     if (request.cluster_id is None) != (request.node_id == -1):
         raise ApiError(ErrorCode.INVALID_REQUEST)
     if request.cluster_id is None or context.listener.kind == "controller":
@@ -62,8 +66,8 @@ def _finalized(context: RequestContext) -> dict[str, int]:
 
 
 def _range(key: int, lowest: int, highest: int) -> ApiVersion:
-    # As in Kafka: old versions of librdkafka need Produce 0 to detect that a broker supports Produce
-    # (KAFKA-18659).
+    # Advertise Produce v0 as Kafka does, because old librdkafka versions need it to detect that a broker
+    # supports Produce at all (KAFKA-18659).
     return ApiVersion(api_key=key, min_version=0 if key == _PRODUCE else lowest, max_version=highest)
 
 

@@ -1,8 +1,11 @@
 """CreateAcls (key 30): add access control lists (KIP-140).
 
-Versions: 1 to 3; 1 adds patterns with a prefix (KIP-290), 2 is flexible, 3 adds the resource type USER.
-Errors, per ACL: INVALID_REQUEST, UNSUPPORTED_VERSION for ranges of addresses before metadata.version 4.4,
-SECURITY_DISABLED without an authorizer, NOT_CONTROLLER.
+Versions: 1 to 3. Version 1 adds prefixed patterns (KIP-290), v2 the flexible encoding, and v3 the USER
+resource type.
+
+Errors, per ACL: INVALID_REQUEST; NOT_CONTROLLER; UNSUPPORTED_VERSION for address ranges before
+metadata.version 4.4; SECURITY_DISABLED if there is no authorizer.
+
 Permission: ALTER on the cluster.
 """
 

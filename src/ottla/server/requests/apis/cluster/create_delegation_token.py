@@ -1,10 +1,12 @@
-"""CreateDelegationToken (key 38): create a token, with which a user can log in (KIP-48).
+"""CreateDelegationToken (key 38): create a token that a user can authenticate with (KIP-48).
 
-Versions: 1 to 3; 2 is flexible, 3 can create tokens for other users (KIP-373).
-Errors: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED for clients that are unauthenticated or used a token;
-DELEGATION_TOKEN_AUTH_DISABLED, INVALID_PRINCIPAL_TYPE, NOT_CONTROLLER; POLICY_VIOLATION for too many tokens
-or renewers.
-Permission: for another user, CREATE_TOKENS on this user.
+Versions: 1 to 3. Version 2 adds the flexible encoding, and v3 can create tokens for other users (KIP-373).
+
+Errors: DELEGATION_TOKEN_AUTH_DISABLED; INVALID_PRINCIPAL_TYPE; NOT_CONTROLLER;
+DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client is unauthenticated or authenticated with a token;
+POLICY_VIOLATION if there are too many tokens or renewers.
+
+Permission: creating a token for another user requires CREATE_TOKENS on that user.
 """
 
 from ottla.protocol.authorization import Operation, Principal, Resource, ResourceType
@@ -26,6 +28,7 @@ def create_delegation_token(
     owner = requester = context.session.principal
     if request.owner_principal_name:
         owner = Principal(request.owner_principal_type or "", request.owner_principal_name)
+
     if not may_use_tokens(context):
         return no_token(ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, owner, requester, context.version)
     user = Resource(ResourceType.USER, str(owner))
@@ -33,6 +36,7 @@ def create_delegation_token(
         return no_token(ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED, owner, requester, context.version)
     if any(renewer.principal_type != "User" for renewer in request.renewers):
         return no_token(ErrorCode.INVALID_PRINCIPAL_TYPE, owner, requester, context.version)
+
     if context.listener.kind == "broker":
         return forward_request(request, context)
     return context.submit(CreateDelegationToken(request, owner, requester, context.version))

@@ -1,8 +1,10 @@
 """CreatePartitions (key 37): add partitions to topics.
 
-Versions: 0 to 3; 2 is flexible.
+Versions: 0 to 3. Version 2 adds the flexible encoding.
+
 Errors, per topic: INVALID_PARTITIONS, INVALID_REPLICA_ASSIGNMENT, UNKNOWN_TOPIC_OR_PARTITION,
 INVALID_REQUEST, NOT_CONTROLLER.
+
 Permission: ALTER on the topic.
 """
 
@@ -26,14 +28,15 @@ FORWARDED_BY = "pipeline"
 def create_partitions(
     request: CreatePartitionsRequest, context: RequestContext
 ) -> Deferred[CreatePartitionsResponse]:
-    times = Counter(topic.name for topic in request.topics)
-    names = {name for name, count in times.items() if count == 1}
+    occurrences = Counter(topic.name for topic in request.topics)
+    names = {name for name, count in occurrences.items() if count == 1}
     unauthorized = names - permitted_topics(Operation.ALTER, names, context)
     request.topics = [topic for topic in request.topics if topic.name not in unauthorized]
     refused = [
         CreatePartitionsTopicResult(name=name, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         for name in unauthorized
     ]
+
     mutations = context.mutations(strict_from=3)
     deferred = context.submit(CreatePartitions(request, mutations.charge))
     return deferred.then(

@@ -1,12 +1,14 @@
 """CreateTopics (key 19): create topics with their partitions and configurations.
 
-Versions: 2 to 7; 4 has defaults for the number of partitions and replicas, 5 is flexible and returns
-configurations, 7 returns topic ids.
-Errors, per topic: INVALID_REQUEST for a topic that is named twice; from the controller TOPIC_ALREADY_EXISTS,
-INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT,
-INVALID_CONFIG, POLICY_VIOLATION, NOT_CONTROLLER, THROTTLING_QUOTA_EXCEEDED.
-Permissions: CREATE on the cluster or on the topic. The response has the configuration if the client may
-DESCRIBE_CONFIGS on the topic.
+Versions: 2 to 7. Version 4 adds defaults for the partition count and replication factor, v5 adds the flexible
+encoding and returns configurations, and v7 returns topic ids.
+
+Errors, per topic: INVALID_REQUEST if a topic is listed twice. The controller may also return
+TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR,
+INVALID_REPLICA_ASSIGNMENT, INVALID_CONFIG, POLICY_VIOLATION, NOT_CONTROLLER or THROTTLING_QUOTA_EXCEEDED.
+
+Permissions: CREATE on the cluster or on the topic. The response includes a topic's configuration only if the
+client has DESCRIBE_CONFIGS on it.
 """
 
 from collections import Counter
@@ -28,17 +30,19 @@ FORWARDED_BY = "pipeline"
 
 
 def create_topics(request: CreateTopicsRequest, context: RequestContext) -> Deferred[CreateTopicsResponse]:
-    times = Counter(topic.name for topic in request.topics)
-    refused = [_error_result(name, *_DUPLICATE) for name, count in times.items() if count > 1]
-    # The controller refuses the metadata topic, whatever permissions the client has.
-    names = {name for name, count in times.items() if count == 1 and name != METADATA_TOPIC}
+    occurrences = Counter(topic.name for topic in request.topics)
+    refused = [_error_result(name, *_DUPLICATE) for name, count in occurrences.items() if count > 1]
+
+    # The controller rejects the metadata topic regardless of the client's permissions.
+    names = {name for name, count in occurrences.items() if count == 1 and name != METADATA_TOPIC}
     unauthorized = set[str]()
     if not context.authorize(Operation.CREATE, CLUSTER, if_denied=TRACE):
         unauthorized = names - permitted_topics(Operation.CREATE, names, context)
     refused += [_error_result(name, *_UNAUTHORIZED) for name in unauthorized]
     request.topics = [
-        topic for topic in request.topics if times[topic.name] == 1 and topic.name not in unauthorized
+        topic for topic in request.topics if occurrences[topic.name] == 1 and topic.name not in unauthorized
     ]
+
     describable = permitted_topics(Operation.DESCRIBE_CONFIGS, names, context, if_denied=TRACE)
     mutations = context.mutations(strict_from=6)
     deferred = context.submit(CreateTopics(request, describable, charge=mutations.charge))

@@ -1,7 +1,10 @@
 """DeleteAcls (key 31): remove all access control lists that match a filter (KIP-140).
 
-Versions: 1 to 3; 1 adds patterns with a prefix (KIP-290), 2 is flexible, 3 adds the resource type USER.
-Errors, per filter: INVALID_REQUEST, SECURITY_DISABLED without an authorizer, NOT_CONTROLLER.
+Versions: 1 to 3. Version 1 adds prefixed patterns (KIP-290), v2 the flexible encoding, and v3 the USER
+resource type.
+
+Errors, per filter: INVALID_REQUEST; NOT_CONTROLLER; SECURITY_DISABLED if there is no authorizer.
+
 Permission: ALTER on the cluster.
 """
 

@@ -1,9 +1,11 @@
 """DeleteTopics (key 20): delete topics, by name or by id.
 
-Versions: 1 to 6; 4 is flexible, 5 adds error messages, 6 takes ids (KIP-516).
+Versions: 1 to 6. Version 4 adds the flexible encoding, v5 error messages, and v6 topic ids (KIP-516).
+
 Errors, per topic: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REQUEST, NOT_CONTROLLER.
-Permission: DELETE on the cluster or on the topic. Without DESCRIBE, a client that gives an id doesn't learn
-the name.
+
+Permission: DELETE on the cluster or on the topic. A client that deletes by id is told the topic's name only
+if it also has DESCRIBE.
 """
 
 from ottla.protocol.authorization import CLUSTER, Operation, allow_all

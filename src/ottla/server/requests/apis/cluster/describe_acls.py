@@ -1,7 +1,10 @@
 """DescribeAcls (key 29): list the access control lists that match a filter (KIP-140).
 
-Versions: 1 to 3; 1 adds patterns with a prefix (KIP-290), 2 is flexible, 3 adds the resource type USER.
-Errors: SECURITY_DISABLED without an authorizer.
+Versions: 1 to 3. Version 1 adds prefixed patterns (KIP-290), v2 the flexible encoding, and v3 the USER
+resource type.
+
+Errors: SECURITY_DISABLED if there is no authorizer.
+
 Permission: DESCRIBE on the cluster.
 """
 
@@ -24,6 +27,7 @@ def describe_acls(request: DescribeAclsRequest, context: RequestContext) -> Desc
     check_cluster(Operation.DESCRIBE, context)
     if context.authorizer is None:
         raise ApiError(ErrorCode.SECURITY_DISABLED, "No Authorizer is configured on the broker")
+
     filter_ = AclFilter(
         request.resource_type_filter,
         request.resource_name_filter,
@@ -33,7 +37,8 @@ def describe_acls(request: DescribeAclsRequest, context: RequestContext) -> Desc
         request.operation,
         request.permission_type,
     )
-    found = sorted({acl for _, acl in context.image.acls.sorted_items() if filter_.matches(acl)})
+    matching = sorted({acl for _, acl in context.image.acls.sorted_items() if filter_.matches(acl)})
+
     resources = [
         DescribeAclsResource(
             resource_type=resource_type,
@@ -41,7 +46,7 @@ def describe_acls(request: DescribeAclsRequest, context: RequestContext) -> Desc
             pattern_type=pattern_type,
             acls=[_description(acl) for acl in acls],
         )
-        for (resource_type, resource_name, pattern_type), acls in groupby(found, lambda acl: acl[:3])
+        for (resource_type, resource_name, pattern_type), acls in groupby(matching, lambda acl: acl[:3])
     ]
     return DescribeAclsResponse(resources=resources)
 

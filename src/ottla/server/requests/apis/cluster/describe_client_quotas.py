@@ -1,7 +1,9 @@
-"""DescribeClientQuotas (key 48): list the quotas of users, client ids and IP addresses (KIP-546).
+"""DescribeClientQuotas (key 48): list the quotas for users, client ids and IP addresses (KIP-546).
 
-Versions: 0 and 1; 1 is flexible.
-Errors: INVALID_REQUEST; UNSUPPORTED_VERSION for an unknown type of entity.
+Versions: 0 and 1. Version 1 uses the flexible encoding.
+
+Errors: INVALID_REQUEST; UNSUPPORTED_VERSION for an unknown entity type.
+
 Permission: DESCRIBE_CONFIGS on the cluster.
 """
 
@@ -37,6 +39,7 @@ def describe_client_quotas(
         _check(request.components)
     except ApiError as error:
         return _refusal(error.code, error.message)
+
     quotas = context.image.client_quotas.sorted_items(order=lambda item: entity_order(item[0]))
     return DescribeClientQuotasResponse(
         entries=[_entry(entity, values) for entity, values in quotas if _is_requested(entity, request)]
@@ -56,6 +59,7 @@ def _check(components: Sequence[ComponentData]) -> None:
             raise ApiError(ErrorCode.UNSUPPORTED_VERSION, f"Unsupported entity type {type_}")
         _check_match(component)
         types.add(type_)
+
     if IP in types and len(types) > 1:
         raise _invalid(
             "Invalid entity filter component combination. IP filter component should not be used with user "
@@ -66,6 +70,7 @@ def _check(components: Sequence[ComponentData]) -> None:
 def _check_match(component: ComponentData) -> None:
     if component.match_type not in range(len(_MATCH_TYPES)):
         raise _invalid(f"Unknown match type {component.match_type}")
+
     match_type = f"MATCH_TYPE_{_MATCH_TYPES[component.match_type]}"
     if component.match_type == _EXACT and component.match is None:
         raise _invalid(f"Request specified {match_type}, but set match string to null.")

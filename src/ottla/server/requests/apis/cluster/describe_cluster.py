@@ -1,8 +1,10 @@
-"""DescribeCluster (key 60): list the brokers or, on controller listeners, the controllers (KIP-700, KIP-919).
+"""DescribeCluster (key 60): list the brokers or, on controller listeners, the controllers (KIP-700).
 
-Versions: 1 adds the endpoint type, 2 fenced brokers (KIP-1073).
+Versions: v1 adds the endpoint type (KIP-919), and v2 can include fenced brokers (KIP-1073).
+
 Errors: MISMATCHED_ENDPOINT_TYPE (INVALID_REQUEST in version 0), UNSUPPORTED_ENDPOINT_TYPE.
-Permission: none on brokers; on controllers, ALTER on the cluster.
+
+Permission: none on a broker; ALTER on the cluster on a controller.
 """
 
 from ottla.protocol.authorization import Operation
@@ -22,11 +24,13 @@ _TYPES = {1: "BROKER", 2: "CONTROLLER"}
 def describe_cluster(request: DescribeClusterRequest, context: RequestContext) -> DescribeClusterResponse:
     if context.listener.kind == "controller":
         check_cluster(Operation.ALTER, context)
-    ours = 1 if context.listener.kind == "broker" else 2
-    _check_type(request.endpoint_type, ours, context.version)
-    nodes = _brokers(request, context) if ours == 1 else _controllers(context)
+
+    own_type = 1 if context.listener.kind == "broker" else 2
+    _check_type(request.endpoint_type, own_type, context.version)
+
+    nodes = _brokers(request, context) if own_type == 1 else _controllers(context)
     return DescribeClusterResponse(
-        endpoint_type=ours,
+        endpoint_type=own_type,
         cluster_id=context.cluster_id,
         controller_id=_controller_id(context, nodes),
         brokers=nodes,
@@ -36,24 +40,24 @@ def describe_cluster(request: DescribeClusterRequest, context: RequestContext) -
     )
 
 
-def _check_type(requested: int, ours: int, version: int) -> None:
-    if requested == ours:
+def _check_type(requested: int, own_type: int, version: int) -> None:
+    if requested == own_type:
         return
     if requested not in _TYPES:
         raise ApiError(ErrorCode.UNSUPPORTED_ENDPOINT_TYPE, f"Unsupported endpoint type {requested}")
     raise ApiError(
         ErrorCode.MISMATCHED_ENDPOINT_TYPE if version else ErrorCode.INVALID_REQUEST,
-        f"The request was sent to an endpoint of type {_TYPES[ours]}, but we wanted an endpoint of type "
+        f"The request was sent to an endpoint of type {_TYPES[own_type]}, but we wanted an endpoint of type "
         f"{_TYPES[requested]}",
     )
 
 
 def _brokers(request: DescribeClusterRequest, context: RequestContext) -> list[DescribeClusterBroker]:
-    found = []
+    brokers = []
     for broker in context.image.brokers.sorted():
         endpoint = broker.endpoint(context.listener.name)
         if endpoint is not None and (request.include_fenced_brokers or not broker.fenced):
-            found.append(
+            brokers.append(
                 DescribeClusterBroker(
                     broker_id=broker.id,
                     host=endpoint.host,
@@ -62,7 +66,7 @@ def _brokers(request: DescribeClusterRequest, context: RequestContext) -> list[D
                     is_fenced=broker.fenced,
                 )
             )
-    return found
+    return brokers
 
 
 def _controllers(context: RequestContext) -> list[DescribeClusterBroker]:
@@ -75,7 +79,7 @@ def _controllers(context: RequestContext) -> list[DescribeClusterBroker]:
 
 
 def _controller_id(context: RequestContext, nodes: list[DescribeClusterBroker]) -> int:
-    """Return the id of a broker or, on controller listeners, of the active controller."""
+    """Return the id to report as the controller: a broker's, except on controller listeners."""
     if context.listener.kind == "controller":
         leader = context.controller.metadata.leader
         return -1 if leader is None or leader.leader_id is None else leader.leader_id

@@ -1,8 +1,10 @@
-"""DescribeConfigs (key 32): return the configuration of topics, brokers, loggers, groups and client metrics.
+"""DescribeConfigs (key 32): describe topic, broker, logger, group and client metrics settings.
 
-Versions: 1 to 4; 3 adds types and documentation; 4 is flexible.
+Versions: 1 to 4. Version 3 adds types and documentation, and v4 the flexible encoding.
+
 Errors, per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION, INVALID_REQUEST.
-Permission: DESCRIBE_CONFIGS on the topic or group; for other resources, on the cluster.
+
+Permission: DESCRIBE_CONFIGS on the topic or group, or on the cluster for other resources.
 """
 
 from collections.abc import Callable, Sequence
@@ -43,7 +45,7 @@ _SECTIONS = {
     ConfigResourceType.BROKER: ("broker", "dynamic", "authorizer", "own"),
     ConfigResourceType.GROUP: ("group",),
 }
-"""The sections of meanings.toml that describe the settings of a resource."""
+"""The sections in meanings.toml that describe each resource type's settings."""
 
 
 def describe_configs(
@@ -54,7 +56,8 @@ def describe_configs(
         return DescribeConfigsResponse(
             results=[_error_result(resource, refusal) for resource in request.resources]
         )
-    # Most resources of one type have the same values, so they share the entries of the response.
+
+    # Most resources of a given type have the same values, so cache the response entries and share them.
     entry = cache(
         partial(_entry, with_synonyms=request.include_synonyms, is_documented=request.include_documentation)
     )
@@ -77,10 +80,12 @@ def _describe(
     described = ConfigResource(ConfigResourceType(resource.resource_type), resource.resource_name)
     if error := permission_error(described, Operation.DESCRIBE_CONFIGS, context.authorize):
         return _error_result(resource, ApiError(error, error.text))
+
     try:
         configs = _configs_of(described, context)
     except ApiError as refusal:
         return _error_result(resource, refusal)
+
     requested = set(resource.configuration_keys or ())
     return DescribeConfigsResult(
         resource_type=resource.resource_type,
@@ -95,6 +100,7 @@ def _configs_of(resource: ConfigResource, context: RequestContext) -> Sequence[D
     (type_, name) = resource
     configs = context.configs
     overrides = dict(context.image.configs.get(resource).sorted_items())
+
     match type_:
         case ConfigResourceType.TOPIC:
             _check_topic(name, context)

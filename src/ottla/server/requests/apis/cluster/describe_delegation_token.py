@@ -1,9 +1,11 @@
 """DescribeDelegationToken (key 41): list delegation tokens with their secrets (KIP-48).
 
-Versions: 1 to 3; 2 is flexible, 3 returns who requested the token (KIP-373).
-Errors: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED for clients that are unauthenticated or used a token;
-DELEGATION_TOKEN_AUTH_DISABLED.
-Permission: for tokens of other users, DESCRIBE on the token or DESCRIBE_TOKENS on its owner.
+Versions: 1 to 3. Version 2 adds the flexible encoding, and v3 returns each token's requester (KIP-373).
+
+Errors: DELEGATION_TOKEN_AUTH_DISABLED; DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client is unauthenticated
+or authenticated with a token.
+
+Permission: seeing another user's token requires DESCRIBE on the token or DESCRIBE_TOKENS on its owner.
 """
 
 from ottla.protocol.authorization import Operation, Principal, Resource, ResourceType
@@ -24,22 +26,24 @@ from ottla.server.requests.steps import Steps
 def describe_delegation_token(
     request: DescribeDelegationTokenRequest, context: RequestContext
 ) -> Steps[DescribeDelegationTokenResponse]:
-    if context.listener.kind == "controller":  # Kafka's controllers do not implement it
+    if context.listener.kind == "controller":  # Kafka's controllers don't implement this API
         raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
     if not may_use_tokens(context):
         raise ApiError(ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
     secret = context.broker.settings.token_secret
     if secret is None:
         raise ApiError(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED)
+
     owners = (
         None
         if request.owners is None
         else {f"{owner.principal_type}:{owner.principal_name}" for owner in request.owners}
     )
+
     response = DescribeDelegationTokenResponse()
     for _, token in context.image.delegation_tokens.sorted_items():
         if (owners is None or not owners.isdisjoint(token.principals)) and _is_visible(token, context):
-            response.tokens.append(_described(token, secret.hmac_of(token.token_id), context.version))
+            response.tokens.append(_describe_token(token, secret.hmac_of(token.token_id), context.version))
         yield
     return response
 
@@ -52,7 +56,7 @@ def _is_visible(token: DelegationToken, context: RequestContext) -> bool:
     )
 
 
-def _described(token: DelegationToken, hmac: bytes, version: int) -> DescribedDelegationToken:
+def _describe_token(token: DelegationToken, hmac: bytes, version: int) -> DescribedDelegationToken:
     owner = Principal.parse(token.owner)
     requester = Principal.parse(token.requester)
     described = DescribedDelegationToken(
@@ -68,6 +72,7 @@ def _described(token: DelegationToken, hmac: bytes, version: int) -> DescribedDe
             for type_, name in map(Principal.parse, token.renewers)
         ],
     )
+
     if version >= REQUESTER_SINCE_VERSION:
         described.token_requester_principal_type = requester.type
         described.token_requester_principal_name = requester.name

@@ -1,8 +1,10 @@
-"""DescribeLogDirs (key 35): describe the log directories of this broker and the partitions in them.
+"""DescribeLogDirs (key 35): describe this broker's log directories and the partitions in them.
 
-Versions: 1 to 5; 3 adds a top-level error, 4 the size of the volume (KIP-827), 5 cordoned directories
-(KIP-1066).
+Versions: 1 to 5. Version 3 adds a top-level error, v4 the volume's size (KIP-827), and v5 cordoned
+directories (KIP-1066).
+
 Errors, per directory: KAFKA_STORAGE_ERROR if it can't be read.
+
 Permission: DESCRIBE on the cluster.
 """
 
@@ -30,9 +32,11 @@ def describe_log_dirs(
     request: DescribeLogDirsRequest, context: RequestContext
 ) -> Deferred[DescribeLogDirsResponse]:
     check_cluster(Operation.DESCRIBE, context)
+
     requested = None
     if request.topics is not None:
         requested = {(topic.topic, index) for topic in request.topics for index in topic.partitions}
+
     results = [
         _usage(directory).then(partial(_directory, directory, requested, context))
         for directory in context.broker.directories.all()
@@ -54,12 +58,14 @@ def _directory(
 ) -> DescribeLogDirsResult:
     if usage is None:
         return DescribeLogDirsResult(log_dir=directory.path, error_code=ErrorCode.KAFKA_STORAGE_ERROR)
+
     total, usable = usage
     sizes = directory.sizes(requested)
     topics = _topics(sizes, context)
     for partition, future in directory.futures.items():
         if requested is None or partition in requested:
             topics.append(_copy(partition, future, context))
+
     return DescribeLogDirsResult(
         log_dir=directory.path, topics=topics, total_bytes=total, usable_bytes=usable
     )
@@ -68,7 +74,7 @@ def _directory(
 def _copy(
     topic_partition: TopicPartition, future: PartitionLog, context: RequestContext
 ) -> DescribeLogDirsTopic:
-    """Describe a future log: the copy of a replica that is moving to this directory."""
+    """Describe a future log, which is the copy of a replica that is being moved to this directory."""
     partition = context.broker.partitions.find(*topic_partition)
     lag = 0 if partition is None else partition.log.log_end_offset - future.log_end_offset
     described = DescribeLogDirsPartition(
@@ -93,6 +99,6 @@ def _topics(sizes: Mapping[TopicPartition, int], context: RequestContext) -> lis
 
 
 def _lag(topic_partition: TopicPartition, context: RequestContext) -> int:
-    """Return how many committed records the log lacks: 0 for a leader, and -1 if the lag is unknown."""
+    """Return how many committed records the log is missing: 0 on a leader, or -1 if unknown."""
     partition = context.broker.partitions.find(*topic_partition)
     return -1 if partition is None else max(partition.high_watermark - partition.log.log_end_offset, 0)

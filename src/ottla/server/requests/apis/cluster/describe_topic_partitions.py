@@ -1,9 +1,11 @@
-"""DescribeTopicPartitions (key 75): describe partitions in pages, with eligible leader replicas (KIP-966).
+"""DescribeTopicPartitions (key 75): page through partitions and their eligible leaders (KIP-966).
 
-Topics are sorted by name. The cursor is the first partition of the next page.
-Errors, per topic: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION; for all topics INVALID_REQUEST if the
-cursor is negative or on a topic that the request does not name.
-Permission: DESCRIBE on the topic. A list of all topics leaves out unauthorized topics.
+Topics are sorted by name, and the cursor points to the first partition on the next page.
+
+Errors, per topic: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION. Every topic fails with INVALID_REQUEST
+if the cursor is negative or points to a topic that wasn't requested.
+
+Permission: DESCRIBE on the topic. When all topics are requested, unauthorized ones are omitted.
 """
 
 from ottla.protocol.authorization import Operation, Resource, ResourceType
@@ -31,24 +33,27 @@ def describe_topic_partitions(
             for topic in request.topics
         ]
         return DescribeTopicPartitionsResponse(topics=topics)
+
     cursor = request.cursor
     first_name, first_index = ("", 0) if cursor is None else (cursor.topic_name, cursor.partition_index)
     asked = {topic.name for topic in request.topics}
     requested = asked or {topic.name for topic in context.image.topics.sorted_by_name()}
     names = {name for name in requested if name >= first_name}
     permitted = permitted_topics(Operation.DESCRIBE, names, context)
-    left = max(1, min(request.response_partition_limit, context.broker.settings.partitions_per_response_max))
+
+    room = max(1, min(request.response_partition_limit, context.broker.settings.partitions_per_response_max))
     response = DescribeTopicPartitionsResponse()
     for name in sorted(permitted):
-        if left <= 0:
+        if room <= 0:
             response.next_cursor = Cursor(topic_name=name, partition_index=0)
             break
-        topic, resume_at = _topic(name, first_index if name == first_name else 0, left, context)
+        topic, resume_at = _topic(name, first_index if name == first_name else 0, room, context)
         response.topics.append(topic)
-        left -= len(topic.partitions)
+        room -= len(topic.partitions)
         if resume_at is not None:
             response.next_cursor = Cursor(topic_name=name, partition_index=resume_at)
             break
+
     response.topics += [
         DescribeTopicPartitionsResponseTopic(name=name, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         for name in asked & names - permitted
@@ -57,7 +62,7 @@ def describe_topic_partitions(
 
 
 def _validate(request: DescribeTopicPartitionsRequest) -> ErrorCode | None:
-    """Return INVALID_REQUEST unless the cursor is on a requested topic."""
+    """Return INVALID_REQUEST if the cursor is negative or points to a topic that wasn't requested."""
     cursor = request.cursor
     if cursor is None:
         return None
@@ -70,10 +75,10 @@ def _validate(request: DescribeTopicPartitionsRequest) -> ErrorCode | None:
 def _topic(
     name: str, first: int, limit: int, context: RequestContext
 ) -> tuple[DescribeTopicPartitionsResponseTopic, int | None]:
-    """Describe a topic from partition `first` on. Also return where to continue if not all partitions fit."""
-    found = context.image.topics.by_name(name)
+    """Describe a topic from partition `first`, and return where to resume if the rest don't all fit."""
+    existing = context.image.topics.by_name(name)
     operations = authorized_operations(Resource(ResourceType.TOPIC, name), context)
-    if found is None:
+    if existing is None:
         error = (
             ErrorCode.INVALID_TOPIC_EXCEPTION
             if topic_name_error(name)
@@ -82,11 +87,12 @@ def _topic(
         return DescribeTopicPartitionsResponseTopic(
             name=name, error_code=error, topic_authorized_operations=operations
         ), None
-    requested = [(index, partition) for index, partition in found.sorted_partitions() if index >= first]
+
+    requested = [(index, partition) for index, partition in existing.sorted_partitions() if index >= first]
     view = ReplicaView(context, has_listener_error=True)
     topic = DescribeTopicPartitionsResponseTopic(
         name=name,
-        topic_id=found.id,
+        topic_id=existing.id,
         is_internal=is_internal(name),
         partitions=[_partition(index, partition, view) for index, partition in requested[:limit]],
         topic_authorized_operations=operations,

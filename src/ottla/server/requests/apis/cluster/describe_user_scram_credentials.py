@@ -1,7 +1,9 @@
-"""DescribeUserScramCredentials (key 50): list the SCRAM mechanisms of users, without secrets (KIP-554).
+"""DescribeUserScramCredentials (key 50): list users' SCRAM mechanisms, without secrets (KIP-554).
 
 Versions: 0.
+
 Errors, per user: RESOURCE_NOT_FOUND, DUPLICATE_RESOURCE.
+
 Permission: DESCRIBE on the cluster.
 """
 
@@ -31,11 +33,12 @@ def describe_user_scram_credentials(
         return _refusal(request, ErrorCode.UNKNOWN_SERVER_ERROR)
     if not context.authorize(Operation.DESCRIBE, CLUSTER):
         return _refusal(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+
     if request.users:
-        times = Counter(user.name for user in request.users)
+        occurrences = Counter(user.name for user in request.users)
     else:
-        times = Counter({key.user: 1 for key, _ in context.image.scram.sorted_items()})
-    results = [_result(user, times[user], context) for user in hash_order(times)]
+        occurrences = Counter({key.user: 1 for key, _ in context.image.scram.sorted_items()})
+    results = [_result(user, occurrences[user], context) for user in hash_order(occurrences)]
     return DescribeUserScramCredentialsResponse(results=results)
 
 
@@ -46,10 +49,11 @@ def _refusal(
     return DescribeUserScramCredentialsResponse(error_code=code, error_message=None, results=results)
 
 
-def _result(user: str, times: int, context: RequestContext) -> DescribeUserScramCredentialsResult:
-    if times > 1:
+def _result(user: str, occurrences: int, context: RequestContext) -> DescribeUserScramCredentialsResult:
+    if occurrences > 1:
         reason = f"Cannot describe SCRAM credentials for the same user twice in a single request: {user}"
         return _error_result(user, ErrorCode.DUPLICATE_RESOURCE, reason)
+
     credentials = [
         (mechanism, context.image.scram.get(ScramKey(mechanism, user))) for mechanism in ScramMechanism
     ]
@@ -58,6 +62,7 @@ def _result(user: str, times: int, context: RequestContext) -> DescribeUserScram
         for mechanism, credential in credentials
         if credential is not None
     ]
+
     if not infos:
         reason = f"Attempt to describe a user credential that does not exist: {user}"
         return _error_result(user, ErrorCode.RESOURCE_NOT_FOUND, reason)

@@ -1,8 +1,10 @@
 """ElectLeaders (key 43): elect preferred leaders, or unclean ones at the risk of data loss (KIP-460).
 
-Versions: 1 adds the election type and a top-level error, 2 is flexible.
-Errors, per partition: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE,
-UNKNOWN_TOPIC_OR_PARTITION; NOT_CONTROLLER.
+Versions: v1 adds the election type and a top-level error, and v2 the flexible encoding.
+
+Errors: NOT_CONTROLLER. Per partition: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE,
+ELIGIBLE_LEADERS_NOT_AVAILABLE, UNKNOWN_TOPIC_OR_PARTITION.
+
 Permission: ALTER on the cluster.
 """
 

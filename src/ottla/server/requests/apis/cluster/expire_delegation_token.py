@@ -1,9 +1,11 @@
 """ExpireDelegationToken (key 40): change when a delegation token expires, or remove it (KIP-48).
 
-Versions: 1 and 2; 2 is flexible.
-Errors: DELEGATION_TOKEN_REQUEST_NOT_ALLOWED for clients that are unauthenticated or used a token;
-DELEGATION_TOKEN_AUTH_DISABLED, DELEGATION_TOKEN_NOT_FOUND, DELEGATION_TOKEN_EXPIRED, NOT_CONTROLLER;
-DELEGATION_TOKEN_OWNER_MISMATCH for everyone but the owner and the renewers of the token.
+Versions: 1 and 2. Version 2 uses the flexible encoding.
+
+Errors: DELEGATION_TOKEN_AUTH_DISABLED, DELEGATION_TOKEN_NOT_FOUND, DELEGATION_TOKEN_EXPIRED, NOT_CONTROLLER;
+DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client is unauthenticated or authenticated with a token;
+DELEGATION_TOKEN_OWNER_MISMATCH unless the client is the token's owner or one of its renewers.
+
 Permission: none.
 """
 

@@ -1,11 +1,15 @@
-"""IncrementalAlterConfigs (key 44): set, delete, append to and subtract from single configurations (KIP-339).
+"""IncrementalAlterConfigs (key 44): set, delete, append to or subtract from settings (KIP-339).
 
-Versions: 0 and 1; 1 is flexible. A broker validates changes to itself and to all brokers. Each node sets the
-levels of its own loggers (KIP-412). The active controller stores the rest.
+A broker validates changes to its own configuration and to the cluster-wide defaults. Each node sets its own
+log levels (KIP-412), and the active controller stores everything else.
+
+Versions: 0 and 1. Version 1 uses the flexible encoding.
+
 Errors, per resource: INVALID_REQUEST, INVALID_CONFIG, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION,
 BROKER_ID_NOT_REGISTERED, POLICY_VIOLATION, NOT_CONTROLLER, REQUEST_TIMED_OUT.
-Permission: ALTER_CONFIGS on the topic or group; for other resources, on the cluster. A controller's loggers
-need CLUSTER_ACTION on the cluster.
+
+Permission: ALTER_CONFIGS on the topic or group, or on the cluster for other resources. Changing a
+controller's log levels requires CLUSTER_ACTION on the cluster.
 """
 
 from ottla.protocol.authorization import CLUSTER, Operation
@@ -58,6 +62,7 @@ def incremental_alter_configs(
                 changes, resource.resource_name, context.node_id, validate_only=request.validate_only
             )
             return True
+
         if on_broker:
             check_resource_type(resource)
             if resource.resource_type == ConfigResourceType.BROKER:
@@ -70,6 +75,7 @@ def incremental_alter_configs(
     rest = [resource for position, resource in enumerate(resources) if position not in outcomes]
     if not rest:
         return _response(merge_results(resources, outcomes, ()))
+
     request = IncrementalAlterConfigsRequest(resources=rest, validate_only=request.validate_only)
     if on_broker:
         deferred = forward_request(request, context)
@@ -83,8 +89,10 @@ def incremental_alter_configs(
 def _check_broker(resource: AlterConfigsResource, context: RequestContext) -> None:
     if not context.authorize(Operation.ALTER_CONFIGS, CLUSTER):
         raise ApiError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+
     name = resource.resource_name
     check_broker_name(name, context)
+
     properties = stored_configs(name, context)
     for config in resource.configs:
         apply_operation(properties, config.name, config.config_operation, config.value)

@@ -1,7 +1,9 @@
 """ListConfigResources (key 74): list the resources that have a configuration (KIP-714, KIP-1142).
 
-Versions: 0 lists client metrics subscriptions; 1 adds topics, brokers, loggers and groups.
-Errors: UNSUPPORTED_VERSION for a type that the version does not list.
+Versions: v0 lists only client metrics subscriptions, and v1 adds topics, brokers, loggers and groups.
+
+Errors: UNSUPPORTED_VERSION for a resource type that the request's version doesn't support.
+
 Permission: DESCRIBE_CONFIGS on the cluster.
 """
 
@@ -30,6 +32,7 @@ def list_config_resources(
     requested = request.resource_types or listed
     if not set(requested) <= set(listed):
         raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
+
     return ListConfigResourcesResponse(
         config_resources=[
             ConfigResource(resource_name=name, resource_type=type_)

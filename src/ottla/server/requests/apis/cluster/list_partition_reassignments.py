@@ -1,7 +1,9 @@
 """ListPartitionReassignments (key 46): list the reassignments in progress (KIP-455).
 
 Versions: 0.
+
 Errors: NOT_CONTROLLER.
+
 Permission: DESCRIBE on the cluster.
 """
 

@@ -1,12 +1,15 @@
 """Metadata (key 3): describe the brokers, the topics and their partitions.
 
-Versions: an empty list requests all topics in version 0, and null does in later versions; 4 can forbid
-auto-creation; 5 adds offline replicas, 7 leader epochs, 8 authorized operations; 9 is flexible; 10 adds topic
-ids; 12 accepts topic ids in requests; 13 adds a top-level error. Errors, for all topics: INVALID_REQUEST for
-a topic id before version 12, UNKNOWN_SERVER_ERROR for a topic with neither id nor name. Per topic:
-UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_TOPIC_EXCEPTION. Per partition: LEADER_NOT_AVAILABLE,
-LISTENER_NOT_FOUND, REPLICA_NOT_AVAILABLE (version 0 only). Permissions: DESCRIBE on the topic; a list of all
-topics leaves out unauthorized topics. For auto-creation, CREATE on the cluster or on the topic.
+Versions: to request all topics, a client sends an empty list in v0, and null in later versions. Version 4 can
+forbid auto-creation, v5 adds offline replicas, v7 leader epochs, v8 authorized operations, v9 the flexible
+encoding, and v10 topic ids. Version 12 accepts topic ids in requests, and v13 adds a top-level error.
+
+Errors, for all topics: INVALID_REQUEST if a topic id is used before v12; UNKNOWN_SERVER_ERROR if a topic has
+neither an id nor a name. Per topic: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_TOPIC_EXCEPTION.
+Per partition: LEADER_NOT_AVAILABLE, LISTENER_NOT_FOUND, REPLICA_NOT_AVAILABLE (v0 only).
+
+Permissions: DESCRIBE on the topic. When all topics are requested, unauthorized ones are omitted.
+Auto-creation requires CREATE on the cluster or on the topic.
 """
 
 from collections.abc import Iterable
@@ -38,6 +41,7 @@ _ERROR_FROM = 13
 def metadata(request: MetadataRequest, context: RequestContext) -> Steps[MetadataResponse]:
     if refusal := _validate(request, context.version):
         return refusal
+
     topics: list[MetadataResponseTopic] = []
     absent: list[str] = []
     creates = request.allow_auto_topic_creation and context.broker.settings.auto_create_topics_enable
@@ -50,8 +54,10 @@ def metadata(request: MetadataRequest, context: RequestContext) -> Steps[Metadat
         for requested in _without_duplicates(request.topics):
             topics.append(_find_topic(requested, context, absent, creates=creates))
             yield
+
     if absent and creates:
         context.broker.auto_creation.create(absent, context.session)
+
     if request.include_topic_authorized_operations:
         for topic in topics:
             if topic.name is not None and topic.error_code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
@@ -59,6 +65,7 @@ def metadata(request: MetadataRequest, context: RequestContext) -> Steps[Metadat
                     Resource(ResourceType.TOPIC, topic.name), context
                 )
                 yield
+
     alive = [broker for broker in context.image.brokers.alive() if broker.endpoint(context.listener.name)]
     return MetadataResponse(
         brokers=[_broker(broker, context.listener.name) for broker in alive],
@@ -72,14 +79,14 @@ def metadata(request: MetadataRequest, context: RequestContext) -> Steps[Metadat
 
 
 def _without_duplicates(topics: list[MetadataRequestTopic]) -> Iterable[MetadataRequestTopic]:
-    """Return the topics without duplicates. If any topic has an id, topics without an id are left out."""
+    """Remove duplicate topics. If any topic has an id, also drop the topics that don't."""
     if any(topic.topic_id != ZERO for topic in topics):
         topics = [topic for topic in topics if topic.topic_id != ZERO]
     return {(topic.topic_id, topic.name): topic for topic in topics}.values()
 
 
 def _validate(request: MetadataRequest, version: int) -> MetadataResponse | None:
-    """Refuse all topics if any topic has neither id nor name, or has an id before version 12."""
+    """Return an error response if any topic has neither id nor name, or has an id before version 12."""
     topics = request.topics or []
     if version < _IDS_FROM and any(topic.topic_id != ZERO or topic.name is None for topic in topics):
         error = ErrorCode.INVALID_REQUEST
@@ -87,6 +94,7 @@ def _validate(request: MetadataRequest, version: int) -> MetadataResponse | None
         error = ErrorCode.UNKNOWN_SERVER_ERROR
     else:
         return None
+
     return MetadataResponse(
         error_code=error if version >= _ERROR_FROM else ErrorCode.NONE,
         topics=[
@@ -99,25 +107,27 @@ def _validate(request: MetadataRequest, version: int) -> MetadataResponse | None
 def _find_topic(
     requested: MetadataRequestTopic, context: RequestContext, absent: list[str], *, creates: bool
 ) -> MetadataResponseTopic:
-    """Describe one topic. `absent` collects the names of topics to create."""
+    """Describe one topic. If it doesn't exist and could be created, add its name to `absent`."""
     topics = context.image.topics
     if requested.topic_id != ZERO:
-        found = topics.by_id(requested.topic_id)
-        if found is None:
+        topic = topics.by_id(requested.topic_id)
+        if topic is None:
             return MetadataResponseTopic(
                 name=None, topic_id=requested.topic_id, error_code=ErrorCode.UNKNOWN_TOPIC_ID
             )
-        if not context.authorize_topic(Operation.DESCRIBE, found.name):
+        if not context.authorize_topic(Operation.DESCRIBE, topic.name):
             return MetadataResponseTopic(
                 name=None, topic_id=requested.topic_id, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED
             )
-        return _topic(found, context)
+        return _topic(topic, context)
+
     name = requested.name or ""
     if not context.authorize_topic(Operation.DESCRIBE, name):
         return MetadataResponseTopic(name=name, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-    found = topics.by_name(name)
-    if found is not None:
-        return _topic(found, context)
+    topic = topics.by_name(name)
+    if topic is not None:
+        return _topic(topic, context)
+
     if creates and not _may_create(name, context):
         return MetadataResponseTopic(
             name=name, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED, is_internal=is_internal(name)
@@ -147,7 +157,7 @@ def _topic(topic: Topic, context: RequestContext) -> MetadataResponseTopic:
 
 
 def _remove_unreachable_replicas(partition: MetadataResponsePartition, view: ReplicaView) -> None:
-    """Leave out replicas that are not among the brokers of the response, as clients of version 0 expect."""
+    """Remove replicas whose brokers aren't listed in the response, as version 0 clients expect."""
     reachable = list(filter(view.is_reachable, partition.replica_nodes))
     if len(reachable) < len(partition.replica_nodes):
         partition.error_code = partition.error_code or ErrorCode.REPLICA_NOT_AVAILABLE
@@ -170,5 +180,5 @@ def _partition(index: int, partition: PartitionRegistration, view: ReplicaView) 
 
 def _broker(broker: BrokerRegistration, listener: str) -> MetadataResponseBroker:
     endpoint = broker.endpoint(listener)
-    assert endpoint is not None, "brokers without this listener are left out"
+    assert endpoint is not None, "brokers without this listener were filtered out"
     return MetadataResponseBroker(node_id=broker.id, host=endpoint.host, port=endpoint.port, rack=broker.rack)

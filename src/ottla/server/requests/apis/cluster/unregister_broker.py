@@ -1,7 +1,9 @@
-"""UnregisterBroker (key 64): remove the registration of a broker that will not come back (KIP-631).
+"""UnregisterBroker (key 64): unregister a broker that has been permanently removed (KIP-631).
 
 Versions: 0.
+
 Errors: BROKER_ID_NOT_REGISTERED, NOT_CONTROLLER.
+
 Permission: ALTER on the cluster.
 """
 

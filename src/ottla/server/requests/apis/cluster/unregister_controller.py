@@ -1,8 +1,10 @@
-"""UnregisterController (key 94): remove the registration of a controller that will not come back.
+"""UnregisterController (key 94): unregister a controller that has been permanently removed.
 
 Versions: 0.
-Errors: CONTROLLER_ID_NOT_REGISTERED; INVALID_REQUEST for the active controller; UNSUPPORTED_VERSION while the
-metadata.version is below 4.4-IV2; NOT_CONTROLLER.
+
+Errors: CONTROLLER_ID_NOT_REGISTERED; NOT_CONTROLLER; INVALID_REQUEST if the target is the active controller;
+UNSUPPORTED_VERSION while metadata.version is below 4.4-IV2.
+
 Permission: ALTER on the cluster.
 """
 

@@ -1,7 +1,9 @@
-"""UpdateFeatures (key 57): change the finalized levels of features (KIP-584).
+"""UpdateFeatures (key 57): change finalized feature levels (KIP-584).
 
-Versions: 1 adds the upgrade type and a dry run (KIP-778), 2 has one result for all features.
+Versions: v1 adds the upgrade type and dry runs (KIP-778), and v2 returns a single result for all features.
+
 Errors: FEATURE_UPDATE_FAILED, INVALID_UPDATE_VERSION, NOT_CONTROLLER.
+
 Permission: ALTER on the cluster.
 """
 
@@ -31,7 +33,7 @@ def update_features(
         return controller.submit(AwaitQuorumUpgrade(response)).then(check_upgraded)
 
     def check_upgraded(response: UpdateFeaturesResponse) -> UpdateFeaturesResponse:
-        """Check that the upgrade happened. Raft skips it if a voter has withdrawn its support meanwhile."""
+        """Check that the upgrade happened, as Raft skips it if a voter has since withdrawn support."""
         if response.error_code or controller.active_controller.config.quorum().kraft_version:
             return response
         reason = "kraft.version was not upgraded, because not all of the voters support it."

@@ -1,9 +1,12 @@
 """DeleteRecords (key 21): delete the records before an offset, on all live replicas.
 
-Versions: 0 to 2; 2 is flexible.
-Errors, per partition: OFFSET_OUT_OF_RANGE above the high watermark or below 0 (-1 stands for the high
-watermark), POLICY_VIOLATION unless the cleanup policy includes delete, INVALID_TOPIC_EXCEPTION for internal
-topics, UNKNOWN_TOPIC_OR_PARTITION, REQUEST_TIMED_OUT while a live replica still has the records.
+Versions: 0 to 2. Version 2 uses the flexible encoding.
+
+Errors, per partition: UNKNOWN_TOPIC_OR_PARTITION; OFFSET_OUT_OF_RANGE if the offset is above the high
+watermark or negative (except -1, which stands for the high watermark); POLICY_VIOLATION unless the cleanup
+policy includes delete; INVALID_TOPIC_EXCEPTION for internal topics; REQUEST_TIMED_OUT if a live replica still
+has the records at the deadline.
+
 Permission: DELETE on the topic.
 """
 
@@ -41,6 +44,7 @@ def _delete(
 ) -> Deferred[Deleted]:
     if not context.authorize_topic(Operation.DELETE, topic):
         return settled(Deleted(UNKNOWN, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
+
     partitions = context.broker.partitions
     partition, error = partitions.find_leader(topic, ZERO, requested.partition_index)
     if partition is not None:
@@ -60,7 +64,7 @@ def _find_error(partition: Partition, offset: int) -> ErrorCode:
 
 
 def _response(request: DeleteRecordsRequest, deleted: list[Deleted]) -> DeleteRecordsResponse:
-    """Build the response, in the order of the request."""
+    """Build the response, listing the partitions in request order."""
     results = iter(deleted)
     return DeleteRecordsResponse(
         topics=[

@@ -1,6 +1,7 @@
-"""DescribeProducers (key 61): describe the producers of partitions and their open transactions (KIP-664).
+"""DescribeProducers (key 61): describe each partition's producers and open transactions (KIP-664).
 
 Errors, per partition: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION.
+
 Permission: READ on the topic.
 """
 
@@ -24,7 +25,7 @@ def describe_producers(
     request: DescribeProducersRequest, context: RequestContext
 ) -> Steps[DescribeProducersResponse]:
     response = DescribeProducersResponse()
-    described: dict[tuple[str, int], PartitionResponse] = {}  # a request may repeat a large partition
+    described: dict[tuple[str, int], PartitionResponse] = {}  # in case a request repeats a large partition
     for topic in request.topics:
         partitions = []
         for index in topic.partition_indexes:
@@ -51,9 +52,11 @@ def _partition(topic: str, index: int, context: RequestContext) -> Steps[Partiti
             error_code=ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
             error_message="This server does not host this topic-partition.",
         )
+
     partition, error = context.broker.partitions.find_leader(topic, ZERO, index)
     if partition is None:
         return PartitionResponse(partition_index=index, error_code=error)
+
     producers = sorted(partition.log.producers(), key=lambda producer: producer.producer_id)
     states = yield from map_in_steps(_producer, producers)
     return PartitionResponse(partition_index=index, active_producers=states)

@@ -1,12 +1,15 @@
 """Fetch (key 1): read records from an offset, for consumers and followers.
 
-Versions: 4 adds isolation levels, 7 sessions (KIP-227), 9 leader epochs (KIP-320), 11 racks (KIP-392); 12 is
-flexible and adds diverging epochs; 13 names topics by id; 15 moves the replica id (KIP-903); 16 adds current
-leaders (KIP-951), 18 the follower's high watermark (KIP-1166).
+Versions: v4 adds isolation levels, v7 sessions (KIP-227), v9 leader epochs (KIP-320), v11 racks (KIP-392),
+and v12 the flexible encoding and diverging epochs. Version 13 identifies topics by id, and v15 moves the
+replica id (KIP-903). Version 16 adds current leaders (KIP-951), and v18 the follower's high watermark
+(KIP-1166).
+
 Errors: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR. Per partition:
 NOT_LEADER_OR_FOLLOWER, OFFSET_OUT_OF_RANGE, FENCED_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION,
-UNKNOWN_TOPIC_ID, UNKNOWN_LEADER_EPOCH (also for a broker that is not a replica).
-Permission: READ on the topic for consumers; CLUSTER_ACTION on the cluster for followers.
+UNKNOWN_TOPIC_ID, UNKNOWN_LEADER_EPOCH (also returned to a broker that isn't a replica).
+
+Permission: consumers need READ on the topic, and followers need CLUSTER_ACTION on the cluster.
 """
 
 from collections import Counter
@@ -47,13 +50,15 @@ def fetch(request: FetchRequest, context: RequestContext) -> _Response | Deferre
         if not context.authorize(Operation.CLUSTER_ACTION, CLUSTER):
             return _error_response(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, context.version)
         return context.controller.handle_request(request, context.version, context.listener.name)
+
     params = fetch_params(request, context)
     if params.follower is not None and not context.authorize(Operation.CLUSTER_ACTION, CLUSTER):
-        # An unauthorized follower gets no session, which could evict other sessions. Its fetch does not count
-        # as contact with that broker.
+        # Don't give an unauthorized follower a session, because that could evict other sessions. Its fetch
+        # also mustn't count as contact with the broker that it claims to be.
         error = ErrorCode.TOPIC_AUTHORIZATION_FAILED
         denied = [FetchResult(requested, error) for requested in fetched_partitions(request).values()]
         return build_fetch_response(context, INVALID_SESSION, denied)
+
     if params.follower is None and _needs_implicit_session(request):
         implicit = context.broker.implicit_sessions().begin(request, params, context)
         if implicit is not None:
@@ -62,7 +67,7 @@ def fetch(request: FetchRequest, context: RequestContext) -> _Response | Deferre
 
 
 def _needs_implicit_session(request: FetchRequest) -> bool:
-    """Return whether the request has no session, and several partitions, of which some may be idle."""
+    """Return whether this is a sessionless request for several partitions, some of which may be idle."""
     if (request.session_id, request.session_epoch) != (INVALID_SESSION, FINAL_EPOCH):
         return False
     return sum([len(topic.partitions) for topic in request.topics]) > 1
@@ -71,14 +76,14 @@ def _needs_implicit_session(request: FetchRequest) -> bool:
 def _fetch_changes(
     session: ImplicitSession, params: FetchParams, context: RequestContext
 ) -> _Response | Deferred[_Response]:
-    """Serve a consumer that asks for no session, but read only the partitions that have changed."""
+    """Serve a consumer that didn't ask for a session, reading only the partitions that have changed."""
 
     def respond(results: list[FetchResult]) -> _Response:
-        of_all_partitions = session.complete(results)
+        all_results = session.complete(results)
         if throttle_ms := _throttle_ms(results, context):
             return FetchResponse(throttle_time_ms=throttle_ms)
         count_sent(results)
-        return build_fetch_response(context, INVALID_SESSION, of_all_partitions)
+        return build_fetch_response(context, INVALID_SESSION, all_results)
 
     return _read(session.due_partitions(), params, context, session=session, respond=respond)
 
@@ -86,19 +91,21 @@ def _fetch_changes(
 def _fetch_as_requested(
     request: FetchRequest, params: FetchParams, context: RequestContext
 ) -> _Response | Deferred[_Response]:
-    """Serve a request with the session that it opens or continues, or without a session."""
+    """Serve a request using the session that it opens or continues, if any."""
     session, named = _session(request, context, is_consumer=params.follower is None)
-    known = session if request.session_epoch != INITIAL_EPOCH else None
+    continued = session if request.session_epoch != INITIAL_EPOCH else None
 
     def respond(results: list[FetchResult]) -> _Response:
         throttle_ms = _throttle_ms(results, context) if params.follower is None else 0
         if throttle_ms:
-            # The client asks for the same records again. A new session would not know that they are missing.
-            if session is not None and known is None:
+            # The client will ask for the same records again, so close a new session, which wouldn't know that
+            # they were never sent.
+            if session is not None and continued is None:
                 context.broker.fetch_sessions.close(session.session_id)
-            session_id = INVALID_SESSION if known is None else known.session_id
+            session_id = INVALID_SESSION if continued is None else continued.session_id
             return FetchResponse(session_id=session_id, throttle_time_ms=throttle_ms)
-        if known is not None:
+
+        if continued is not None:
             results = [result for result in results if result.is_unsent]
         if session is not None:
             session.record_sent(results)
@@ -107,7 +114,7 @@ def _fetch_as_requested(
             context, INVALID_SESSION if session is None else session.session_id, results
         )
 
-    return _read(named.values(), params, context, session=known, respond=respond)
+    return _read(named.values(), params, context, session=continued, respond=respond)
 
 
 def _read(
@@ -118,7 +125,7 @@ def _read(
     session: FetchSession | None,
     respond: Callable[[list[FetchResult]], _Response],
 ) -> _Response | Deferred[_Response]:
-    """Read `partitions`, or those that are due in `session`, and respond when there are enough records."""
+    """Read `partitions`, or those due in `session`, and respond once there are enough records."""
     fetch = PendingFetch(
         context.broker.partitions,
         context.deadlines,
@@ -128,6 +135,7 @@ def _read(
         may_read=_check(partitions, params.follower, context),
         memory=context.response_memory,
     )
+
     results = fetch.begin(context.now)
     if isinstance(results, Deferred):
         context.on_close(fetch.cancel)
@@ -136,16 +144,17 @@ def _read(
 
 
 def _throttle_ms(results: list[FetchResult], context: RequestContext) -> int:
-    """Return how long the client must wait for these records, because it has used up its quota."""
+    """Return how long the client must wait for these records if it has used up its quota, or 0."""
     quotas = context.quotas
     if quotas is None:
         return 0
+
     size = sum(result.slice.length for result in results if result.slice is not None)
     return context.throttler.throttle_fetch(quotas, size, context.clock.mono_ms())
 
 
 def _error_response(request: FetchRequest, error: ErrorCode, version: int) -> FetchResponse:
-    """Refuse the whole request. Clients that name topics also get the error for each partition."""
+    """Reject the whole request. Versions that use topic names also get the error on each partition."""
     response = FetchResponse(error_code=error)
     if version < TOPIC_IDS_FROM:
         response.responses = [
@@ -166,9 +175,9 @@ def _error_response(request: FetchRequest, error: ErrorCode, version: int) -> Fe
 def _check(
     partitions: Iterable[RequestedPartition], follower: FetchingFollower | None, context: RequestContext
 ) -> Callable[[RequestedPartition], bool] | None:
-    """Return a function that returns whether the client may read a partition now.
+    """Return a function that checks whether the client may currently read a partition.
 
-    Decisions are cached for each version of the ACLs, which may change while the request waits.
+    The ACLs can change while the request is waiting, so decisions are cached per ACL version.
     """
     authorizer = context.authorizer
     if authorizer is None:
@@ -182,13 +191,14 @@ def _check(
             return by_version[version]
 
         return may_copy
+
     references = Counter([(partition.topic, partition.topic_id) for partition in partitions])
     decisions: dict[tuple[str, bytes, int], bool] = {}
 
     def may_read(requested: RequestedPartition) -> bool:
         name, topic_id = requested.topic, requested.topic_id
         if (key := (name, topic_id, authorizer.version)) not in decisions:
-            count = references.get((name, topic_id), 1)  # the session has topics that the request omits
+            count = references.get((name, topic_id), 1)  # sessions can hold topics that the request omits
             decisions[key] = context.authorize_topic(Operation.READ, name, topic_id, references=count)
         return decisions[key]
 
@@ -202,6 +212,7 @@ def _session(
     sessions = context.broker.fetch_sessions
     by_id = context.version >= TOPIC_IDS_FROM
     named = fetched_partitions(request)
+
     if request.session_epoch not in (INITIAL_EPOCH, FINAL_EPOCH):
         session = sessions.find(
             request.session_id, request.session_epoch, uses_topic_ids=by_id, now_ms=context.now.mono_ms
@@ -212,10 +223,12 @@ def _session(
             sessions.close(session.session_id)
             raise ApiError(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
         return session, named
+
     if request.session_id:
         sessions.close(request.session_id)
     if request.session_epoch == FINAL_EPOCH:
         return None, named
+
     opened = sessions.open(
         1 + context.entropy.below(2**31 - 1),
         len(named),

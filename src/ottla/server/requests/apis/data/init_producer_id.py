@@ -1,12 +1,16 @@
 """InitProducerId (key 22): assign an id and epoch to an idempotent or transactional producer (KIP-98).
 
-Versions: 2 is flexible; 3 has the producer's current id and epoch (KIP-360); 4 may return PRODUCER_FENCED
-(KIP-588); 5 may return TRANSACTION_ABORTABLE; 6 supports two-phase commit (KIP-939), which is refused as in
-Kafka while `transaction.two.phase.commit.enable` is false.
-Errors: INVALID_REQUEST for an empty transactional id, or an epoch without an id; COORDINATOR_LOAD_IN_PROGRESS
-while no producer id is available; INVALID_TRANSACTION_TIMEOUT, CONCURRENT_TRANSACTIONS, PRODUCER_FENCED
-(INVALID_PRODUCER_EPOCH before version 4), UNSUPPORTED_VERSION, NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE.
-Permissions: WRITE on the transactional id; without one, IDEMPOTENT_WRITE on the cluster or WRITE on a topic.
+Versions: v2 adds the flexible encoding, and v3 the producer's current id and epoch (KIP-360). Version 4 may
+return PRODUCER_FENCED (KIP-588), and v5 TRANSACTION_ABORTABLE. Version 6 adds two-phase commit (KIP-939),
+which is rejected, as it is in Kafka when `transaction.two.phase.commit.enable` is false.
+
+Errors: INVALID_REQUEST for an empty transactional id, or an epoch without a producer id;
+COORDINATOR_LOAD_IN_PROGRESS while no producer id is available; INVALID_TRANSACTION_TIMEOUT,
+CONCURRENT_TRANSACTIONS, PRODUCER_FENCED (INVALID_PRODUCER_EPOCH before v4), UNSUPPORTED_VERSION,
+NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE.
+
+Permissions: WRITE on the transactional id. A producer without one needs IDEMPOTENT_WRITE on the cluster or
+WRITE on any topic.
 """
 
 from ottla.protocol.authorization import CLUSTER, Operation, Resource, ResourceType
@@ -31,8 +35,10 @@ def init_producer_id(
         return _error_response(refusal)
     if request.transactional_id == "" or (request.producer_id == _NONE) != (request.producer_epoch == _NONE):
         return _error_response(ErrorCode.INVALID_REQUEST)
+
     if request.transactional_id is not None:
         return _start_transactional(request, request.transactional_id, context)
+
     producer_id = context.broker.producer_ids.generate()
     return (
         producer_id.then(_idempotent_response)
@@ -51,6 +57,7 @@ def _start_transactional(
         return _error_response(ErrorCode.UNSUPPORTED_VERSION)
     if not 0 < request.transaction_timeout_ms <= transactions.config.transaction_max_timeout_ms:
         return _error_response(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
+
     current = ProducerIdAndEpoch(request.producer_id, request.producer_epoch)
     command = InitProducerId(
         transactional_id, request.transaction_timeout_ms, None if current == NO_PRODUCER else current
@@ -73,6 +80,7 @@ def _permission_error(transactional_id: str | None, context: RequestContext) -> 
         resource = Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
         is_permitted = context.authorize(Operation.WRITE, resource)
         return None if is_permitted else ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+
     is_permitted = context.authorize(
         Operation.IDEMPOTENT_WRITE, CLUSTER, if_denied=TRACE
     ) or context.authorize_any(Operation.WRITE, ResourceType.TOPIC)

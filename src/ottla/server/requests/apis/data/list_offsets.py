@@ -1,12 +1,16 @@
-"""ListOffsets (key 2): find offsets by timestamp, or by a special value such as earliest and latest.
+"""ListOffsets (key 2): find offsets by timestamp, or by a special value such as earliest or latest.
 
-Versions: 1 to 11; 2 adds isolation levels, 4 leader epochs, 7 the record with the largest timestamp
-(KIP-734), 8 and 9 special timestamps for tiered storage (KIP-405, KIP-1005), 10 a timeout, 11 the earliest
-record that is not uploaded yet (KIP-1023). Any replica handles requests with the replica id -2. Errors, per
-partition: INVALID_REQUEST for one that is named twice, UNSUPPORTED_VERSION for a special timestamp that is
-newer than the request's version, UNKNOWN_TOPIC_OR_PARTITION, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH,
-OFFSET_NOT_AVAILABLE until a new leader knows the high watermark, CORRUPT_MESSAGE if the log is damaged,
-REQUEST_TIMED_OUT if tiered storage is too slow.
+Any replica, not just the leader, will answer a request whose replica id is -2.
+
+Versions: 1 to 11. Version 2 adds isolation levels, v4 leader epochs, v7 a lookup for the record with the
+largest timestamp (KIP-734), v8 and v9 special timestamps for tiered storage (KIP-405, KIP-1005), v10 a
+timeout, and v11 a lookup for the earliest record that hasn't been uploaded yet (KIP-1023).
+
+Errors, per partition: UNKNOWN_TOPIC_OR_PARTITION, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH; INVALID_REQUEST
+if the partition is listed twice; UNSUPPORTED_VERSION if a special timestamp is newer than the request's
+version; OFFSET_NOT_AVAILABLE until a new leader knows the high watermark; CORRUPT_MESSAGE if the log is
+corrupt; REQUEST_TIMED_OUT if tiered storage is too slow.
+
 Permission: DESCRIBE on the topic.
 """
 
@@ -52,11 +56,11 @@ class _TimedOut(Exception):
 
 
 class _Limits(NamedTuple):
-    """What all lookups of one request share."""
+    """The work budget and deadline shared by all the lookups in one request."""
 
     allowance: WorkBudget
     deadline_ms: int
-    """The monotonic time until which lookups wait for tiered storage."""
+    """The monotonic time at which lookups stop waiting for tiered storage."""
 
 
 def list_offsets(
@@ -73,6 +77,7 @@ def _topics(request: ListOffsetsRequest, context: RequestContext) -> WithJobs[Li
     default_ms = context.configs.values.number("remote.list.offsets.request.timeout.ms")
     timeout_ms = request.timeout_ms if request.timeout_ms > 0 else default_ms
     limits = _Limits(WorkBudget(), context.clock.mono_ms() + timeout_ms)
+
     for topic in request.topics:
         results = yield from _partitions(topic, named, context, request, limits)
         response.topics.append(ListOffsetsTopicResponse(name=topic.name, partitions=results))
@@ -86,11 +91,12 @@ def _partitions(
     request: ListOffsetsRequest,
     limits: _Limits,
 ) -> WithJobs[list[ListOffsetsPartitionResponse]]:
-    """Return the results of one topic. `named` counts how often the request names each partition."""
+    """Return the results for one topic. `named` counts how often each partition was requested."""
     if not context.authorize_topic(Operation.DESCRIBE, topic.name):
         return [
             _error_result(partition, ErrorCode.TOPIC_AUTHORIZATION_FAILED) for partition in topic.partitions
         ]
+
     results = []
     for requested in {partition.partition_index: partition for partition in topic.partitions}.values():
         if named[topic.name, requested.partition_index] > 1:
@@ -111,6 +117,7 @@ def _find_offset(
         requested.timestamp, 0
     ):
         return _error_result(requested, ErrorCode.UNSUPPORTED_VERSION)
+
     partition, error = context.broker.partitions.find_in_epoch(
         topic,
         requested.partition_index,
@@ -119,13 +126,14 @@ def _find_offset(
     )
     if partition is None:
         return _error_result(requested, error)
+
     was_leader = partition.leader is not None
     try:
         steps = _look_up(
             partition, requested.timestamp, _last_fetchable(partition, request), limits.allowance
         )
         is_tiered = partition.log.config.remote_storage_enable
-        found = yield from (_until(limits.deadline_ms, context.clock, steps) if is_tiered else steps)
+        found = yield from (_run_until(limits.deadline_ms, context.clock, steps) if is_tiered else steps)
     except _TimedOut:
         return _error_result(requested, ErrorCode.REQUEST_TIMED_OUT)
     except LogGone:
@@ -133,16 +141,20 @@ def _find_offset(
     except OSError as failure:
         partition.disk_failed("fetching offset by timestamp for", failure)
         return _error_result(requested, ErrorCode.KAFKA_STORAGE_ERROR)
-    except UNREADABLE as damage:
-        _log.error("Error while responding to offset request for %s: %s", partition.topic_partition, damage)
+    except UNREADABLE as corruption:
+        _log.error(
+            "Error while responding to offset request for %s: %s", partition.topic_partition, corruption
+        )
         return _error_result(requested, ErrorCode.CORRUPT_MESSAGE)
-    if was_leader and partition.leader is None:  # the role changed during a long lookup
+
+    if was_leader and partition.leader is None:  # leadership was lost during a long lookup
         return _error_result(requested, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     if (requested.timestamp == LATEST or found.offset < 0) and _end_is_unknown(partition, request):
-        known = context.version >= _NOT_AVAILABLE_FROM
+        knows_error = context.version >= _NOT_AVAILABLE_FROM
         return _error_result(
-            requested, ErrorCode.OFFSET_NOT_AVAILABLE if known else ErrorCode.LEADER_NOT_AVAILABLE
+            requested, ErrorCode.OFFSET_NOT_AVAILABLE if knows_error else ErrorCode.LEADER_NOT_AVAILABLE
         )
+
     return ListOffsetsPartitionResponse(
         partition_index=requested.partition_index,
         timestamp=found.timestamp,
@@ -158,8 +170,8 @@ def _has_unreadable_history(partition: Partition, context: RequestContext) -> bo
     return tiered is not None and tiered.has_unreadable_history
 
 
-def _until(deadline_ms: int, clock: Clock, steps: WithJobs[FoundOffset]) -> WithJobs[FoundOffset]:
-    """Run a lookup that may wait for an object store. Raises _TimedOut."""
+def _run_until(deadline_ms: int, clock: Clock, steps: WithJobs[FoundOffset]) -> WithJobs[FoundOffset]:
+    """Run a lookup that may wait for the object store, raising _TimedOut once the deadline passes."""
     while True:
         try:
             job = next(steps)
@@ -172,13 +184,13 @@ def _until(deadline_ms: int, clock: Clock, steps: WithJobs[FoundOffset]) -> With
 
 
 def _end_is_unknown(partition: Partition, request: ListOffsetsRequest) -> bool:
-    """Return whether a consumer may have got a higher end offset from the previous leader."""
+    """Return whether a consumer may have seen a higher end offset from the previous leader."""
     leader = partition.leader
     return request.replica_id == _CONSUMER and leader is not None and not leader.has_reached_epoch_start
 
 
 def _last_fetchable(partition: Partition, request: ListOffsetsRequest) -> Offset:
-    """Return the end of the partition for this reader. Replicas also read uncommitted records."""
+    """Return the end offset visible to this client. Replicas can also read uncommitted records."""
     if request.replica_id != _CONSUMER:
         return partition.log.log_end_offset
     read_committed = request.isolation_level == _READ_COMMITTED

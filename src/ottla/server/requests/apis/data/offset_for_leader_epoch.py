@@ -1,7 +1,9 @@
 """OffsetForLeaderEpoch (key 23): find the end offset of a leader epoch, to detect truncation.
 
-Versions: 2 to 4; 3 adds the replica id, 4 is flexible.
+Versions: 2 to 4. Version 3 adds the replica id, and v4 the flexible encoding.
+
 Errors, per partition: FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION.
+
 Permission: CLUSTER_ACTION on the cluster, or DESCRIBE on the topic.
 """
 
@@ -39,10 +41,12 @@ def _end(topic: str, requested: OffsetForLeaderPartition, context: RequestContex
     is_broker = context.authorize(Operation.CLUSTER_ACTION, CLUSTER, if_denied=TRACE)
     if not is_broker and not context.authorize_topic(Operation.DESCRIBE, topic):
         return EpochEndOffset(partition=requested.partition, error_code=ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+
     partition, error = context.broker.partitions.find_in_epoch(
         topic, requested.partition, requested.current_leader_epoch
     )
     if partition is None:
         return EpochEndOffset(partition=requested.partition, error_code=error)
+
     epoch, end = partition.log.end_offset_for_epoch(LeaderEpoch(requested.leader_epoch))
     return EpochEndOffset(partition=requested.partition, leader_epoch=epoch, end_offset=end)

@@ -1,17 +1,21 @@
-"""Produce (key 0): append one batch to each named partition.
+"""Produce (key 0): append one batch to each partition in the request.
 
-Versions: 3 is the first that carries batches of format 2; 8 adds errors per record (KIP-467); 9 is flexible;
-10 adds the current leader (KIP-951); from 12 on, the broker adds partitions to transactions (KIP-890); 13
-names topics by id (KIP-516).
-Errors, per partition: those of the log; INVALID_REQUIRED_ACKS, NOT_LEADER_OR_FOLLOWER,
-UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, NOT_ENOUGH_REPLICAS, REQUEST_TIMED_OUT, INVALID_TOPIC_EXCEPTION
-for internal topics, INVALID_RECORD for anything but one batch of format 2, UNSUPPORTED_COMPRESSION_TYPE for
-zstd before version 7; INVALID_TXN_STATE, TRANSACTION_ABORTABLE, INVALID_PRODUCER_EPOCH and
-INVALID_PRODUCER_ID_MAPPING for batches that are not part of a transaction. For the whole request:
-CORRUPT_MESSAGE for bytes that are not batches, TRANSACTIONAL_ID_AUTHORIZATION_FAILED for a transactional
-batch without an id, INVALID_REQUEST for a partition that is named twice. With acks=0 an error closes the
-connection. KAFKA_STORAGE_ERROR also means that the disks of the replicas are almost full.
-Permissions: WRITE on topics, and on the transactional id for transactional batches.
+Versions: v3 is the first to carry format 2 batches. Version 8 adds per-record errors (KIP-467), v9 the
+flexible encoding, and v10 the current leader (KIP-951). From v12, the broker adds partitions to transactions
+itself (KIP-890), and v13 identifies topics by id (KIP-516).
+
+Errors, per partition: any error from the log; INVALID_REQUIRED_ACKS, NOT_LEADER_OR_FOLLOWER,
+UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, NOT_ENOUGH_REPLICAS, REQUEST_TIMED_OUT; INVALID_TOPIC_EXCEPTION
+for internal topics; INVALID_RECORD for anything other than a single format 2 batch;
+UNSUPPORTED_COMPRESSION_TYPE for zstd before v7; INVALID_TXN_STATE, TRANSACTION_ABORTABLE,
+INVALID_PRODUCER_EPOCH or INVALID_PRODUCER_ID_MAPPING for batches that aren't part of a transaction.
+KAFKA_STORAGE_ERROR can also mean that the replicas' disks are almost full.
+
+Errors, for the whole request: CORRUPT_MESSAGE if the bytes can't be parsed as batches;
+TRANSACTIONAL_ID_AUTHORIZATION_FAILED for a transactional batch without a transactional id; INVALID_REQUEST if
+a partition is listed twice. With acks=0, any error closes the connection.
+
+Permissions: WRITE on the topics, and on the transactional id for transactional batches.
 """
 
 from collections.abc import Mapping
@@ -79,6 +83,7 @@ def produce(request: ProduceRequest, context: RequestContext) -> _Result:
     refusal = _validate(request, context)
     if refusal is not None:
         return _error_response(request, context, *refusal)
+
     if is_cheap(request):
         return _verify_and_append(request, context, None)
     return respond_after_jobs(_check_and_append(request, context), context, lambda: _keep_records(request))
@@ -87,8 +92,8 @@ def produce(request: ProduceRequest, context: RequestContext) -> _Result:
 def _check_and_append(request: ProduceRequest, context: RequestContext) -> WithJobs[_Result]:
     """Check the records, verify the transaction, and append.
 
-    Checking the records may take long. If the transaction were verified first, it could end during that
-    check.
+    The records are checked first because that can take a long time, during which a transaction that had
+    already been verified could end.
     """
     checked = yield from check_ahead(request, context)
     return _verify_and_append(request, context, checked)
@@ -97,13 +102,15 @@ def _check_and_append(request: ProduceRequest, context: RequestContext) -> WithJ
 def _verify_and_append(
     request: ProduceRequest, context: RequestContext, checked: PrevalidationResults | None
 ) -> _Result:
-    # Transactional batches without an id were refused.
+    # `_validate` has already rejected transactional batches without a transactional id.
     if request.transactional_id is None or (producer := _transactional_producer(request)) is None:
         return _append_all(request, context, {}, checked)
+
     partitions = _transactional_partitions(request, context)
 
     def append(refused: Mapping[TopicPartition, ErrorCode]) -> _Result:
-        # If this broker has become the leader of further partitions meanwhile, they were not verified.
+        # This broker may have become the leader for more partitions in the meantime, and those haven't been
+        # verified.
         new = {
             partition.topic_partition
             for partition in _transactional_partitions(request, context)
@@ -128,7 +135,7 @@ def _append_all(
     unverified: Mapping[TopicPartition, ErrorCode],
     checked: PrevalidationResults | None,
 ) -> _Result:
-    """Append all batches, except to `unverified` partitions, which are not part of the transaction."""
+    """Append every batch, except those for `unverified` partitions, which aren't in the transaction."""
     waiting: list[_Waiting] = []
     response = ProduceResponse(
         responses=[
@@ -136,15 +143,17 @@ def _append_all(
             for topic in request.topic_data
         ]
     )
+
     if request.acks == 0:
         _close_on_error(response, context)
-        if waiting:  # the producer waits for no response, so only its connection can slow it down
+        if waiting:  # there is no response to delay, so pause the connection to apply backpressure
             connection = context.connection
             connection.pause(PauseReason.FLUSH)
             all_of([flushed for _, flushed in waiting]).on_result(
                 lambda _: connection.resume(PauseReason.FLUSH)
             )
         return None
+
     if not waiting:
         return _add_leaders(response, context)
     return all_of([deferred for _, deferred in waiting]).then(
@@ -187,6 +196,7 @@ def _append(
     partition, error = context.broker.partitions.find_leader(topic.name, topic.topic_id, data.index)
     if partition is None:
         return _error_result(data.index, error, None)
+
     try:
         records = one_batch(data.records, context.version)
     except BatchRefused as refused:
@@ -198,10 +208,11 @@ def _append(
             base_offset=-1,
             log_append_time_ms=-1,
         )
-    is_invented = unverified.get(partition.topic_partition) is ErrorCode.INVALID_PRODUCER_ID_MAPPING
+
+    is_unknown_producer = unverified.get(partition.topic_partition) is ErrorCode.INVALID_PRODUCER_ID_MAPPING
     overtakes = (
         request.transactional_id is not None
-        and not is_invented
+        and not is_unknown_producer
         and overtakes_first_batch(
             read_header(records), partition, context, starts_at_zero=context.version >= _ADDED_BY_BROKER_FROM
         )
@@ -211,18 +222,20 @@ def _append(
         return _error_result(data.index, *_unverified_error(error, context.version))
     if is_internal(partition.topic_partition.topic) and context.client_id != _ADMIN_CLIENT:
         return _error_result(data.index, ErrorCode.INVALID_TOPIC_EXCEPTION, None)
+
     now = context.now if checked is None else context.clock.now()
     try:
         header = None if checked is None else checked.header_of(data)
         appended = partition.append(records, now, Origin.CLIENT, request.acks, header=header)
     except AppendRefused as refused:
-        # As in Kafka, a batch that is too large or corrupt does not count as a failure of the topic.
+        # As in Kafka, an oversized or corrupt batch doesn't count as a failed produce for the topic.
         partition.traffic.produces += 1
         partition.traffic.failed_produces += refused.error not in _BEFORE_VALIDATION
         _note_refusal(refused, records, partition=partition, now=now)
         return _refused_by_log(data.index, partition, refused)
     except OSError:
         return _error_result(data.index, ErrorCode.KAFKA_STORAGE_ERROR, None)
+
     response = _success_result(data.index, appended)
     if request.acks == ALL_IN_SYNC:
         end = Offset(appended.last_offset + 1)
@@ -235,9 +248,10 @@ def _append(
 
 
 def _note_refusal(refused: AppendRefused, batch: Buffer, *, partition: Partition, now: Now) -> None:
-    """Keep a new producer's later batches behind a batch that was refused for lack of disk space."""
+    """Stop a new producer's later batches from overtaking one rejected for lack of disk space."""
     if refused.error is not ErrorCode.KAFKA_STORAGE_ERROR:
         return
+
     header = read_header(batch)
     is_idempotent = header.has_producer and header.base_sequence >= 0
     if is_idempotent and partition.log.producer(header.producer_id) is None:
@@ -245,7 +259,7 @@ def _note_refusal(refused: AppendRefused, batch: Buffer, *, partition: Partition
 
 
 def _add_leaders(response: ProduceResponse, context: RequestContext) -> ProduceResponse:
-    """Add the current leader to errors of partitions that this broker does not lead."""
+    """Add the current leader to the errors for partitions that this broker doesn't lead."""
     for topic in response.responses:
         for partition in topic.partition_responses:
             if partition.error_code:
@@ -278,8 +292,8 @@ def _refused_by_log(index: int, partition: Partition, refused: AppendRefused) ->
     if refused.error not in _BEFORE_VALIDATION:
         response.log_start_offset = partition.log.log_start_offset
     response.record_errors = [
-        BatchIndexAndErrorMessage(batch_index=at, batch_index_error_message=message)
-        for at, message in refused.record_errors
+        BatchIndexAndErrorMessage(batch_index=batch_index, batch_index_error_message=message)
+        for batch_index, message in refused.record_errors
     ]
     return response
 
@@ -296,12 +310,13 @@ def _set_commit_errors(
 
 
 def _validate(request: ProduceRequest, context: RequestContext) -> tuple[ErrorCode, str | None] | None:
-    """Return why the whole request is refused."""
-    found = [data.records for topic in request.topic_data for data in topic.partition_data]
-    if len(found) > 1 and _count_partitions(request) < len(found):
+    """Return the error code and message if the whole request must be rejected, or None."""
+    batches = [data.records for topic in request.topic_data for data in topic.partition_data]
+    if len(batches) > 1 and _count_partitions(request) < len(batches):
         return ErrorCode.INVALID_REQUEST, "The request names a partition twice."
+
     try:
-        transactional = any(records and is_transactional(records) for records in found)
+        transactional = any(records and is_transactional(records) for records in batches)
     except CorruptBatch as error:
         return ErrorCode.CORRUPT_MESSAGE, str(error)
     if transactional and not _may_write(request.transactional_id, context):
@@ -317,7 +332,7 @@ def _count_partitions(request: ProduceRequest) -> int:
 
 
 def _transactional_producer(request: ProduceRequest) -> ProducerIdAndEpoch | None:
-    """Return the producer of the transactional batches, or None if there are none."""
+    """Return the producer that wrote the transactional batches, or None if there aren't any."""
     for topic in request.topic_data:
         for data in topic.partition_data:
             if data.records and is_transactional(data.records):
@@ -327,19 +342,19 @@ def _transactional_producer(request: ProduceRequest) -> ProducerIdAndEpoch | Non
 
 
 def _transactional_partitions(request: ProduceRequest, context: RequestContext) -> list[Partition]:
-    """Return the partitions with transactional batches that this broker leads and the client may write to."""
-    found = [
+    """Return the transactional batches' partitions that this broker leads and the client may write."""
+    leaders = [
         context.broker.partitions.find_leader(topic.name, topic.topic_id, data.index)[0]
         for topic in request.topic_data
         if context.authorize_topic(Operation.WRITE, topic.name, topic.topic_id)
         for data in topic.partition_data
         if data.records and is_transactional(data.records)
     ]
-    return [partition for partition in found if partition is not None]
+    return [partition for partition in leaders if partition is not None]
 
 
 def _keep_records(request: ProduceRequest) -> None:
-    """Copy the batches out of the receive buffer, because they are appended later."""
+    """Copy the batches out of the receive buffer, because they will be appended later."""
     for topic in request.topic_data:
         for data in topic.partition_data:
             data.records = None if data.records is None else bytearray(data.records)
@@ -348,7 +363,7 @@ def _keep_records(request: ProduceRequest) -> None:
 def _unverified_error(error: ErrorCode, version: int) -> tuple[ErrorCode, str | None]:
     """Translate a transaction verification error to an error code and message that producers can handle."""
     if error in _VERIFICATION_RETRIABLE:
-        # Producers retry after this error without a metadata refresh.
+        # Use an error that producers retry without refreshing their metadata.
         return (
             ErrorCode.NOT_ENOUGH_REPLICAS,
             "Unable to verify the partition has been added to the transaction. "
@@ -388,7 +403,7 @@ def _error_response(
 
 
 def _close_on_error(response: ProduceResponse, context: RequestContext) -> None:
-    """Close the connection if a partition failed, because requests with acks=0 have no response."""
+    """Close the connection if any partition failed, since acks=0 leaves no other way to report it."""
     for topic in response.responses:
         for partition in topic.partition_responses:
             if partition.error_code:

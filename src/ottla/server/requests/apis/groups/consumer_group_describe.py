@@ -1,9 +1,11 @@
 """ConsumerGroupDescribe (key 69): describe consumer groups, with members and assignments (KIP-848).
 
-Versions: 1 returns whether a member uses the classic protocol (KIP-1099).
-Errors, per group: GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION (without `group.version` 1),
-INVALID_GROUP_ID, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
-Permissions: DESCRIBE on the group and on all topics in its assignments.
+Versions: v1 reports whether each member uses the classic protocol (KIP-1099).
+
+Errors, per group: GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION (without `group.version` 1), INVALID_GROUP_ID,
+COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
+Permissions: DESCRIBE on the group and on every topic in its assignments.
 """
 
 from collections.abc import Iterable
@@ -29,7 +31,7 @@ from ottla.server.requests.steps import Steps
 
 _CLASSIC = 0
 _CONSUMER = 1
-"""The member type ids in the response: classic protocol or consumer protocol."""
+"""The ids that the response uses for members on the classic protocol and the consumer protocol."""
 
 
 def consumer_group_describe(
@@ -88,7 +90,7 @@ def _member(group: ConsumerGroup, member_id: str, context: RequestContext) -> Me
 
 
 def _assignment(partitions: Iterable[TopicIdPartition], context: RequestContext) -> Assignment:
-    """Return the partitions of topics that still exist."""
+    """Build an assignment, skipping partitions whose topics no longer exist."""
     topics = context.image.topics
     return Assignment(
         topic_partitions=[

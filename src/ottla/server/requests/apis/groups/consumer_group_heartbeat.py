@@ -1,11 +1,13 @@
 """ConsumerGroupHeartbeat (key 68): join a consumer group, and get the partitions to read (KIP-848).
 
-Versions: 1 has regular expressions, and members choose their own id (KIP-1082).
+Versions: v1 adds regex subscriptions, and members choose their own ids (KIP-1082).
+
 Errors: INVALID_REQUEST, UNSUPPORTED_ASSIGNOR, GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID,
 FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID, INVALID_REGULAR_EXPRESSION,
-UNSUPPORTED_VERSION (without `group.version` 1); COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
+UNSUPPORTED_VERSION (without `group.version` 1), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
 NOT_COORDINATOR.
-Permissions: READ on the group, DESCRIBE on the topics.
+
+Permissions: READ on the group, and DESCRIBE on the topics.
 """
 
 from collections.abc import Iterable
@@ -48,16 +50,17 @@ def consumer_group_heartbeat(
     if topics and permitted_topics(Operation.DESCRIBE, topics, context) != topics:
         raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     _check(request, context)
-    decided = context.broker.groups.submit(request.group_id, _command(request, context))
+
+    outcome = context.broker.groups.submit(request.group_id, _command(request, context))
     if request.member_epoch == JOINING:
-        decided = decided.then(partial(_log_refusal, context))
-    return decided.then(_response)
+        outcome = outcome.then(partial(_log_refusal, context))
+    return outcome.then(_response)
 
 
 def _log_refusal(
     context: RequestContext, response: HeartbeatResponse | CommandRefused
 ) -> HeartbeatResponse | CommandRefused:
-    """Log why a group of another type has refused a new member. Some clients show only the error code."""
+    """Log why a group of another type rejected a new member, as some clients show only the error code."""
     if isinstance(response, CommandRefused) and response.error is ErrorCode.GROUP_ID_NOT_FOUND:
         context.refused_consumers.warning(
             context.clock.now(),
@@ -70,23 +73,24 @@ def _log_refusal(
 def remember(
     frame: memoryview, request: ConsumerGroupHeartbeatRequest, context: RequestContext
 ) -> RepeatedConsumerHeartbeat[HeartbeatResponse | CommandRefused] | None:
-    """Return a cached form of this heartbeat, so that equal heartbeats can take the fast path."""
+    """Return a cached form of this heartbeat, so that identical ones can take the fast path."""
     if request.member_epoch <= JOINING or len(frame) > REPEATED_BYTES_MAX:
         return None
     return RepeatedConsumerHeartbeat(frame, context, _command(request, context), _response)
 
 
 def _check(request: ConsumerGroupHeartbeatRequest, context: RequestContext) -> None:
-    """Raise ApiError for a request that no correct client sends."""
-    texts = {
+    """Raise ApiError for a request that a well-behaved client would never send."""
+    fields = {
         "MemberId": request.member_id if _needs_member_id(request.member_epoch, context.version) else None,
         "GroupId": request.group_id,
         "InstanceId": request.instance_id,
         "RackId": request.rack_id,
     }
-    for name, text in texts.items():
+    for name, text in fields.items():
         if text is not None and not text.strip():
             raise _invalid(f"{name} can't be empty.")
+
     _check_epoch(request)
     assignors = context.broker.groups.config.group_consumer.assignors
     if request.server_assignor is not None and request.server_assignor not in assignors:
@@ -151,6 +155,7 @@ def _partitions(
 def _response(response: HeartbeatResponse | CommandRefused) -> ConsumerGroupHeartbeatResponse:
     if isinstance(response, CommandRefused):
         return ConsumerGroupHeartbeatResponse(error_code=response.error, error_message=response.message)
+
     return ConsumerGroupHeartbeatResponse(
         member_id=response.member_id,
         member_epoch=response.member_epoch,

@@ -1,8 +1,10 @@
 """DeleteGroups (key 42): delete empty groups and their offsets (KIP-229).
 
-Versions: 2 is flexible.
+Versions: v2 adds the flexible encoding.
+
 Errors, per group: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP, COORDINATOR_LOAD_IN_PROGRESS,
 COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
 Permission: DELETE on the group.
 """
 
@@ -29,6 +31,7 @@ def _delete(group_id: str, context: RequestContext) -> Deferred[DeletableGroupRe
     if not context.authorize_group(Operation.DELETE, group_id):
         error = ErrorCode.GROUP_AUTHORIZATION_FAILED
         return settled(DeletableGroupResult(group_id=group_id, error_code=error))
+
     deleted = context.broker.groups.submit(group_id, ForgetTopics(group_id)).and_then(
         lambda forgotten: _delete_group(group_id, forgotten, context)
     )
@@ -38,7 +41,7 @@ def _delete(group_id: str, context: RequestContext) -> Deferred[DeletableGroupRe
 def _delete_group(
     group_id: str, topics: Mapping[bytes, frozenset[int]] | CommandRefused, context: RequestContext
 ) -> Deferred[ErrorCode]:
-    """Delete a group. The share coordinator must first delete the state of a share group."""
+    """Delete a group. For a share group, the share coordinator must delete its state first."""
     command = DeleteGroup(group_id)
     if isinstance(topics, CommandRefused) and topics.error is not ErrorCode.GROUP_ID_NOT_FOUND:
         return settled(topics.error)

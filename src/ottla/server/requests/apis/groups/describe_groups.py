@@ -1,9 +1,11 @@
 """DescribeGroups (key 15): describe classic groups and their members.
 
-Versions: 3 adds authorized operations (KIP-430); 4 instance ids; 5 is flexible; 6 returns
-GROUP_ID_NOT_FOUND (KIP-1043), older ones the state Dead.
-Errors, per group: GROUP_ID_NOT_FOUND (6+), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
+Versions: v3 adds authorized operations (KIP-430), v4 instance ids, and v5 the flexible encoding. For an
+unknown group, v6 returns GROUP_ID_NOT_FOUND (KIP-1043), whereas older versions report the state Dead.
+
+Errors, per group: GROUP_ID_NOT_FOUND (from v6), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
 NOT_COORDINATOR.
+
 Permission: DESCRIBE on the group.
 """
 

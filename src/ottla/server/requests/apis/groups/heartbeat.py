@@ -1,8 +1,10 @@
-"""Heartbeat (key 12): keep the session of a group member alive.
+"""Heartbeat (key 12): keep a group member's session alive.
 
-Versions: 3 adds instance ids (KIP-345); 4 is flexible.
-Errors: INVALID_GROUP_ID, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS;
+Versions: v3 adds instance ids (KIP-345), and v4 the flexible encoding.
+
+Errors: INVALID_GROUP_ID, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS,
 COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
 Permission: READ on the group.
 """
 
@@ -31,7 +33,7 @@ def heartbeat(
 def remember(
     frame: memoryview, request: HeartbeatRequest, context: RequestContext
 ) -> RepeatedHeartbeat[ErrorCode] | None:
-    """Return a cached form of this heartbeat, so that equal heartbeats can take the fast path."""
+    """Return a cached form of this heartbeat, so that identical ones can take the fast path."""
     if not request.group_id or len(frame) > REPEATED_BYTES_MAX:
         return None
     submit = partial(context.broker.groups.submit, request.group_id, _command(request))
@@ -44,5 +46,5 @@ def _command(request: HeartbeatRequest) -> Heartbeat:
 
 def _response(error: ErrorCode) -> HeartbeatResponse:
     if error is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
-        error = ErrorCode.NONE  # members keep their sessions while the group is loaded
+        error = ErrorCode.NONE  # members keep their sessions while the group is loading
     return HeartbeatResponse(error_code=error)

@@ -1,11 +1,13 @@
 """JoinGroup (key 11): join a classic group, or ask for a rebalance.
 
-Versions: 1 adds the rebalance timeout; 4 lets new members join again with the id in the response (KIP-394); 5
-adds instance ids (KIP-345); 6 is flexible; 7 returns the protocol type; 8 has a reason (KIP-800); 9 lets a
-leader skip the assignment (KIP-814).
+Versions: v1 adds the rebalance timeout. From v4, a new member rejoins with the id that it is given in the
+response (KIP-394). Version 5 adds instance ids (KIP-345), v6 the flexible encoding, v7 the protocol type in
+the response, and v8 a reason for joining (KIP-800). Version 9 lets the leader skip the assignment (KIP-814).
+
 Errors: INVALID_GROUP_ID, INVALID_SESSION_TIMEOUT, INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID,
-MEMBER_ID_REQUIRED, FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, REBALANCE_IN_PROGRESS, UNKNOWN_SERVER_ERROR;
+MEMBER_ID_REQUIRED, FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, REBALANCE_IN_PROGRESS, UNKNOWN_SERVER_ERROR,
 COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
 Permission: READ on the group.
 """
 
@@ -24,7 +26,8 @@ _KNOWN_MEMBER_ID_FROM = 4
 _NULLABLE_PROTOCOL_FROM = 7
 _SKIPPED_ASSIGNMENT_FROM = 9
 _PREFIX_CHARACTERS_MAX = 8_000
-"""Length limit for the prefix of a member id. An id that can't be encoded would block its whole group."""
+"""The maximum length of a member id's prefix. An id that is too long to encode would block its whole
+group."""
 
 
 def join_group(
@@ -32,6 +35,7 @@ def join_group(
 ) -> JoinGroupResponse | Deferred[JoinGroupResponse]:
     version = context.version
     config = context.broker.groups.config
+
     if not context.authorize_group(Operation.READ, request.group_id):
         return _response(Joined(ErrorCode.GROUP_AUTHORIZATION_FAILED), version)
     if not request.group_id:
@@ -39,6 +43,7 @@ def join_group(
     timeouts = config.group_min_session_timeout_ms, config.group_max_session_timeout_ms
     if not timeouts[0] <= request.session_timeout_ms <= timeouts[1]:
         return _response(Joined(ErrorCode.INVALID_SESSION_TIMEOUT, request.member_id), version)
+
     response = context.broker.groups.submit(request.group_id, _command(request, context))
     return response.then(lambda joined: _response(joined, version))
 
@@ -67,7 +72,7 @@ def _command(request: JoinGroupRequest, context: RequestContext) -> JoinGroup:
 
 
 def _new_member_id(request: JoinGroupRequest, context: RequestContext) -> str:
-    """Return a new member id: the instance id or client id, followed by a random UUID in Java's notation."""
+    """Generate a member id: the instance id or client id, followed by a random UUID in Java's format."""
     digits = context.entropy.uuid().hex()
     prefix = (request.group_instance_id or context.client_id or "")[:_PREFIX_CHARACTERS_MAX]
     return f"{prefix}-{digits[:8]}-{digits[8:12]}-{digits[12:16]}-{digits[16:20]}-{digits[20:]}"

@@ -1,8 +1,11 @@
 """LeaveGroup (key 13): leave a classic group, or remove members from it.
 
-Versions: 3 has many members, by id or by instance (KIP-345); 4 is flexible; 5 has reasons (KIP-800).
-Errors: INVALID_GROUP_ID, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR; per member
-UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
+Versions: v3 can remove several members at once, by member id or instance id (KIP-345). Version 4 adds the
+flexible encoding, and v5 a reason for leaving (KIP-800).
+
+Errors: INVALID_GROUP_ID, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR. Per
+member: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
+
 Permission: READ on the group.
 """
 
@@ -25,10 +28,11 @@ def leave_group(
     check_group(Operation.READ, request.group_id, context)
     if not request.group_id:
         return LeaveGroupResponse(error_code=ErrorCode.INVALID_GROUP_ID)
-    many = context.version >= _MANY_FROM
-    members = _members(request) if many else (LeavingMember(request.member_id, None),)
+
+    is_batched = context.version >= _MANY_FROM
+    members = _members(request) if is_batched else (LeavingMember(request.member_id, None),)
     response = context.broker.groups.submit(request.group_id, LeaveGroup(request.group_id, members))
-    return response.then(lambda errors: _response(members, errors, many))
+    return response.then(lambda errors: _response(members, errors, is_batched))
 
 
 def _members(request: LeaveGroupRequest) -> tuple[LeavingMember, ...]:
@@ -38,11 +42,11 @@ def _members(request: LeaveGroupRequest) -> tuple[LeavingMember, ...]:
 
 
 def _response(
-    members: tuple[LeavingMember, ...], errors: tuple[ErrorCode, ...] | CommandRefused, many: bool
+    members: tuple[LeavingMember, ...], errors: tuple[ErrorCode, ...] | CommandRefused, is_batched: bool
 ) -> LeaveGroupResponse:
     if isinstance(errors, CommandRefused):
         return LeaveGroupResponse(error_code=errors.error)
-    if not many:
+    if not is_batched:
         return LeaveGroupResponse(error_code=errors[0])
     return LeaveGroupResponse(
         members=[

@@ -1,10 +1,12 @@
 """ListGroups (key 16): list the groups that this broker coordinates.
 
-Versions: 3 is flexible; 4 returns states and filters by them (KIP-518); 5 returns types, too (KIP-848). With
-tagged fields, Ottla's clients can ask for each group's last rebalance, and for the earlier rebalances of some
-groups.
+Versions: v3 adds the flexible encoding, v4 returns group states and can filter by them (KIP-518), and v5 also
+returns group types (KIP-848). Ottla's clients can use tagged fields to ask for each group's last rebalance,
+and for the earlier rebalances of selected groups.
+
 Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE.
-Permission: DESCRIBE on the cluster or on the group. The list leaves out unauthorized groups.
+
+Permission: DESCRIBE on the cluster or on the group. Unauthorized groups are omitted from the list.
 """
 
 from collections.abc import Iterator
@@ -25,21 +27,24 @@ from ottla.server.requests.steps import Steps
 def list_groups(
     request: ListGroupsRequest, context: RequestContext
 ) -> Steps[ListGroupsResponse] | Deferred[ListGroupsResponse]:
-    of_shards = context.broker.groups.read_all(ListGroups())
-    return context.pipeline.steps_after(of_shards, lambda found: _response(found, request, context), context)
+    shard_results = context.broker.groups.read_all(ListGroups())
+    return context.pipeline.steps_after(
+        shard_results, lambda results: _response(results, request, context), context
+    )
 
 
 def _response(
-    of_shards: list[Iterator[groups.ListedGroup] | CommandRefused],
+    shard_results: list[Iterator[groups.ListedGroup] | CommandRefused],
     request: ListGroupsRequest,
     context: RequestContext,
 ) -> Steps[ListGroupsResponse]:
-    """Leave out the groups that the client may not describe."""
+    """Build the response, omitting groups that the client isn't allowed to describe."""
     response = ListGroupsResponse()
     sees_all = context.authorize(Operation.DESCRIBE, CLUSTER, if_denied=TRACE)
     wanted = GroupFilter(request.states_filter, request.types_filter)
     with_earlier = frozenset(request.include_earlier_rebalances_of)
-    for listed in of_shards:
+
+    for listed in shard_results:
         if not isinstance(listed, CommandRefused):
             for group in listed:
                 if wanted.matches(group) and (

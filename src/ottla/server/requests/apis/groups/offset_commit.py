@@ -1,11 +1,14 @@
-"""OffsetCommit (key 8): commit the offsets of a group.
+"""OffsetCommit (key 8): commit a group's offsets.
 
-Versions: 2-4 have a retention time; 6 adds leader epochs; 7 instance ids (KIP-345); 8 is flexible; 9 has
-member epochs (KIP-848) and returns GROUP_ID_NOT_FOUND; 10 names topics by id.
-Errors, per partition: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, OFFSET_METADATA_TOO_LARGE; and on every
-partition UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH,
+Versions: v2 to v4 include a retention time. Version 6 adds leader epochs, v7 instance ids (KIP-345), and v8
+the flexible encoding. Version 9 adds member epochs (KIP-848) and can return GROUP_ID_NOT_FOUND, and v10
+identifies topics by id.
+
+Errors, per partition: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, OFFSET_METADATA_TOO_LARGE. Errors that
+apply to every partition: UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH,
 REBALANCE_IN_PROGRESS, GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION, COORDINATOR_LOAD_IN_PROGRESS,
 COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
 Permissions: READ on the group and on the topic.
 """
 
@@ -34,11 +37,13 @@ def offset_commit(
     if not context.authorize_group(Operation.READ, request.group_id):
         error = ErrorCode.GROUP_AUTHORIZATION_FAILED
         return OffsetCommitResponse(topics=[refused_topic(topic, _TYPES, error) for topic in request.topics])
+
     version = context.version
     commits = OffsetCommits(request.topics, _TYPES, context, by_id=version >= _TOPIC_IDS_FROM)
     response = OffsetCommitResponse(topics=commits.topics)
     if not commits.accepted:
         return response
+
     command = CommitOffsets(
         request.group_id,
         request.generation_id_or_member_epoch,

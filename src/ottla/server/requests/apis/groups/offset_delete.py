@@ -1,10 +1,12 @@
-"""OffsetDelete (key 47): delete offsets of topics that a group does not read (KIP-496).
+"""OffsetDelete (key 47): delete a group's offsets for topics that it isn't subscribed to (KIP-496).
 
 Versions: 0.
+
 Errors: INVALID_GROUP_ID, GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP, COORDINATOR_LOAD_IN_PROGRESS,
-COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR; per partition UNKNOWN_TOPIC_OR_PARTITION,
+COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR. Per partition: UNKNOWN_TOPIC_OR_PARTITION,
 GROUP_SUBSCRIBED_TO_TOPIC.
-Permissions: DELETE on the group, READ on the topic.
+
+Permissions: DELETE on the group, and READ on the topic.
 """
 
 from ottla.protocol.authorization import Operation
@@ -30,6 +32,7 @@ def offset_delete(
     check_group(Operation.DELETE, request.group_id, context)
     if not request.group_id:
         return OffsetDeleteResponse(error_code=ErrorCode.INVALID_GROUP_ID)
+
     requested: list[_Requested] = []
     response = OffsetDeleteResponse(topics=[_topic(topic, context, requested) for topic in request.topics])
     partitions = tuple(partition for partition, _ in requested)
@@ -40,9 +43,10 @@ def offset_delete(
 def _topic(
     topic: OffsetDeleteRequestTopic, context: RequestContext, requested: list[_Requested]
 ) -> OffsetDeleteResponseTopic:
-    """Return the topic's part of the response. Append the offsets to delete to `requested`."""
+    """Build the topic's response entry, and add the offsets to be deleted to `requested`."""
     may_read = context.authorize_topic(Operation.READ, topic.name)
-    known = context.image.topics.by_name(topic.name)
+    existing = context.image.topics.by_name(topic.name)
+
     response = OffsetDeleteResponseTopic(name=topic.name)
     for partition in topic.partitions:
         index = partition.partition_index
@@ -50,7 +54,7 @@ def _topic(
         response.partitions.append(result)
         if not may_read:
             result.error_code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
-        elif known is None or index not in known.partitions:
+        elif existing is None or index not in existing.partitions:
             result.error_code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         else:
             requested.append(((topic.name, index), result))

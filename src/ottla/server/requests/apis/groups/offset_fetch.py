@@ -1,11 +1,14 @@
-"""OffsetFetch (key 9): return the committed offsets of groups.
+"""OffsetFetch (key 9): return groups' committed offsets.
 
-Versions: 2 fetches all partitions with null and has a top-level error; 5 adds leader epochs; 6 is flexible; 7
-can require stable offsets (KIP-447); 8 has many groups (KIP-709); 9 has member epochs (KIP-848); 10 names
-topics by id.
-Errors, per group (per partition in version 1): UNKNOWN_MEMBER_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH,
-COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR; per partition UNKNOWN_TOPIC_ID, UNSTABLE_OFFSET_COMMIT.
-Permissions: DESCRIBE on the group and on the topic. A list of all offsets leaves out unauthorized topics.
+Versions: v2 adds a top-level error, and fetches all partitions if the topic list is null. Version 5 adds
+leader epochs, and v6 the flexible encoding. Version 7 can require stable offsets (KIP-447), v8 can fetch
+several groups (KIP-709), v9 adds member epochs (KIP-848), and v10 identifies topics by id.
+
+Errors, per group (or per partition in v1): UNKNOWN_MEMBER_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH,
+COORDINATOR_LOAD_IN_PROGRESS, NOT_COORDINATOR. Per partition: UNKNOWN_TOPIC_ID, UNSTABLE_OFFSET_COMMIT.
+
+Permissions: DESCRIBE on the group and on the topic. When all offsets are requested, unauthorized topics are
+omitted.
 """
 
 from collections.abc import Iterable
@@ -47,6 +50,7 @@ def offset_fetch(
             groups.append(_fetch(group, request.require_stable, context))
             yield
         return all_of(groups).then(lambda fetched: OffsetFetchResponse(groups=fetched))
+
     topics = None if request.topics is None else (yield from map_in_steps(_as_named, request.topics))
     group = OffsetFetchRequestGroup(group_id=request.group_id, topics=topics)
     response = _fetch(group, request.require_stable, context)
@@ -59,10 +63,12 @@ def _fetch(
 ) -> Deferred[OffsetFetchResponseGroup]:
     if not context.authorize_group(Operation.DESCRIBE, group.group_id):
         return settled(_error_group(group, ErrorCode.GROUP_AUTHORIZATION_FAILED, context.version))
+
     refused: list[FetchedOffset] = []
     requested = None if group.topics is None else tuple(_requested(group.topics, context, refused))
     command = FetchOffsets(group.group_id, group.member_id, group.member_epoch, requested, require_stable)
-    # Stable offsets must take transactions into account whose records are not committed yet.
+
+    # Stable offsets have to take into account transactions whose records haven't been committed yet.
     run = context.broker.groups.submit if require_stable else context.broker.groups.read
     return run(group.group_id, command).then(lambda fetched: _group(group, fetched, refused, context))
 
@@ -70,15 +76,16 @@ def _fetch(
 def _requested(
     topics: Iterable[OffsetFetchRequestTopics], context: RequestContext, refused: list[FetchedOffset]
 ) -> Iterable[RequestedOffset]:
-    """Yield offsets that the coordinator must fetch. Append the refused partitions to `refused`."""
+    """Yield the offsets that the coordinator should fetch, and add rejected partitions to `refused`."""
     for topic in topics:
         name = topic.name
         if context.version >= _TOPIC_IDS_FROM:
-            known = context.image.topics.by_id(topic.topic_id)
-            if known is None:
+            existing = context.image.topics.by_id(topic.topic_id)
+            if existing is None:
                 refused += _error_results(topic, ErrorCode.UNKNOWN_TOPIC_ID)
                 continue
-            name = known.name
+            name = existing.name
+
         if not context.authorize_topic(Operation.DESCRIBE, name):
             refused += _error_results(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
             continue
@@ -100,11 +107,13 @@ def _group(
 ) -> OffsetFetchResponseGroup:
     if isinstance(fetched, CommandRefused):
         return _error_group(group, _for_old_clients(fetched.error), context.version)
+
     offsets: Iterable[FetchedOffset] = [*fetched, *refused]
     if group.topics is None:
         offsets = [offset for offset in fetched if context.authorize_topic(Operation.DESCRIBE, offset.topic)]
         if context.version >= _TOPIC_IDS_FROM:
             offsets = _add_topic_ids(offsets, context)
+
     topics: dict[tuple[str, bytes], OffsetFetchResponseTopics] = {}
     for offset in offsets:
         key = offset.topic, offset.topic_id
@@ -123,7 +132,7 @@ def _group(
 
 
 def _add_topic_ids(fetched: Iterable[FetchedOffset], context: RequestContext) -> Iterable[FetchedOffset]:
-    """Add topic ids to all offsets of a group. Leave out offsets of deleted topics, which have no id."""
+    """Add topic ids to a group's offsets, skipping deleted topics, which no longer have an id."""
     for offset in fetched:
         topic = context.image.topics.by_name(offset.topic)
         if topic is not None and topic.id != ZERO:

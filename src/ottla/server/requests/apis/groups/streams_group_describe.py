@@ -1,9 +1,11 @@
-"""StreamsGroupDescribe (key 89): describe streams groups, with their topology, members and tasks (KIP-1071).
+"""StreamsGroupDescribe (key 89): describe streams groups' topologies, members and tasks (KIP-1071).
 
-Versions: 1 returns the assignor, and the description of the topology if the request asks for it (KIP-1331).
-Errors, per group: GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION (without `streams.version` 1),
-INVALID_GROUP_ID, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
-Permissions: DESCRIBE on the group and on all topics of the topology.
+Versions: v1 also returns the assignor and, if requested, the topology description (KIP-1331).
+
+Errors, per group: GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION (without `streams.version` 1), INVALID_GROUP_ID,
+COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
+Permissions: DESCRIBE on the group and on every topic in its topology.
 """
 
 from collections.abc import Iterable, Mapping
@@ -53,6 +55,7 @@ def streams_group_describe(
                     "The described group uses topics that the client is not authorized to describe."
                 ),
             )
+
         group = _group(group_id, response, context)
         if request.include_topology_description:
             _add_description(group, response.progress.description)
@@ -164,8 +167,8 @@ def _assignment(tasks: Tasks) -> Assignment:
     active, standby, warmup = [
         [
             TaskIds(subtopology_id=subtopology_id, partitions=partitions)
-            for subtopology_id, partitions in by_subtopology(of_role)
+            for subtopology_id, partitions in by_subtopology(role_tasks)
         ]
-        for of_role in tasks
+        for role_tasks in tasks
     ]
     return Assignment(active_tasks=active, standby_tasks=standby, warmup_tasks=warmup)

@@ -1,10 +1,12 @@
 """StreamsGroupHeartbeat (key 88): join a streams group, and get the tasks to run (KIP-1071).
 
-Versions: 1 can ask for the description of the topology (KIP-1331).
+Versions: in v1, the response can ask the member for its topology description (KIP-1331).
+
 Errors: INVALID_REQUEST, STREAMS_INVALID_TOPOLOGY, GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED,
 UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID, UNSUPPORTED_VERSION
-(without `streams.version` 1); COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
-Permissions: READ on the group, DESCRIBE on the topics, CREATE on internal topics that are missing.
+(without `streams.version` 1), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
+Permissions: READ on the group, DESCRIBE on the topics, and CREATE on any missing internal topics.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -47,6 +49,7 @@ def streams_group_heartbeat(
     if not supports_streams_protocol(context):
         raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
     check_group(Operation.READ, request.group_id, context)
+
     topology = None if request.topology is None else topology_of(request.topology)
     if topology is not None:
         _check_topics(topology, context)
@@ -63,11 +66,11 @@ def streams_group_heartbeat(
     return context.broker.groups.submit(request.group_id, heartbeat).then(translate)
 
 
-# The request
+# Validating and translating the request
 
 
 def _check_topics(topology: Topology, context: RequestContext) -> None:
-    """Raise ApiError for topics that the client may not use."""
+    """Raise ApiError if the topology includes topics that the client may not use."""
     names = sorted(topology.used_topics)
     internal = [name for name in names if is_internal(name)]
     if internal:
@@ -75,28 +78,32 @@ def _check_topics(topology: Topology, context: RequestContext) -> None:
             ErrorCode.STREAMS_INVALID_TOPOLOGY,
             f"Use of Kafka internal topics {','.join(internal)} in a Kafka Streams topology is prohibited.",
         )
+
     invalid = [name for name in names if topic_name_error(name) is not None]
     if invalid:
         raise ApiError(
             ErrorCode.STREAMS_INVALID_TOPOLOGY, f"Topic names {','.join(invalid)} are not valid topic names."
         )
+
     if len(permitted_topics(Operation.DESCRIBE, names, context)) < len(names):
         raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 
 
 def _check(request: StreamsGroupHeartbeatRequest, topology: Topology | None) -> None:
-    """Raise ApiError for a request that no correct client sends."""
+    """Raise ApiError for a request that a well-behaved client would never send."""
     if topology is not None and any(subtopology.source_topic_regex for subtopology in topology.subtopologies):
         raise _invalid("Regular expressions for source topics are not supported yet.")
-    texts = {
+
+    fields = {
         "MemberId": request.member_id,
         "GroupId": request.group_id,
         "InstanceId": request.instance_id,
         "RackId": request.rack_id,
     }
-    for name, text in texts.items():
+    for name, text in fields.items():
         if text is not None and not text.strip():
             raise _invalid(f"{name} can't be empty.")
+
     _check_epoch(request)
     tasks = (request.active_tasks, request.standby_tasks, request.warmup_tasks)
     if any(task_ids is None for task_ids in tasks) and any(task_ids is not None for task_ids in tasks):
@@ -157,17 +164,17 @@ def _command(
 def _offsets(offsets: Sequence[TaskOffset] | None) -> Mapping[TaskId, int] | None:
     if offsets is None:
         return None
-    found = {TaskId(task.subtopology_id, task.partition): task.offset for task in offsets}
-    if len(found) < len(offsets):
+    by_task = {TaskId(task.subtopology_id, task.partition): task.offset for task in offsets}
+    if len(by_task) < len(offsets):
         raise _invalid("Task offsets contain a duplicate entry.")
-    return found
+    return by_task
 
 
-# The response
+# Building the response
 
 
 def _create_topics(response: HeartbeatResponse, context: RequestContext) -> HeartbeatResponse:
-    """Create missing topics of the application, or tell the client that it is not authorized."""
+    """Create the application's missing topics, or report that the client isn't authorized to."""
     names = [topic.name for topic in response.missing_topics]
     if not context.authorize(Operation.CREATE, CLUSTER, if_denied=TRACE):
         refused = sorted(set(names) - permitted_topics(Operation.CREATE, names, context))
@@ -181,6 +188,7 @@ def _create_topics(response: HeartbeatResponse, context: RequestContext) -> Hear
                     for problem in response.problems
                 )
             )
+
     context.broker.auto_creation.create_topics(map(_creatable, response.missing_topics), context.session)
     return response
 

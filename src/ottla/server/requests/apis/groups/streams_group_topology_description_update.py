@@ -1,11 +1,13 @@
-"""StreamsGroupTopologyDescriptionUpdate (key 93): store the description of a topology (KIP-1331).
+"""StreamsGroupTopologyDescriptionUpdate (key 93): store a topology description (KIP-1331).
 
-Members send it when a response to StreamsGroupHeartbeat asks for it.
-Errors: INVALID_REQUEST, GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED
-(longer than 1 MiB), UNSUPPORTED_VERSION (without `streams.version` 1 or
-`group.streams.topology.description.plugin.class`); COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
+A member sends this request when a StreamsGroupHeartbeat response asks it to.
+
+Errors: INVALID_REQUEST, GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED (if
+the description exceeds 1 MiB), UNSUPPORTED_VERSION (without `streams.version` 1 or
+`group.streams.topology.description.plugin.class`), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
 NOT_COORDINATOR.
-Permissions: READ on the group.
+
+Permission: READ on the group.
 """
 
 from ottla.protocol.authorization import Operation
@@ -38,6 +40,7 @@ def streams_group_topology_description_update(
     for name, text in (("MemberId", request.member_id), ("GroupId", request.group_id)):
         if not text.strip():
             raise ApiError(ErrorCode.INVALID_REQUEST, f"{name} can't be empty.")
+
     update = UpdateTopologyDescription(
         request.group_id, request.member_id, request.topology_epoch, request.topology_description
     )

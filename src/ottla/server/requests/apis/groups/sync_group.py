@@ -1,9 +1,13 @@
-"""SyncGroup (key 14): get the member's assignment. The group leader sends all members' assignments.
+"""SyncGroup (key 14): get a member's assignment, which the group leader supplies for all members.
 
-Versions: 3 adds instance ids (KIP-345); 4 is flexible; 5 requires the protocol (KIP-559). Errors:
-INVALID_GROUP_ID, INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION,
-REBALANCE_IN_PROGRESS; COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR. Permission:
-READ on the group.
+Versions: v3 adds instance ids (KIP-345), v4 adds the flexible encoding, and v5 requires the protocol type and
+name (KIP-559).
+
+Errors: INVALID_GROUP_ID, INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID,
+ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
+NOT_COORDINATOR.
+
+Permission: READ on the group.
 """
 
 from ottla.protocol.authorization import Operation

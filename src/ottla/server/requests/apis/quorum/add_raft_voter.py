@@ -1,8 +1,10 @@
-"""AddRaftVoter (key 80): add a controller to the voters of the quorum (KIP-853).
+"""AddRaftVoter (key 80): add a controller to the quorum as a voter (KIP-853).
 
-Versions: 1 can return before the change is committed.
-Errors: UNSUPPORTED_VERSION while kraft.version is 0, DUPLICATE_VOTER, INVALID_REQUEST,
-REQUEST_TIMED_OUT, INCONSISTENT_CLUSTER_ID, NOT_LEADER_OR_FOLLOWER, BROKER_NOT_AVAILABLE.
+Versions: v1 can respond before the change is committed.
+
+Errors: UNSUPPORTED_VERSION (while kraft.version is 0), DUPLICATE_VOTER, INVALID_REQUEST, REQUEST_TIMED_OUT,
+INCONSISTENT_CLUSTER_ID, NOT_LEADER_OR_FOLLOWER, BROKER_NOT_AVAILABLE.
+
 Permission: ALTER on the cluster.
 """
 

@@ -1,7 +1,9 @@
 """AllocateProducerIds (key 67): allocate a block of producer ids to a broker (KIP-730).
 
 Versions: 0.
+
 Errors: STALE_BROKER_EPOCH, NOT_CONTROLLER.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

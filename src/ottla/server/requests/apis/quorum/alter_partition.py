@@ -1,8 +1,10 @@
-"""AlterPartition (key 56): change the ISR of partitions, as their leader proposes (KIP-497).
+"""AlterPartition (key 56): apply the ISR changes that a partition leader proposes (KIP-497).
 
-Versions: 2 names topics by id, 3 adds broker epochs (KIP-903).
-Errors: STALE_BROKER_EPOCH, NOT_CONTROLLER; per partition UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION,
+Versions: v2 identifies topics by id, and v3 adds broker epochs (KIP-903).
+
+Errors: STALE_BROKER_EPOCH, NOT_CONTROLLER. Per partition: UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION,
 FENCED_LEADER_EPOCH, INVALID_UPDATE_VERSION, INVALID_REQUEST, INELIGIBLE_REPLICA, NEW_LEADER_ELECTED.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

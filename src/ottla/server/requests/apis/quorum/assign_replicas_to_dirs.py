@@ -1,8 +1,10 @@
 """AssignReplicasToDirs (key 73): record which log directories a broker's replicas are in (KIP-858).
 
 Versions: 0.
-Errors: STALE_BROKER_EPOCH, UNSUPPORTED_VERSION, NOT_CONTROLLER; per partition UNKNOWN_TOPIC_ID,
+
+Errors: STALE_BROKER_EPOCH, UNSUPPORTED_VERSION, NOT_CONTROLLER. Per partition: UNKNOWN_TOPIC_ID,
 UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

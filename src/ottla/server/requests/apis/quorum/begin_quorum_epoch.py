@@ -1,7 +1,9 @@
-"""BeginQuorumEpoch (key 53): announce a new leader of the quorum.
+"""BeginQuorumEpoch (key 53): announce a new quorum leader.
 
-Versions: 0 to 1; 1 adds directory ids and endpoints (KIP-853).
+Versions: 0 and 1. Version 1 adds directory ids and endpoints (KIP-853).
+
 Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST, FENCED_LEADER_EPOCH, INVALID_VOTER_KEY.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

@@ -1,7 +1,9 @@
 """BrokerHeartbeat (key 63): keep a broker's session alive, and fence or unfence the broker.
 
-Versions: 1 adds failed log directories (KIP-858), 2 cordoned ones.
+Versions: v1 reports failed log directories (KIP-858), and v2 also reports cordoned ones.
+
 Errors: STALE_BROKER_EPOCH, NOT_CONTROLLER.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

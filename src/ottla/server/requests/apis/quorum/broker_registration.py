@@ -1,9 +1,11 @@
 """BrokerRegistration (key 62): register a broker with the cluster.
 
-Versions: 1 to 4; 2 adds log directories, 3 the previous broker epoch (KIP-966), 4 features whose lowest level
-is 0.
+Versions: 1 to 4. Version 2 adds log directories, v3 the previous broker epoch (KIP-966), and v4 features
+whose minimum level is 0.
+
 Errors: DUPLICATE_BROKER_REGISTRATION, INCONSISTENT_CLUSTER_ID, INVALID_REGISTRATION, UNSUPPORTED_VERSION,
 NOT_CONTROLLER.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

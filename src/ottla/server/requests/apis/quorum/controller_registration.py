@@ -1,7 +1,9 @@
-"""ControllerRegistration (key 70): register a controller with the active one (KIP-919).
+"""ControllerRegistration (key 70): register a controller with the active controller (KIP-919).
 
 Versions: 0.
+
 Errors: NOT_CONTROLLER, UNSUPPORTED_VERSION.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

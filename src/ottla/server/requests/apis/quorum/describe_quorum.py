@@ -1,7 +1,9 @@
-"""DescribeQuorum (key 55): describe the leader and the replicas of the metadata quorum (KIP-595).
+"""DescribeQuorum (key 55): describe the metadata quorum's leader and replicas (KIP-595).
 
-Versions: 0 to 2; 1 adds fetch times (KIP-836), 2 directory ids and endpoints (KIP-853).
+Versions: 0 to 2. Version 1 adds fetch times (KIP-836), and v2 directory ids and endpoints (KIP-853).
+
 Errors, per partition: NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION.
+
 Permission: DESCRIBE on the cluster.
 """
 

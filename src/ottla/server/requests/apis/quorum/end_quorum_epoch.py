@@ -1,7 +1,9 @@
-"""EndQuorumEpoch (key 54): announce that the leader of the quorum resigns.
+"""EndQuorumEpoch (key 54): announce that the quorum leader is resigning.
 
-Versions: 0 to 1; 1 adds directory ids and endpoints (KIP-853).
+Versions: 0 and 1. Version 1 adds directory ids and endpoints (KIP-853).
+
 Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST, FENCED_LEADER_EPOCH.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

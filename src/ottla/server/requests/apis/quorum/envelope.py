@@ -1,8 +1,10 @@
 """Envelope (key 58): forward a client's request from a broker to the active controller (KIP-590).
 
-Errors: INVALID_REQUEST for an API that brokers do not forward, UNSUPPORTED_VERSION for a request that can't
-be decoded, PRINCIPAL_DESERIALIZATION_FAILURE, NOT_CONTROLLER, UNKNOWN_SERVER_ERROR for a bug.
-Permission: CLUSTER_ACTION on the cluster. The embedded request needs the client's own permissions.
+Errors: NOT_CONTROLLER; PRINCIPAL_DESERIALIZATION_FAILURE; INVALID_REQUEST for an API that brokers don't
+forward; UNSUPPORTED_VERSION if the embedded request can't be decoded; UNKNOWN_SERVER_ERROR if it hits a bug.
+
+Permission: CLUSTER_ACTION on the cluster. The embedded request is authorized separately, with the client's
+own permissions.
 """
 
 from collections import defaultdict
@@ -32,11 +34,13 @@ def envelope(
     check_cluster(Operation.CLUSTER_ACTION, context)
     if not context.controller.active_controller.is_active:
         raise ApiError(ErrorCode.NOT_CONTROLLER)
+
     session = _session(request)
     try:
         response = context.handle_embedded(request.request_data, session)
-    except Exception as fault:  # noqa: BLE001  the connection also has the requests of other clients
+    except Exception as fault:  # noqa: BLE001  # other clients' requests share this connection
         return _refuse(context, fault)
+
     if isinstance(response, Deferred):
         return response.then(partial(_wrap_late, request, context)).recover(partial(_refuse, context))
     return _wrap(response)
@@ -48,7 +52,7 @@ def _refuse(context: RequestContext, fault: Exception) -> EnvelopeResponse:
         case ApiError():
             return EnvelopeResponse(error_code=fault.code)
         case AclsNotLoaded():
-            return EnvelopeResponse(error_code=ErrorCode.NOT_CONTROLLER)  # the broker tries again
+            return EnvelopeResponse(error_code=ErrorCode.NOT_CONTROLLER)  # makes the broker retry
         case ProtocolError() | UnsupportedVersion():
             return EnvelopeResponse(error_code=ErrorCode.UNSUPPORTED_VERSION)
         case _:
@@ -57,14 +61,16 @@ def _refuse(context: RequestContext, fault: Exception) -> EnvelopeResponse:
 
 
 def _session(request: EnvelopeRequest) -> Session:
-    """Return the session of the client that sent the embedded request to a broker."""
+    """Reconstruct the session of the client that originally sent the embedded request."""
     if len(request.client_host_address) not in (4, 16):
         raise ApiError(ErrorCode.INVALID_REQUEST, "Failed to parse client address")
+
     try:
         source = Reader(request.request_principal or b"")
         principal = DefaultPrincipalData.read(source, source.int16())
     except (ProtocolError, UnsupportedVersion) as error:
         raise ApiError(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE) from error
+
     client_host = java_text(str(ip_address(request.client_host_address)))
     user = Principal(principal.type, principal.name)
     return Session(user, client_host, principal.token_authenticated)
@@ -73,7 +79,7 @@ def _session(request: EnvelopeRequest) -> Session:
 def _wrap_late(
     request: EnvelopeRequest, context: RequestContext, response: ResponseFrame
 ) -> EnvelopeResponse:
-    """Wrap a deferred response. If this controller has resigned meanwhile, the broker tries again."""
+    """Wrap a deferred response, making the broker retry if this controller has resigned in between."""
     if response is not None and not context.controller.active_controller.is_active:
         header = read_header(request.request_data)
         body = response[4:]
@@ -87,5 +93,5 @@ def _wrap_late(
 
 
 def _wrap(response: ResponseFrame) -> EnvelopeResponse:
-    """Wrap a response frame, without its size."""
+    """Wrap a response frame in an Envelope response, dropping its size prefix."""
     return EnvelopeResponse(response_data=bytes(response[4:]) if response is not None else None)

@@ -1,9 +1,11 @@
-"""FetchSnapshot (key 59): read a part of a metadata snapshot, for replicas that lack it (KIP-630).
+"""FetchSnapshot (key 59): read part of a metadata snapshot, for a replica that needs it (KIP-630).
 
-Versions: 0 to 1; 1 adds the voter's directory id.
-Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST; per partition UNKNOWN_TOPIC_OR_PARTITION,
+Versions: 0 and 1. Version 1 adds the voter's directory id.
+
+Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST. Per partition: UNKNOWN_TOPIC_OR_PARTITION,
 FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER, BROKER_NOT_AVAILABLE, SNAPSHOT_NOT_FOUND,
 POSITION_OUT_OF_RANGE.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

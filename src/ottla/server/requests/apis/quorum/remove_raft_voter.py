@@ -1,7 +1,8 @@
-"""RemoveRaftVoter (key 81): remove a controller from the voters of the quorum (KIP-853).
+"""RemoveRaftVoter (key 81): remove a controller from the quorum's voters (KIP-853).
 
-Errors: UNSUPPORTED_VERSION while kraft.version is 0, VOTER_NOT_FOUND, INVALID_REQUEST,
-REQUEST_TIMED_OUT, INCONSISTENT_CLUSTER_ID, NOT_LEADER_OR_FOLLOWER, BROKER_NOT_AVAILABLE.
+Errors: UNSUPPORTED_VERSION (while kraft.version is 0), VOTER_NOT_FOUND, INVALID_REQUEST, REQUEST_TIMED_OUT,
+INCONSISTENT_CLUSTER_ID, NOT_LEADER_OR_FOLLOWER, BROKER_NOT_AVAILABLE.
+
 Permission: ALTER on the cluster.
 """
 

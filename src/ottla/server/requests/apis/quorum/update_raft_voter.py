@@ -1,8 +1,10 @@
-"""UpdateRaftVoter (key 82): update the endpoints and supported versions of a voter (KIP-853).
+"""UpdateRaftVoter (key 82): update a voter's endpoints and supported versions (KIP-853).
 
 Versions: 0.
+
 Errors: INCONSISTENT_CLUSTER_ID, FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER,
 BROKER_NOT_AVAILABLE, INVALID_REQUEST, VOTER_NOT_FOUND, REQUEST_TIMED_OUT.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

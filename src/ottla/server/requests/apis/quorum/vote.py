@@ -1,7 +1,9 @@
-"""Vote (key 52): request the vote of a replica.
+"""Vote (key 52): ask a replica for its vote in a quorum election.
 
-Versions: 0 to 2; 1 adds directory ids (KIP-853), 2 pre-votes (KIP-996).
+Versions: 0 to 2. Version 1 adds directory ids (KIP-853), and v2 pre-votes (KIP-996).
+
 Errors: INCONSISTENT_CLUSTER_ID, INVALID_REQUEST, FENCED_LEADER_EPOCH, INVALID_VOTER_KEY.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

@@ -1,8 +1,10 @@
 """SaslAuthenticate (key 36): exchange one SASL token (KIP-152).
 
-Versions: 1 returns how long the session lasts (KIP-368).
-Errors: SASL_AUTHENTICATION_FAILED, after which the connection closes; ILLEGAL_SASL_STATE if the client is
-already authenticated, or if the listener does not use SASL.
+Versions: v1 also returns the session's lifetime (KIP-368).
+
+Errors: SASL_AUTHENTICATION_FAILED, after which the connection is closed; ILLEGAL_SASL_STATE if the client is
+already authenticated, or if the listener doesn't use SASL.
+
 Permission: none.
 """
 
@@ -23,6 +25,7 @@ def sasl_authenticate(
         raise ApiError(
             ErrorCode.ILLEGAL_SASL_STATE, "SaslAuthenticate request received after successful authentication"
         )
+
     try:
         step = authenticator.respond(request.auth_bytes, connection)
     except AuthenticationError as failure:
@@ -30,6 +33,7 @@ def sasl_authenticate(
             error_code=ErrorCode.SASL_AUTHENTICATION_FAILED, error_message=str(failure)
         )
         return authenticator.refuse(failure, response, connection)
+
     return SaslAuthenticateResponse(
         error_message=None, auth_bytes=step.response, session_lifetime_ms=step.session_ms or 0
     )

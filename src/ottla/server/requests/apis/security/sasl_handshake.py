@@ -1,9 +1,12 @@
 """SaslHandshake (key 17): choose the SASL mechanism (KIP-43, KIP-152).
 
-Versions: after 0 the client sends raw SASL tokens, after 1 it wraps them in SaslAuthenticate.
-Errors: UNSUPPORTED_SASL_MECHANISM with the supported ones, after which the connection closes;
-ILLEGAL_SASL_STATE if the client is authenticated and need not re-authenticate, or if the listener does not
-use SASL.
+Versions: after a v0 handshake, the client sends raw SASL tokens. After a v1 handshake, it wraps them in
+SaslAuthenticate requests.
+
+Errors: UNSUPPORTED_SASL_MECHANISM, which lists the supported mechanisms and then closes the connection;
+ILLEGAL_SASL_STATE if the client is already authenticated and doesn't need to re-authenticate, or if the
+listener doesn't use SASL.
+
 Permission: none.
 """
 
@@ -22,11 +25,13 @@ def sasl_handshake(
     sasl = context.connection.sasl
     if sasl is None or not sasl.may_start(context.now.mono_ms):
         return SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE)
+
     response = SaslHandshakeResponse(mechanisms=list(sasl.mechanisms))
     if request.mechanism not in sasl.mechanisms:
         response.error_code = ErrorCode.UNSUPPORTED_SASL_MECHANISM
         failure = AuthenticationError(f"Unsupported SASL mechanism {request.mechanism}")
         return context.pipeline.authenticator.refuse(failure, response, connection)
+
     sasl.start(request.mechanism, context.now.mono_ms, has_headers=context.version >= 1)
     connection.repeated = None
     return response

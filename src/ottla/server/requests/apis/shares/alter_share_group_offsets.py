@@ -1,9 +1,11 @@
-"""AlterShareGroupOffsets (key 91): move the start offsets of a share group without members (KIP-932).
+"""AlterShareGroupOffsets (key 91): change an empty share group's start offsets (KIP-932).
 
 Versions: 0.
-Errors: NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND for a group of another type, UNSUPPORTED_VERSION (without
-`share.version` 1), INVALID_GROUP_ID; per partition: UNKNOWN_TOPIC_OR_PARTITION, and errors of the share
+
+Errors: NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND (for a group of another type), UNSUPPORTED_VERSION (without
+`share.version` 1), INVALID_GROUP_ID. Per partition: UNKNOWN_TOPIC_OR_PARTITION, or any error from the share
 coordinator.
+
 Permissions: READ on the group and the topics.
 """
 
@@ -30,6 +32,7 @@ def alter_share_group_offsets(
     request: AlterShareGroupOffsetsRequest, context: RequestContext
 ) -> Deferred[AlterShareGroupOffsetsResponse]:
     check_administrator(Operation.READ, request.group_id, context)
+
     topics = context.image.topics
     groups = context.broker.groups
     group_id = request.group_id
@@ -65,13 +68,14 @@ def _response(
         name = requested.topic_name
         topic = context.image.topics.by_name(requested.topic_name)
         is_permitted = name in permitted
-        otherwise = (
+        default_error = (
             ErrorCode.UNKNOWN_TOPIC_OR_PARTITION if is_permitted else ErrorCode.TOPIC_AUTHORIZATION_FAILED
         )
         topic_id = ZERO if topic is None else topic.id
+
         described = AlterShareGroupOffsetsResponseTopic(topic_name=name, topic_id=topic_id)
         for partition in requested.partitions:
-            error = errors.get(TopicIdPartition(topic_id, partition.partition_index), otherwise)
+            error = errors.get(TopicIdPartition(topic_id, partition.partition_index), default_error)
             described.partitions.append(
                 AlterShareGroupOffsetsResponsePartition(
                     partition_index=partition.partition_index,

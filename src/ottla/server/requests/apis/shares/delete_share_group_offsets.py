@@ -1,9 +1,11 @@
-"""DeleteShareGroupOffsets (key 92): let a share group without members start again in some topics (KIP-932).
+"""DeleteShareGroupOffsets (key 92): delete an empty share group's offsets for some topics (KIP-932).
 
 Versions: 0.
+
 Errors: NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION (without `share.version` 1),
-INVALID_GROUP_ID; per topic: UNKNOWN_TOPIC_OR_PARTITION, and errors of the share coordinator.
-Permissions: DELETE on the group, READ on the topics.
+INVALID_GROUP_ID. Per topic: UNKNOWN_TOPIC_OR_PARTITION, or any error from the share coordinator.
+
+Permissions: DELETE on the group, and READ on the topics.
 """
 
 from collections.abc import Mapping
@@ -62,19 +64,21 @@ def _topic(
     name: str, errors: Errors, context: RequestContext, *, is_permitted: bool
 ) -> DeleteShareGroupOffsetsResponseTopic:
     topic = context.image.topics.by_name(name)
-    found = [error for (topic_id, _), error in errors.items() if topic is not None and topic_id == topic.id]
+    codes = [error for (topic_id, _), error in errors.items() if topic is not None and topic_id == topic.id]
+
     if not is_permitted:
         error = ErrorCode.TOPIC_AUTHORIZATION_FAILED
         message = ErrorCode.TOPIC_AUTHORIZATION_FAILED.text
-    elif not found:
+    elif not codes:
         error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         message = error.text if topic is None else "There is no offset information to delete."
     else:
-        error = next((code for code in found if code), ErrorCode.NONE)
+        error = next((code for code in codes if code), ErrorCode.NONE)
         message = error.text
+
     return DeleteShareGroupOffsetsResponseTopic(
         topic_name=name,
-        topic_id=topic.id if topic is not None and found else ZERO,
+        topic_id=topic.id if topic is not None and codes else ZERO,
         error_code=error,
         error_message=message if error else None,
     )

@@ -1,8 +1,10 @@
-"""DeleteShareGroupState (key 86): delete the state of a share group in a partition (KIP-932).
+"""DeleteShareGroupState (key 86): delete a share group's state for a partition (KIP-932).
 
 Versions: 0.
-Errors, per partition: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION; COORDINATOR_LOAD_IN_PROGRESS,
+
+Errors, per partition: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, COORDINATOR_LOAD_IN_PROGRESS,
 COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

@@ -1,8 +1,12 @@
-"""DescribeShareGroupOffsets (key 90): return the start offsets of share groups (KIP-932).
+"""DescribeShareGroupOffsets (key 90): return share groups' start offsets (KIP-932).
 
-Versions: 1 adds the lag (KIP-1226).
+The start offset is -1 for a partition that has no state.
+
+Versions: v1 adds the lag (KIP-1226).
+
 Errors, per group: UNSUPPORTED_VERSION (without `share.version` 1), COORDINATOR_LOAD_IN_PROGRESS,
-COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR. A partition without a state has the start offset -1.
+COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
 Permissions: DESCRIBE on the group and the topics.
 """
 
@@ -43,8 +47,10 @@ Described = DescribeShareGroupOffsetsResponseGroup
 def describe_share_group_offsets(
     request: DescribeShareGroupOffsetsRequest, context: RequestContext
 ) -> Steps[Deferred[DescribeShareGroupOffsetsResponse]]:
-    # A small request can name a large group many times, so duplicates must cause no work.
-    keys = [group.group_id if group.topics is None else at for at, group in enumerate(request.groups)]
+    # A small request could list a large group many times, so describe each group only once.
+    keys = [
+        group.group_id if group.topics is None else position for position, group in enumerate(request.groups)
+    ]
     described = {}
     for key, group in zip(keys, request.groups, strict=True):
         if key not in described:
@@ -73,6 +79,7 @@ def _describe(
             visible = permitted_topics(Operation.DESCRIBE, topics, context)
             steps = _topics(group_id, {name: topics[name] for name in topics if name in visible}, context)
             return at_once(steps)
+
         error = group.error
         if error is ErrorCode.GROUP_ID_NOT_FOUND:
             return settled(Described(group_id=group_id))
@@ -112,8 +119,9 @@ def _topic(
             for index in indexes
         ]
         return settled(DescribeShareGroupOffsetsResponseTopic(topic_name=name, partitions=partitions))
-    found = yield from map_in_steps(lambda index: _partition(group_id, topic, index, context), indexes)
-    return all_of(found).then(
+
+    pending = yield from map_in_steps(lambda index: _partition(group_id, topic, index, context), indexes)
+    return all_of(pending).then(
         lambda partitions: DescribeShareGroupOffsetsResponseTopic(
             topic_name=name, topic_id=topic.id, partitions=partitions
         )
@@ -129,6 +137,7 @@ def _partition(
         )
         if summary.error_code:
             return settled(described)
+
         described.start_offset = summary.start_offset
         described.leader_epoch = summary.leader_epoch
         if summary.start_offset < 0 or summary.delivery_complete_count < 0:
@@ -136,7 +145,7 @@ def _partition(
         processed = summary.start_offset + summary.delivery_complete_count
 
         def set_lag(end: int | None) -> DescribeShareGroupOffsetsResponsePartition:
-            # A group can start after the end of the log.
+            # A group's start offset can be beyond the end of the log.
             described.lag = _UNKNOWN if end is None else max(end - processed, _UNKNOWN)
             return described
 

@@ -1,8 +1,10 @@
-"""InitializeShareGroupState (key 83): set the start offset of a share group in a partition (KIP-932).
+"""InitializeShareGroupState (key 83): set a share group's start offset for a partition (KIP-932).
 
 Versions: 0.
-Errors, per partition: INVALID_REQUEST, FENCED_STATE_EPOCH, UNKNOWN_TOPIC_OR_PARTITION;
+
+Errors, per partition: INVALID_REQUEST, FENCED_STATE_EPOCH, UNKNOWN_TOPIC_OR_PARTITION,
 COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

@@ -1,8 +1,10 @@
-"""ReadShareGroupState (key 84): the leader of a partition reads which records a share group has processed.
+"""ReadShareGroupState (key 84): tell a partition leader which records a share group has processed.
 
 Versions: 0.
-Errors, per partition: INVALID_REQUEST, FENCED_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION;
+
+Errors, per partition: INVALID_REQUEST, FENCED_LEADER_EPOCH, UNKNOWN_TOPIC_OR_PARTITION,
 COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

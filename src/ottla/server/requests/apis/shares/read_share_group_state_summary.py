@@ -1,8 +1,10 @@
-"""ReadShareGroupStateSummary (key 87): read the start offset of a share group in a partition (KIP-932).
+"""ReadShareGroupStateSummary (key 87): read a share group's start offset for a partition (KIP-932).
 
-Versions: 1 adds the number of processed records (KIP-1226).
-Errors, per partition: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION; COORDINATOR_LOAD_IN_PROGRESS,
+Versions: v1 adds the number of processed records (KIP-1226).
+
+Errors, per partition: INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, COORDINATOR_LOAD_IN_PROGRESS,
 COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

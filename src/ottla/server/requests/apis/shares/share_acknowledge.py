@@ -1,9 +1,12 @@
-"""ShareAcknowledge (key 79): report which records were processed, without fetching others (KIP-932).
+"""ShareAcknowledge (key 79): report which records were processed, without fetching more (KIP-932).
 
-Versions: 2 can renew acquisition locks (KIP-1222). Errors: INVALID_REQUEST, SHARE_SESSION_NOT_FOUND,
-INVALID_SHARE_SESSION_EPOCH, UNSUPPORTED_VERSION (without `share.version` 1). Per partition:
-INVALID_RECORD_STATE for records that the member has not acquired, INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER,
-UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, COORDINATOR_NOT_AVAILABLE if the result can't be stored.
+Versions: v2 can renew acquisition locks (KIP-1222).
+
+Errors: INVALID_REQUEST, SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH, UNSUPPORTED_VERSION (without
+`share.version` 1). Per partition: INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_ID,
+UNKNOWN_TOPIC_OR_PARTITION; INVALID_RECORD_STATE for records that the member hasn't acquired;
+COORDINATOR_NOT_AVAILABLE if the result can't be stored.
+
 Permissions: READ on the group and the topics.
 """
 
@@ -34,6 +37,7 @@ def share_acknowledge(
     def respond(results: Results) -> ShareAcknowledgeResponse:
         if epoch == FINAL_EPOCH:
             partitions.leave(session)
+
         topics: dict[bytes, ShareAcknowledgeTopicResponse] = {}
         for key, failure in results.items():
             data = PartitionData(partition_index=key.partition)
@@ -41,6 +45,7 @@ def share_acknowledge(
                 data.error_code, data.error_message = failure
             topic = topics.setdefault(key.topic_id, ShareAcknowledgeTopicResponse(topic_id=key.topic_id))
             topic.partitions.append(data)
+
         responses = list(topics.values())
         return ShareAcknowledgeResponse(
             acquisition_lock_timeout_ms=partitions.settings(group_id).delivery.record_lock_duration_ms,

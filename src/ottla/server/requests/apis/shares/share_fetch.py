@@ -1,10 +1,13 @@
-"""ShareFetch (key 78): get records of a share group, and acknowledge earlier ones (KIP-932).
+"""ShareFetch (key 78): fetch records for a share group, and acknowledge earlier ones (KIP-932).
 
-Versions: 2 can limit the number of records strictly (KIP-1206), and renew the time for processing (KIP-1222).
+Versions: v2 can enforce a strict limit on the number of records (KIP-1206), and can renew acquisition locks
+(KIP-1222).
+
 Errors: INVALID_REQUEST, SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH, SHARE_SESSION_LIMIT_REACHED,
 UNSUPPORTED_VERSION (without `share.version` 1). Per partition: NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_ID,
-UNKNOWN_TOPIC_OR_PARTITION, COORDINATOR_NOT_AVAILABLE if the state of the group can't be read; and the errors
-of ShareAcknowledge.
+UNKNOWN_TOPIC_OR_PARTITION, COORDINATOR_NOT_AVAILABLE (if the group's state can't be read), or any
+ShareAcknowledge error.
+
 Permissions: READ on the group and the topics.
 """
 
@@ -38,7 +41,7 @@ from ottla.server.runtime.shares.share_fetching import PendingShareFetch, ShareF
 from ottla.server.runtime.shares.share_partition_leader import PartitionFailure, SharePartitionLeader
 
 _STRICT_MODE: Final = 1
-"""The value on the wire for `share.acquire.mode=record_limit`."""
+"""The wire value for `share.acquire.mode=record_limit`."""
 _USELESS_MAX: Final = 500
 """A session is closed if it has more unknown or unauthorized partitions than this."""
 
@@ -47,12 +50,14 @@ def share_fetch(request: ShareFetchRequest, context: RequestContext) -> Deferred
     group_id, member_id = check_member(request, context)
     if request.is_renew_ack:
         _check_renewal(request)
+
     try:
         session = _session(request, group_id, member_id, context)
     except ApiError as error:
         if error.code is ErrorCode.SHARE_SESSION_LIMIT_REACHED:
             return _refuse_later(request.max_wait_ms, error, context)
         raise
+
     epoch = request.share_session_epoch
     partitions = context.broker.share_partitions()
     has_acknowledgements = _has_acknowledgements(request)
@@ -60,21 +65,22 @@ def share_fetch(request: ShareFetchRequest, context: RequestContext) -> Deferred
     is_reading = epoch != FINAL_EPOCH and not request.is_renew_ack
     fetched = _fetch(request, member_id, session, context) if is_reading else settled([])
 
-    def respond(results: Results, found: list[ShareFetched]) -> ShareFetchResponse:
+    def respond(results: Results, fetch_results: list[ShareFetched]) -> ShareFetchResponse:
         if epoch == FINAL_EPOCH:
             partitions.leave(session)
-        response = _response(results, found, is_complete=epoch == INITIAL_EPOCH)
+
+        response = _response(results, fetch_results, is_complete=epoch == INITIAL_EPOCH)
         response.node_endpoints = add_leaders(response.responses, context, NodeEndpoint)
         settings = partitions.settings(group_id).delivery
         response.acquisition_lock_timeout_ms = settings.record_lock_duration_ms
-        response.throttle_time_ms = _throttle_ms(found, context)
+        response.throttle_time_ms = _throttle_ms(fetch_results, context)
         return response
 
     return acknowledged.and_then(lambda results: fetched.then(partial(respond, results)))
 
 
 def _check_renewal(request: ShareFetchRequest) -> None:
-    """Check that a request that renews acquisition locks does not also ask for records."""
+    """Check that a request to renew acquisition locks doesn't also ask for records."""
     violations = [
         f"{name} must be set to 0, "
         for name, value in (
@@ -103,6 +109,7 @@ def _session(
         for topic in request.topics
         for data in topic.partitions
     ]
+
     if request.share_session_epoch == INITIAL_EPOCH:
         if _has_acknowledgements(request):
             raise ApiError(ErrorCode.INVALID_REQUEST)
@@ -110,6 +117,7 @@ def _session(
         session.connection = context.connection
         context.connection.on_disconnect(partitions.disconnect)
         return session
+
     session = partitions.sessions.find(group_id, member_id, request.share_session_epoch)
     if request.share_session_epoch != FINAL_EPOCH:
         session.partitions.update(dict.fromkeys(named))
@@ -120,7 +128,7 @@ def _session(
 
 
 def _refuse_later(delay_ms: int, error: ApiError, context: RequestContext) -> Deferred[ShareFetchResponse]:
-    """Refuse the request only after `delay_ms`, because the client retries without a back-off."""
+    """Reject the request only after `delay_ms`, because the client retries without backing off."""
     response: Deferred[ShareFetchResponse] = Deferred()
     refusal = ShareFetchResponse(error_code=error.code, error_message=str(error))
     context.on_close(context.deadlines.after(delay_ms, partial(response.settle, refusal)).cancel)
@@ -130,7 +138,7 @@ def _refuse_later(delay_ms: int, error: ApiError, context: RequestContext) -> De
 def _fetch(
     request: ShareFetchRequest, member_id: str, session: ShareSession, context: RequestContext
 ) -> Deferred[list[ShareFetched]]:
-    """Return the results of all partitions of the session, in a different order for each request."""
+    """Fetch from all the session's partitions, rotating their order with each request."""
     keys = list(session.partitions)
     start = request.share_session_epoch % len(keys) if keys else 0
     leaders: list[SharePartitionLeader] = []
@@ -139,12 +147,14 @@ def _fetch(
     if sum(map(bool, errors.values())) > _USELESS_MAX:
         context.broker.share_partitions().leave(session)
         return settled([ShareFetched(key, PartitionFailure(error)) for key, error in errors.items() if error])
+
     for key, error in errors.items():
-        found = error or context.broker.share_partitions().open(key)
-        if isinstance(found, SharePartitionLeader):
-            leaders.append(found)
+        opened = error or context.broker.share_partitions().open(key)
+        if isinstance(opened, SharePartitionLeader):
+            leaders.append(opened)
         else:
-            refused.append(ShareFetched(key, PartitionFailure(found)))
+            refused.append(ShareFetched(key, PartitionFailure(opened)))
+
     max_bytes = min(request.max_bytes, context.broker.settings.fetch_max_bytes)
     quotas = context.quotas
     max_bytes = min(max_bytes, context.response_memory.fetch_bytes_max)
@@ -159,13 +169,14 @@ def _fetch(
         batch_size=request.batch_size,
         is_strict=request.share_acquire_mode == _STRICT_MODE,
     )
+
     pending = PendingShareFetch(leaders, params, context.deadlines, _permission_check(context))
     context.on_close(pending.cancel)
     return pending.begin(context.now.mono_ms).then(lambda fetched: refused + fetched)
 
 
 def _permission_check(context: RequestContext) -> Callable[[SharePartitionKey], ErrorCode]:
-    """Return a function that repeats the checks of the request if the ACLs have changed while it waited."""
+    """Return a function that repeats the request's checks if the ACLs changed while it was waiting."""
     authorizer = context.authorizer
     checked_version = 0 if authorizer is None else authorizer.version
 
@@ -173,7 +184,8 @@ def _permission_check(context: RequestContext) -> Callable[[SharePartitionKey], 
         if authorizer is None or authorizer.version == checked_version:
             return ErrorCode.NONE
         if not context.authorize_group(Operation.READ, key.group_id):
-            # Clients can't handle a group error on a partition. Their next request gets the exact error.
+            # Clients can't handle a group error on a partition, so leave the exact error for their next
+            # request.
             return ErrorCode.TOPIC_AUTHORIZATION_FAILED
         return partition_error(key, context)
 
@@ -181,7 +193,7 @@ def _permission_check(context: RequestContext) -> Callable[[SharePartitionKey], 
 
 
 def _throttle_ms(fetched: list[ShareFetched], context: RequestContext) -> int:
-    """Count the records against the quota of the client. Return how long it must wait afterwards."""
+    """Charge the records to the client's quota, and return how long it must wait afterwards."""
     quotas = context.quotas
     if quotas is None:
         return 0
@@ -190,16 +202,20 @@ def _throttle_ms(fetched: list[ShareFetched], context: RequestContext) -> int:
 
 
 def _response(results: Results, fetched: list[ShareFetched], *, is_complete: bool) -> ShareFetchResponse:
-    """Return the response. Unless `is_complete`, it omits partitions with nothing to report."""
+    """Build the response. Unless `is_complete`, omit partitions that have nothing to report."""
     topics: dict[bytes, dict[int, PartitionData]] = {}
     for key, failure, found in fetched:
         if failure is not None or found is not None or is_complete:
             topics.setdefault(key.topic_id, {})[key.partition] = _partition(key, failure, found)
+
     for key, failure in results.items():
-        of_topic = topics.setdefault(key.topic_id, {})
-        data = of_topic.setdefault(key.partition, PartitionData(partition_index=key.partition, records=b""))
+        topic_partitions = topics.setdefault(key.topic_id, {})
+        data = topic_partitions.setdefault(
+            key.partition, PartitionData(partition_index=key.partition, records=b"")
+        )
         if failure is not None:
             data.acknowledge_error_code, data.acknowledge_error_message = failure
+
     return ShareFetchResponse(
         responses=[
             ShareFetchableTopicResponse(topic_id=topic_id, partitions=list(partitions.values()))

@@ -1,9 +1,11 @@
 """ShareGroupDescribe (key 77): describe share groups, with members and assignments (KIP-932).
 
 Versions: 1.
-Errors, per group: GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION (without `share.version` 1),
-INVALID_GROUP_ID, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
-Permissions: DESCRIBE on the group and on all topics in its assignments.
+
+Errors, per group: GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION (without `share.version` 1), INVALID_GROUP_ID,
+COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
+Permissions: DESCRIBE on the group and on every topic in its assignments.
 """
 
 from ottla.protocol.wire.messages.share_group_describe_request import ShareGroupDescribeRequest

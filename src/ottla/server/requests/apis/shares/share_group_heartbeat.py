@@ -1,10 +1,12 @@
 """ShareGroupHeartbeat (key 76): join a share group, and get the partitions to read (KIP-932).
 
 Versions: 1.
+
 Errors: INVALID_REQUEST, GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH,
-UNSUPPORTED_VERSION (without `share.version` 1); COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
+UNSUPPORTED_VERSION (without `share.version` 1), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
 NOT_COORDINATOR.
-Permissions: READ on the group, DESCRIBE on the topics.
+
+Permissions: READ on the group, and DESCRIBE on the topics.
 """
 
 from functools import partial
@@ -43,6 +45,7 @@ def share_group_heartbeat(
     if topics and permitted_topics(Operation.DESCRIBE, topics, context) != topics:
         raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     _check(request)
+
     command = ShareHeartbeat(
         group_id=request.group_id,
         member_id=request.member_id,
@@ -57,10 +60,11 @@ def share_group_heartbeat(
 
 
 def _check(request: ShareGroupHeartbeatRequest) -> None:
-    texts = {"MemberId": request.member_id, "GroupId": request.group_id, "RackId": request.rack_id}
-    for name, text in texts.items():
+    fields = {"MemberId": request.member_id, "GroupId": request.group_id, "RackId": request.rack_id}
+    for name, text in fields.items():
         if text is not None and not text.strip():
             raise ApiError(ErrorCode.INVALID_REQUEST, f"{name} can't be empty.")
+
     if request.member_epoch == JOINING and not request.subscribed_topic_names:
         raise ApiError(ErrorCode.INVALID_REQUEST, "SubscribedTopicNames must be set in first request.")
     if request.member_epoch < LEAVING:
@@ -68,25 +72,28 @@ def _check(request: ShareGroupHeartbeatRequest) -> None:
 
 
 def _initialize(command: ShareHeartbeat, context: RequestContext, first: Result) -> Deferred[Result]:
-    """Initialize new partitions, and then repeat the heartbeat, so that the member gets them immediately."""
+    """Initialize new partitions, then repeat the heartbeat so that the member gets them right away."""
     if isinstance(first, CommandRefused) or not first.uninitialized:
         return settled(first)
+
     groups = context.broker.groups
     group_id = command.group_id
     again = command._replace(member_epoch=first.member_epoch)
 
     def record(errors: Errors) -> Deferred[ErrorCode]:
-        # Initialize all partitions of a topic or none. Late partitions would count as newly added, and start
-        # at their first record.
+        # Initialize either all of a topic's partitions or none of them. A partition that was initialized
+        # later would look newly added, and would start at its first record.
         failed = {partition.topic_id for partition, error in errors.items() if error}
         initialized = frozenset([partition for partition in errors if partition.topic_id not in failed])
         return groups.submit(group_id, PartitionsInitialized(group_id, initialized))
 
     recorded = initialize_states(group_id, first.uninitialized, context).and_then(record)
-    return recorded.and_then(lambda error: groups.submit(group_id, again)).then(partial(_combined, first))
+    return recorded.and_then(lambda error: groups.submit(group_id, again)).then(
+        partial(_merge_results, first)
+    )
 
 
-def _combined(first: ShareHeartbeatResponse, second: Result) -> Result:
+def _merge_results(first: ShareHeartbeatResponse, second: Result) -> Result:
     """Merge the responses to both heartbeats, so that an assignment in the first response is not lost."""
     if isinstance(second, CommandRefused) or second.assignment is not None:
         return second
@@ -96,6 +103,7 @@ def _combined(first: ShareHeartbeatResponse, second: Result) -> Result:
 def _response(result: Result) -> ShareGroupHeartbeatResponse:
     if isinstance(result, CommandRefused):
         return ShareGroupHeartbeatResponse(error_code=result.error, error_message=result.message)
+
     return ShareGroupHeartbeatResponse(
         member_id=result.member_id,
         member_epoch=result.member_epoch,

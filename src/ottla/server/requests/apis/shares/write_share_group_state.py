@@ -1,8 +1,10 @@
-"""WriteShareGroupState (key 85): the leader of a partition stores which records a share group has processed.
+"""WriteShareGroupState (key 85): let a partition leader store a share group's progress.
 
-Versions: 1 adds the number of processed records (KIP-1226).
-Errors, per partition: INVALID_REQUEST, FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH, UNKNOWN_TOPIC_OR_PARTITION;
+Versions: v1 adds the number of processed records (KIP-1226).
+
+Errors, per partition: INVALID_REQUEST, FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH, UNKNOWN_TOPIC_OR_PARTITION,
 COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR.
+
 Permission: CLUSTER_ACTION on the cluster.
 """
 

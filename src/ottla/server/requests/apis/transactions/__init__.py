@@ -1,1 +1,1 @@
-"""Transactions of producers."""
+"""Handlers for the APIs that run and inspect producer transactions."""

@@ -1,7 +1,9 @@
-"""AddOffsetsToTxn (key 25): add the committed offsets of a group to a transaction (KIP-98).
+"""AddOffsetsToTxn (key 25): include a group's offset commits in a transaction (KIP-98).
 
-Versions: 2 may return PRODUCER_FENCED (KIP-588); 3 is flexible; 4 may return TRANSACTION_ABORTABLE (KIP-890).
-Errors: TRANSACTIONAL_ID_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, and those of AddPartitionsToTxn.
+Versions: v2 may return PRODUCER_FENCED (KIP-588), v3 adds the flexible encoding, and v4 may return
+TRANSACTION_ABORTABLE (KIP-890).
+
+Errors: TRANSACTIONAL_ID_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, or any AddPartitionsToTxn error.
 """
 
 from ottla.java.hash_order import partition_for_key
@@ -25,15 +27,18 @@ def add_offsets_to_txn(
 ) -> AddOffsetsToTxnResponse | Deferred[AddOffsetsToTxnResponse]:
     transactional_id = request.transactional_id
     group_id = request.group_id
+
     if not context.authorize(Operation.WRITE, Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)):
         return AddOffsetsToTxnResponse(error_code=ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
     if not context.authorize(Operation.READ, Resource(ResourceType.GROUP, group_id)):
         return AddOffsetsToTxnResponse(error_code=ErrorCode.GROUP_AUTHORIZATION_FAILED)
     if not transactional_id:
         return AddOffsetsToTxnResponse(error_code=ErrorCode.INVALID_REQUEST)
+
     partition = context.broker.groups.partition_for(group_id)
-    if partition is None:  # the client creates the topic when it looks for the group's coordinator
+    if partition is None:  # the topic will be created when the client looks up the group's coordinator
         partition = partition_for_key(group_id, context.broker.settings.offsets_topic_num_partitions)
+
     command = AddPartitions(
         transactional_id,
         ProducerIdAndEpoch(request.producer_id, request.producer_epoch),

@@ -1,13 +1,13 @@
 """AddPartitionsToTxn (key 24): add partitions to a transaction (KIP-98).
 
-Versions: 2 may return PRODUCER_FENCED (KIP-588); 3 is flexible. From 4 on, only brokers send it, and a
-request can hold several transactions. A broker either adds partitions on behalf of a client, or verifies that
-they were already added (KIP-890).
-Errors, per partition: TRANSACTIONAL_ID_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED,
-UNKNOWN_TOPIC_OR_PARTITION, OPERATION_NOT_ATTEMPTED, INVALID_REQUEST, INVALID_PRODUCER_ID_MAPPING,
-PRODUCER_FENCED (INVALID_PRODUCER_EPOCH before version 2), CONCURRENT_TRANSACTIONS, TRANSACTION_ABORTABLE,
-NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE.
-CLUSTER_AUTHORIZATION_FAILED for the whole request.
+Versions: v2 may return PRODUCER_FENCED (KIP-588), and v3 adds the flexible encoding. From v4, only brokers
+send this request, and it can cover several transactions. A broker either adds partitions on a client's
+behalf, or verifies that they have already been added (KIP-890).
+
+Errors: CLUSTER_AUTHORIZATION_FAILED. Per partition: TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, OPERATION_NOT_ATTEMPTED, INVALID_REQUEST,
+INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED (INVALID_PRODUCER_EPOCH before v2), CONCURRENT_TRANSACTIONS,
+TRANSACTION_ABORTABLE, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE.
 """
 
 from collections import Counter
@@ -54,6 +54,7 @@ def add_partitions_to_txn(
                 topics=request.v3_and_below_topics,
             )
         ]
+
     results = all_of([_add(transaction, context) for transaction in transactions])
     return results.then(lambda errors: _response(transactions, errors, context.version))
 
@@ -64,8 +65,9 @@ def _add(transaction: AddPartitionsToTxnTransaction, context: RequestContext) ->
     ]
     refused = _check(transaction.transactional_id, partitions, context)
     if refused:
-        # All partitions are added, or none.
+        # Either all of the partitions are added, or none are.
         return settled(dict.fromkeys(partitions, ErrorCode.OPERATION_NOT_ATTEMPTED) | refused)
+
     transactional_id = transaction.transactional_id
     transactions = context.broker.transactions
     producer = ProducerIdAndEpoch(transaction.producer_id, transaction.producer_epoch)
@@ -73,6 +75,7 @@ def _add(transaction: AddPartitionsToTxnTransaction, context: RequestContext) ->
         return transactions.submit(
             transactional_id, VerifyPartitions(transactional_id, producer, frozenset(partitions))
         )
+
     command = AddPartitions(
         transactional_id,
         producer,
@@ -91,17 +94,19 @@ def _add(transaction: AddPartitionsToTxnTransaction, context: RequestContext) ->
 def _check(
     transactional_id: str, partitions: list[TopicPartition], context: RequestContext
 ) -> dict[TopicPartition, ErrorCode]:
-    """Return the partitions that can't be added, with the reason."""
+    """Return the partitions that can't be added, each with its error."""
     is_client = context.version < _FROM_BROKERS
     if not transactional_id:
         return dict.fromkeys(partitions, ErrorCode.INVALID_REQUEST)
     resource = Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)
     if is_client and not context.authorize(Operation.WRITE, resource):
         return dict.fromkeys(partitions, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+
     topics = Counter(partition.topic for partition in partitions)
     unwritable = {
         topic for topic, count in topics.items() if is_client and not _may_write(topic, count, context)
     }
+
     refused = {}
     for partition in partitions:
         if partition.topic in unwritable:
@@ -137,6 +142,7 @@ def _response(
         )
         for transaction, transaction_errors in zip(transactions, errors, strict=True)
     ]
+
     if version >= _FROM_BROKERS:
         return AddPartitionsToTxnResponse(results_by_transaction=results)
     return AddPartitionsToTxnResponse(results_by_topic_v3_and_below=results[0].topic_results)

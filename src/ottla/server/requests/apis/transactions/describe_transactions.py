@@ -1,6 +1,7 @@
-"""DescribeTransactions (key 65): describe the state and partitions of transactions (KIP-664).
+"""DescribeTransactions (key 65): describe each transaction's state and partitions (KIP-664).
 
 Versions: 0.
+
 Errors, per transactional id: TRANSACTIONAL_ID_AUTHORIZATION_FAILED, INVALID_REQUEST,
 TRANSACTIONAL_ID_NOT_FOUND, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE.
 """
@@ -32,15 +33,15 @@ def describe_transactions(
 
 
 def _describe(transactional_id: str, context: RequestContext) -> Deferred[TransactionState]:
-    found: Deferred[TransactionMetadata | ErrorCode]
+    result: Deferred[TransactionMetadata | ErrorCode]
     if not context.authorize(Operation.DESCRIBE, Resource(ResourceType.TRANSACTIONAL_ID, transactional_id)):
-        found = settled(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        result = settled(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
     elif not transactional_id:
-        found = settled(ErrorCode.INVALID_REQUEST)
+        result = settled(ErrorCode.INVALID_REQUEST)
     else:
         command = DescribeTransaction(transactional_id)
-        found = context.broker.transactions.read(transactional_id, command)
-    return found.then(lambda transaction: _state(transactional_id, transaction, context))
+        result = context.broker.transactions.read(transactional_id, command)
+    return result.then(lambda transaction: _state(transactional_id, transaction, context))
 
 
 def _state(
@@ -48,6 +49,7 @@ def _state(
 ) -> TransactionState:
     if isinstance(transaction, ErrorCode):
         return TransactionState(transactional_id=transactional_id, error_code=transaction)
+
     by_topic = groupby(sorted(transaction.partitions), key=lambda partition: partition.topic)
     return TransactionState(
         transactional_id=transactional_id,

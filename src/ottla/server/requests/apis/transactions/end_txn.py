@@ -1,9 +1,10 @@
-"""EndTxn (key 26): commit or abort the transaction of a producer (KIP-98).
+"""EndTxn (key 26): commit or abort a producer's transaction (KIP-98).
 
-Versions: 2 may return PRODUCER_FENCED (KIP-588); 3 is flexible; 4 may return TRANSACTION_ABORTABLE; 5 returns
-the producer's next id and epoch (KIP-890).
+Versions: v2 may return PRODUCER_FENCED (KIP-588), and v3 adds the flexible encoding. Version 4 may return
+TRANSACTION_ABORTABLE, and v5 returns the producer's next id and epoch (KIP-890).
+
 Errors: TRANSACTIONAL_ID_AUTHORIZATION_FAILED, INVALID_REQUEST, INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED
-(INVALID_PRODUCER_EPOCH before version 2), INVALID_TXN_STATE, CONCURRENT_TRANSACTIONS, NOT_COORDINATOR,
+(INVALID_PRODUCER_EPOCH before v2), INVALID_TXN_STATE, CONCURRENT_TRANSACTIONS, NOT_COORDINATOR,
 COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE.
 """
 
@@ -29,6 +30,7 @@ def end_txn(request: EndTxnRequest, context: RequestContext) -> EndTxnResponse |
         return EndTxnResponse(error_code=ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
     if not transactional_id:
         return _response(EndedTransaction(ErrorCode.INVALID_REQUEST), version)
+
     command = EndTransaction(
         transactional_id,
         ProducerIdAndEpoch(request.producer_id, request.producer_epoch),

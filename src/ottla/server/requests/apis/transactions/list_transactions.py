@@ -1,6 +1,7 @@
 """ListTransactions (key 66): list the transactions that this broker coordinates (KIP-664).
 
-Versions: 1 filters by duration (KIP-994), 2 by a pattern for transactional ids (KIP-1152).
+Versions: v1 can filter by duration (KIP-994), and v2 by a transactional id pattern (KIP-1152).
+
 Errors: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, INVALID_REGULAR_EXPRESSION.
 """
 
@@ -19,9 +20,9 @@ from ottla.server.requests.context import RequestContext
 from ottla.server.requests.steps import Steps, in_worker
 
 _INLINE_MATCH_COST_MAX: Final = 500_000
-"""Highest cost of pattern matching that runs on the event loop, where it takes a few milliseconds.
+"""The most expensive pattern match that may run on the event loop, where it takes a few milliseconds.
 
-The cost is the size of the transactional ids in bytes, times the number of instructions in the pattern.
+The cost is the transactional id's size in bytes, multiplied by the number of instructions in the pattern.
 """
 
 
@@ -36,9 +37,10 @@ def list_transactions(
         request.duration_filter,
     )
     pattern = _pattern(request.transactional_id_pattern)
-    of_shards = context.broker.transactions.read_all(command)
+
+    shard_results = context.broker.transactions.read_all(command)
     return context.pipeline.steps_after(
-        of_shards, lambda found: _response(found, pattern, unknown, context), context
+        shard_results, lambda results: _response(results, pattern, unknown, context), context
     )
 
 
@@ -56,14 +58,14 @@ def _pattern(text: str | None) -> Pattern | None:
 
 
 def _response(
-    found: Sequence[Sequence[tuple[str, TransactionMetadata]] | ErrorCode],
+    shard_results: Sequence[Sequence[tuple[str, TransactionMetadata]] | ErrorCode],
     pattern: Pattern | None,
     unknown: list[str],
     context: RequestContext,
 ) -> Steps[ListTransactionsResponse]:
-    """Build the response. Authorization comes first, because matching the pattern can take long."""
+    """Build the response, checking authorization first because pattern matching can be slow."""
     response = ListTransactionsResponse(unknown_state_filters=unknown)
-    for transactions in found:
+    for transactions in shard_results:
         if isinstance(transactions, ErrorCode):
             return ListTransactionsResponse(error_code=transactions)
         for transactional_id, transaction in transactions:

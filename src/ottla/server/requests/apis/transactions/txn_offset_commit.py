@@ -1,8 +1,9 @@
-"""TxnOffsetCommit (key 28): commit the offsets of a group as part of a transaction (KIP-98).
+"""TxnOffsetCommit (key 28): commit a group's offsets as part of a transaction (KIP-98).
 
-Versions: 2 adds leader epochs; 3 the member and its generation (KIP-447), and is flexible; 4 may return
-TRANSACTION_ABORTABLE; from 5 on, the broker adds the offsets to the transaction (KIP-890); 6 names topics by
-id, and may return STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND.
+Versions: v2 adds leader epochs, and v3 adds the member and its generation (KIP-447) and the flexible
+encoding. Version 4 may return TRANSACTION_ABORTABLE. From v5, the broker adds the offsets to the transaction
+itself (KIP-890). Version 6 identifies topics by id, and may return STALE_MEMBER_EPOCH or GROUP_ID_NOT_FOUND.
+
 Errors, per partition: TRANSACTIONAL_ID_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED,
 TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, OFFSET_METADATA_TOO_LARGE,
 UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
@@ -45,6 +46,7 @@ def txn_offset_commit(
         return TxnOffsetCommitResponse(
             topics=[refused_topic(topic, _TYPES, refusal) for topic in request.topics]
         )
+
     version = context.version
     commits = OffsetCommits(request.topics, _TYPES, context, by_id=version >= _TOPIC_IDS_FROM)
     response = TxnOffsetCommitResponse(topics=commits.topics)
@@ -60,7 +62,7 @@ def txn_offset_commit(
 
 
 def _find_error(request: TxnOffsetCommitRequest, context: RequestContext) -> ErrorCode | None:
-    """Return the error for all partitions, or None."""
+    """Return an error that applies to every partition, or None."""
     transactional_id = Resource(ResourceType.TRANSACTIONAL_ID, request.transactional_id)
     if not context.authorize(Operation.WRITE, transactional_id):
         return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
@@ -81,6 +83,7 @@ def _commit(
         partition, _ = context.broker.partitions.find_leader(GROUP_METADATA_TOPIC, ZERO, index)
     if index is None or partition is None:
         return CommandRefused(ErrorCode.NOT_COORDINATOR)
+
     command = CommitOffsets(
         request.group_id,
         request.generation_id_or_member_epoch,
@@ -111,6 +114,7 @@ def _translate(errors: _Errors, version: int) -> _Errors:
     """Replace errors that clients of this version can't handle."""
     if not isinstance(errors, CommandRefused):
         return errors
+
     error = errors.error
     if error is ErrorCode.PRODUCER_FENCED:
         error = ErrorCode.INVALID_PRODUCER_EPOCH
@@ -119,7 +123,8 @@ def _translate(errors: _Errors, version: int) -> _Errors:
     elif error in _MEMBER_ERRORS and version < _MEMBER_ERRORS_FROM:
         error = ErrorCode.ILLEGAL_GENERATION
     elif error is ErrorCode.NETWORK_EXCEPTION:
-        error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # clients retry without FindCoordinator
+        error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # retried without a FindCoordinator
+
     if error is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS and version < _LOAD_IN_PROGRESS_FROM:
         error = ErrorCode.COORDINATOR_NOT_AVAILABLE
     return CommandRefused(error)

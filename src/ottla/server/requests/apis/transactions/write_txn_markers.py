@@ -1,6 +1,8 @@
-"""WriteTxnMarkers (key 27): write the markers that end transactions in partitions of this broker (KIP-98).
+"""WriteTxnMarkers (key 27): write commit or abort markers to this broker's partitions (KIP-98).
 
-Versions: 1 is flexible; 2 adds the transaction version, on which the check of epochs depends (KIP-1228).
+Versions: v1 adds the flexible encoding. Version 2 adds the transaction version, which determines how epochs
+are checked (KIP-1228).
+
 Errors, per partition: UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS,
 INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED, KAFKA_STORAGE_ERROR, REQUEST_TIMED_OUT.
 """
@@ -27,12 +29,14 @@ def write_txn_markers(
     may_write = context.authorize(Operation.ALTER, CLUSTER, if_denied=TRACE) or context.authorize(
         Operation.CLUSTER_ACTION, CLUSTER
     )
+
     results: list[WritableTxnMarkerPartitionResult] = []
     errors: list[Deferred[ErrorCode]] = []
     response = WriteTxnMarkersResponse()
     for marker in request.markers:
         if not marker.topics:
-            continue  # as in Kafka, the response leaves it out
+            continue  # Kafka also omits these markers from the response
+
         result = WritableTxnMarkerResult(producer_id=marker.producer_id)
         response.markers.append(result)
         for topic in marker.topics:
@@ -67,5 +71,5 @@ def _marker(marker: WritableTxnMarker) -> TransactionMarker:
 
 def _write(marker: TransactionMarker, to: TopicPartition, context: RequestContext) -> Deferred[ErrorCode]:
     if marker.producer.id < 0 or marker.producer.epoch < 0:
-        return settled(ErrorCode.UNKNOWN_SERVER_ERROR)  # as in Kafka
+        return settled(ErrorCode.UNKNOWN_SERVER_ERROR)  # the same error as in Kafka
     return context.broker.marker_writer().write(marker, to)
