@@ -234,7 +234,7 @@ def test_ignored_settings_are_logged_once(tmp_path: Path) -> None:
     with started(arguments, tmp_path):
         output = (tmp_path / "out").read_text()
     assert output.count("Ignored num.io.threads: Ottla uses one event loop instead of thread pools") == 1
-    assert output.count(f"Ignored made.up: Kafka {KAFKA_SERIES} knows no such configuration") == 1
+    assert output.count(f"Ignored made.up: Kafka {KAFKA_SERIES} has no such configuration") == 1
 
 
 def test_an_interrupted_log_recovery_is_not_a_clean_shutdown(tmp_path: Path) -> None:

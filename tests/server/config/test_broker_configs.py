@@ -102,7 +102,7 @@ def test_an_invalid_combination_of_configurations_changes_nothing() -> None:
 
 
 def test_listeners_do_not_change_while_the_broker_runs() -> None:
-    with pytest.raises(ConfigException, match="listeners can't be altered while the broker runs"):
+    with pytest.raises(ConfigException, match="listeners can't be altered while the broker is running"):
         broker().check(
             {"listeners": "PLAINTEXT://localhost:9099,CONTROLLER://localhost:9093"}, per_broker=True
         )

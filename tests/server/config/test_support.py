@@ -45,7 +45,7 @@ def test_the_default_of_an_unsupported_feature_is_accepted() -> None:
 
 
 def test_some_settings_cannot_be_set_per_listener() -> None:
-    with pytest.raises(ConfigException, match=r"single listeners can't have their own max\.connections yet"):
+    with pytest.raises(ConfigException, match=r"max\.connections can't be overridden per listener yet"):
         check_supported({"listener.name.internal.max.connections": "5"})
 
 
@@ -80,14 +80,14 @@ def test_ignored_settings_are_returned_with_a_reason() -> None:
     given = {"num.io.threads": "8", "num.network.threads": "3", "num.partitions": "1", "made.up": "x"}
     assert list(ignored_keys(given)) == [
         (["num.io.threads", "num.network.threads"], "Ottla uses one event loop instead of thread pools"),
-        (["made.up"], f"Kafka {KAFKA_SERIES} knows no such configuration"),
+        (["made.up"], f"Kafka {KAFKA_SERIES} has no such configuration"),
     ]
 
 
 def test_super_users_without_an_authorizer_are_ignored_with_the_reason() -> None:
     given = {"super.users": "User:admin"}
     assert list(ignored_keys(given)) == [
-        (["super.users"], "authorizer.class.name is not set, so all clients may do everything")
+        (["super.users"], "authorizer.class.name is not set, so all clients have full access")
     ]
     assert not list(ignored_keys(given | {"authorizer.class.name": STANDARD_AUTHORIZER}))
 
@@ -96,6 +96,6 @@ def test_a_misspelled_setting_produces_a_suggestion() -> None:
     assert list(ignored_keys({"log.retenton.hours": "1"})) == [
         (
             ["log.retenton.hours"],
-            f"Kafka {KAFKA_SERIES} knows no such configuration (did you mean log.retention.hours?)",
+            f"Kafka {KAFKA_SERIES} has no such configuration (did you mean log.retention.hours?)",
         )
     ]

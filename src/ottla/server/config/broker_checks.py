@@ -304,7 +304,7 @@ def connections_per_ip(values: BrokerValues) -> dict[str, int]:
     limits = {}
     for address, count in parse_pairs(key, values.text(key)).items():
         if not count.isdecimal():
-            raise ConfigException(f"'{count}' in {key} is not a number. Write ADDRESS:NUMBER")
+            raise ConfigException(f"'{count}' in {key} is not a number. Use the format ADDRESS:NUMBER")
         try:
             limits[java_text(address)] = int(count)
         except ValueError:

@@ -83,7 +83,7 @@ class BrokerConfigs:
         for name in ALTERED_AT_A_RESTART:
             if values.value(name) != self.values.value(name):
                 raise ConfigException(
-                    f"{name} can't be altered while the broker runs. Change it at a restart."
+                    f"{name} can't be altered while the broker is running. Changing it requires a restart."
                 )
 
     def _apply(self) -> list[str]:

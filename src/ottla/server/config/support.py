@@ -282,7 +282,7 @@ BROKER_SUPPORTED: Final = (
 )
 
 BROKER_UNSUPPORTED: Final[Reasons] = {
-    "access tokens are requested with a client secret only": (
+    "access tokens can only be requested with a client secret": (
         "sasl.oauthbearer.assertion.algorithm",
         "sasl.oauthbearer.assertion.claim.aud",
         "sasl.oauthbearer.assertion.claim.exp.seconds",
@@ -311,11 +311,11 @@ BROKER_UNSUPPORTED: Final[Reasons] = {
         "security.providers",
         "ssl.engine.factory.class",
     ),
-    "only that class can find the remote records, and turning tiering off deletes them. While a topic is "
-    "tiered, keep the setting and stay with Apache Kafka. Otherwise the setting is not needed": (
+    "only that class can find the remote records, and turning tiering off deletes them. While any topic is "
+    "tiered, keep the setting and stay on Apache Kafka. Otherwise, the setting is not needed": (
         "remote.log.metadata.manager.class.name",
     ),
-    "the settings of tiered storage begin with `rsm.config.` and `rlmm.config.`": (
+    "tiered storage settings always use the prefixes `rsm.config.` and `rlmm.config.`": (
         "remote.log.metadata.manager.impl.prefix",
         "remote.log.storage.manager.impl.prefix",
     ),
@@ -353,7 +353,7 @@ BROKER_IGNORED: Final[Reasons] = {
         "sasl.login.refresh.window.factor",
         "sasl.login.refresh.window.jitter",
     ),
-    "a request to the identity provider takes at most 10 s, and is repeated after 10 s if it failed": (
+    "requests to the identity provider time out after 10 s, and failed ones are retried after 10 s": (
         "sasl.login.connect.timeout.ms",
         "sasl.login.read.timeout.ms",
         "sasl.login.retry.backoff.max.ms",
@@ -379,7 +379,7 @@ BROKER_IGNORED: Final[Reasons] = {
         "queued.max.request.bytes",
         "queued.max.requests",
     ),
-    "waiting requests need no purging": (
+    "waiting requests don't need to be purged": (
         "delete.records.purgatory.purge.interval.requests",
         "fetch.purgatory.purge.interval.requests",
         "producer.purgatory.purge.interval.requests",
@@ -406,13 +406,13 @@ BROKER_IGNORED: Final[Reasons] = {
         "socket.connection.setup.timeout.max.ms",
         "socket.connection.setup.timeout.ms",
     ),
-    "tiered storage is built in, and uses the listener between brokers": (
+    "tiered storage is built in, and uses the inter-broker listener": (
         "remote.log.metadata.custom.metadata.max.bytes",
         "remote.log.metadata.manager.class.path",
         "remote.log.metadata.manager.listener.name",
         "remote.log.storage.manager.class.path",
     ),
-    "tiered storage has fixed limits for its transfers, its retries and its cache in memory": (
+    "tiered storage uses fixed limits for transfers, retries and its in-memory cache": (
         "remote.log.index.file.cache.total.size.bytes",
         "remote.log.index.file.cache.ttl.ms",
         "remote.log.manager.copier.thread.pool.size",
@@ -425,7 +425,7 @@ BROKER_IGNORED: Final[Reasons] = {
         "remote.log.reader.max.pending.tasks",
         "remote.log.reader.threads",
     ),
-    "transactions and transactional ids expire exactly at their time": (
+    "transactions and transactional ids expire exactly when they are due": (
         "transaction.abort.timed.out.transaction.cleanup.interval.ms",
         "transaction.remove.expired.transaction.cleanup.interval.ms",
     ),
@@ -439,7 +439,7 @@ BROKER_IGNORED: Final[Reasons] = {
         "group.streams.assignors",
         "group.streams.rack.aware.assignment.tags",
     ),
-    "no background task runs immediately after the start": ("log.initial.task.delay.ms",),
+    "background tasks don't run immediately after startup": ("log.initial.task.delay.ms",),
 }
 
 DYNAMIC_SUPPORTED: Final = (

@@ -45,7 +45,7 @@ def check_supported(properties: Mapping[str, str]) -> None:
             )
         if full_name != name and name in BROKER and not name.startswith(_PER_LISTENER):
             raise ConfigException(
-                f"{full_name} can't be set: single listeners can't have their own {name} yet. Remove it."
+                f"{full_name} can't be set: {name} can't be overridden per listener yet. Remove it."
             )
 
 
@@ -77,11 +77,11 @@ def ignored_keys(properties: Mapping[str, str]) -> Iterator[tuple[list[str], str
 
     unused = [name for name in AUTHORIZER.names() if name in properties]
     if unused and not properties.get("authorizer.class.name"):
-        yield unused, "authorizer.class.name is not set, so all clients may do everything"
+        yield unused, "authorizer.class.name is not set, so all clients have full access"
 
     if tuning := [name for name in properties if is_plugin_setting(name) and not is_applied(name)]:
         yield tuning, "Ottla's tiered storage has no such settings"
 
     for name, suggestion in unknown_names(properties).items():
-        reason = f"Kafka {KAFKA_SERIES} knows no such configuration"
+        reason = f"Kafka {KAFKA_SERIES} has no such configuration"
         yield [name], reason if suggestion is None else f"{reason} (did you mean {suggestion}?)"

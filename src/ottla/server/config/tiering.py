@@ -22,11 +22,11 @@ _S3_OPTIONS: Final = {
     f"{_STORE}storage.aws.secret.access.key": "secret_access_key",
     f"{_STORE}storage.aws.session.token": "session_token",
 }
-_NO_CREDENTIALS: Final = "Use the variables AWS_*, or rsm.config.storage.aws.access.key.id."
+_NO_CREDENTIALS: Final = "Use the AWS_* environment variables, or rsm.config.storage.aws.access.key.id."
 _ONLY_DEFAULT: Final = {
-    f"{_STORE}compression.enabled": ("false", "Let producers compress, or set compression.type."),
+    f"{_STORE}compression.enabled": ("false", "Compress in the producers, or set compression.type."),
     f"{_STORE}segment.format": ("kafka", "Ottla stores only Kafka's segments."),
-    f"{_STORE}storage.aws.certificate.check.enabled": ("true", "Name your authority in SSL_CERT_FILE."),
+    f"{_STORE}storage.aws.certificate.check.enabled": ("true", "Point SSL_CERT_FILE at your CA certificate."),
     f"{_STORE}storage.aws.credentials.file": ("", _NO_CREDENTIALS),
     f"{_STORE}storage.aws.credentials.provider.class": (
         "software.amazon.awssdk.auth.credentials.DefaultCredentialsProvider",
@@ -125,21 +125,21 @@ def _store_url(values: BrokerValues) -> str:
     plugin = values.optional_text("remote.log.storage.manager.class.name")
     if plugin not in (None, f"{_PLUGIN}.RemoteStorageManager"):
         raise ConfigException(
-            f"remote.log.storage.manager.class.name can't be {plugin}: Ottla has only the layout of "
+            f"remote.log.storage.manager.class.name can't be {plugin}: Ottla supports only the layout of "
             f"{_PLUGIN}.RemoteStorageManager, and can't read the history that another plug-in has stored."
         )
 
     url = values.text(URL)
     backend = values.given.get(_BACKEND, "").strip()
     if bool(url) == bool(backend):
-        raise ConfigException(f"Tiered storage needs one store. Set either {URL} or {_BACKEND}.")
+        raise ConfigException(f"Tiered storage needs exactly one store. Set either {URL} or {_BACKEND}.")
 
     if backend == f"{_PLUGIN}.storage.filesystem.FileSystemStorage":
         return _required(values.given, f"{_STORE}storage.root")
     if backend == f"{_PLUGIN}.storage.s3.S3Storage":
         return f"s3://{_required(values.given, f'{_STORE}storage.s3.bucket.name')}"
     if backend:
-        raise invalid(_BACKEND, backend, "Ottla has only the plug-in's FileSystemStorage and S3Storage")
+        raise invalid(_BACKEND, backend, "Ottla supports only the plug-in's FileSystemStorage and S3Storage")
 
     url = url.removeprefix("file://")
     if "://" in url and (not url.startswith("s3://") or "@" in url):
@@ -156,7 +156,7 @@ def _read_key_pairs(given: Mapping[str, str]) -> tuple[dict[str, KeyFiles], str 
 
     for name in given:  # a typo must not silently leave the objects unencrypted
         if name.startswith(_ENCRYPTION) and name not in (enabled, pair_id) and not name.startswith(pairs):
-            raise ConfigException(f"{name} is unknown. Encryption has {enabled}, {pair_id} and {pairs}.")
+            raise ConfigException(f"{name} is unknown. Encryption uses {enabled}, {pair_id} and {pairs}.")
 
     key_pairs = {
         key_id: KeyFiles(*(_required(given, name) for name in files)) for key_id, files in names.items()

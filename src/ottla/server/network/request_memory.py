@@ -121,5 +121,5 @@ class RequestMemory:
         """Drop the oldest incomplete request's connection if nothing has arrived since the last check."""
         self._watch_oldest(session, client)
         if client.oldest == before:
-            _log.info("Closing connection from %s: it does not complete its request", session.client_host)
+            _log.info("Closing connection from %s: it stalled partway through a request", session.client_host)
             before[0].abort()

@@ -133,7 +133,7 @@ def _failure_reason(error: OSError) -> str:
 
     reason = f"{error.reason}: {error.verify_message}"
     if error.verify_code == _INVALID_SIGNATURE:
-        reason += ". If several authorities have one subject, certificates need an authority key identifier"
+        reason += ". If several CAs share a subject, certificates need an authority key identifier"
     return reason
 
 

@@ -190,7 +190,7 @@ class _BoundedFrame(bytearray):
 
     def __iadd__(self, data: Any) -> Self:  # type: ignore[misc]  # `+` is not used
         if len(self) > _RESPONSE_BYTES_MAX:
-            raise ProtocolError(f"the response would have more than {_RESPONSE_BYTES_MAX} bytes")
+            raise ProtocolError(f"the response would be larger than {_RESPONSE_BYTES_MAX} bytes")
         self.extend(data)
         return self
 
@@ -202,4 +202,6 @@ def _check_connected(context: RequestContext) -> None:
 
 
 def _too_large(api: Api, limit: int, context: RequestContext) -> ProtocolError:
-    return ProtocolError(f"{context.session.principal} may send {limit} elements in a request of {api.title}")
+    return ProtocolError(
+        f"{context.session.principal} may send at most {limit} elements in one {api.title} request"
+    )

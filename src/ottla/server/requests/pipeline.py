@@ -141,7 +141,7 @@ class RequestPipeline:
         if isinstance(fault, UnreadableSlice) and self.services.broker is not None:
             self.services.broker.partitions.read_failed(fault.directory, fault.error)
         elif self._faults.admits(self._clock.mono_ms()):
-            _log.error("Unexpected error handling a request of %s", connection.client_host, exc_info=fault)
+            _log.error("Unexpected error handling a request from %s", connection.client_host, exc_info=fault)
 
     def _handle(
         self, api: Api, frame: memoryview, context: RequestContext

@@ -67,5 +67,5 @@ def check_forwarded_size(size: int, context: RequestContext) -> None:
         limit = _FORWARDED_BYTES_PER_ELEMENT * elements_max(context, is_in_steps=False)
         if size > limit:
             raise ProtocolError(
-                f"{context.session.principal} may send {limit} bytes in a request of {context.title}"
+                f"{context.session.principal} may send at most {limit} bytes in one {context.title} request"
             )
