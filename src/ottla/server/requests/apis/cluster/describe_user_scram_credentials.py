@@ -27,9 +27,8 @@ from ottla.server.requests.context import RequestContext
 def describe_user_scram_credentials(
     request: DescribeUserScramCredentialsRequest, context: RequestContext
 ) -> DescribeUserScramCredentialsResponse:
-    if (
-        context.listener.kind == "controller"
-    ):  # Kafka's controllers advertise this API but do not implement it
+    # Kafka's controllers advertise this API, but don't implement it.
+    if context.listener.kind == "controller":
         return _refusal(request, ErrorCode.UNKNOWN_SERVER_ERROR)
     if not context.authorize(Operation.DESCRIBE, CLUSTER):
         return _refusal(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)

@@ -113,9 +113,8 @@ def _find_offset(
     request: ListOffsetsRequest,
     limits: _Limits,
 ) -> WithJobs[ListOffsetsPartitionResponse]:
-    if requested.timestamp < EARLIEST_PENDING_UPLOAD or context.version < _SINCE_VERSION.get(
-        requested.timestamp, 0
-    ):
+    first_version = _SINCE_VERSION.get(requested.timestamp, 0)
+    if requested.timestamp < EARLIEST_PENDING_UPLOAD or context.version < first_version:
         return _error_result(requested, ErrorCode.UNSUPPORTED_VERSION)
 
     partition, error = context.broker.partitions.find_in_epoch(

@@ -156,18 +156,19 @@ def _response(response: HeartbeatResponse | CommandRefused) -> ConsumerGroupHear
     if isinstance(response, CommandRefused):
         return ConsumerGroupHeartbeatResponse(error_code=response.error, error_message=response.message)
 
-    return ConsumerGroupHeartbeatResponse(
-        member_id=response.member_id,
-        member_epoch=response.member_epoch,
-        heartbeat_interval_ms=response.interval_ms,
-        assignment=None
-        if response.assignment is None
-        else Assignment(
+    assignment = None
+    if response.assignment is not None:
+        assignment = Assignment(
             topic_partitions=[
                 TopicPartitions(topic_id=topic_id, partitions=indexes)
                 for topic_id, indexes in by_topic(response.assignment)
             ]
-        ),
+        )
+    return ConsumerGroupHeartbeatResponse(
+        member_id=response.member_id,
+        member_epoch=response.member_epoch,
+        heartbeat_interval_ms=response.interval_ms,
+        assignment=assignment,
     )
 
 

@@ -141,9 +141,9 @@ def _member(described: DescribedStreamsGroup, member_id: str) -> Member:
         client_host=member.client_host,
         topology_epoch=member.topology_epoch,
         process_id=member.process_id,
-        user_endpoint=None
-        if member.endpoint is None
-        else Endpoint(host=member.endpoint[0], port=member.endpoint[1]),
+        user_endpoint=(
+            None if member.endpoint is None else Endpoint(host=member.endpoint[0], port=member.endpoint[1])
+        ),
         client_tags=_key_values(member.client_tags),
         task_offsets=_task_offsets(offsets.restored or {}),
         task_end_offsets=_task_offsets(offsets.ends or {}),

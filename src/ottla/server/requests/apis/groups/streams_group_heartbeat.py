@@ -204,6 +204,17 @@ def _creatable(topic: InternalTopic) -> CreatableTopic:
 
 def _response(response: HeartbeatResponse) -> StreamsGroupHeartbeatResponse:
     active, standby, warmup = map(_tasks, response.tasks or (None, None, None))
+    endpoints = None
+    if response.endpoints is not None:
+        endpoints = [
+            EndpointToPartitions(
+                user_endpoint=Endpoint(host=endpoint.host, port=endpoint.port),
+                active_partitions=_partitions(endpoint.active),
+                standby_partitions=_partitions(endpoint.standby),
+            )
+            for endpoint in response.endpoints
+        ]
+
     return StreamsGroupHeartbeatResponse(
         member_id=response.member_id,
         member_epoch=response.member_epoch,
@@ -216,16 +227,7 @@ def _response(response: HeartbeatResponse) -> StreamsGroupHeartbeatResponse:
         warmup_tasks=warmup,
         topology_description_required=response.needs_description,
         endpoint_information_epoch=response.endpoint_epoch,
-        partitions_by_user_endpoint=None
-        if response.endpoints is None
-        else [
-            EndpointToPartitions(
-                user_endpoint=Endpoint(host=endpoint.host, port=endpoint.port),
-                active_partitions=_partitions(endpoint.active),
-                standby_partitions=_partitions(endpoint.standby),
-            )
-            for endpoint in response.endpoints
-        ],
+        partitions_by_user_endpoint=endpoints,
     )
 
 

@@ -104,16 +104,17 @@ def _response(result: Result) -> ShareGroupHeartbeatResponse:
     if isinstance(result, CommandRefused):
         return ShareGroupHeartbeatResponse(error_code=result.error, error_message=result.message)
 
-    return ShareGroupHeartbeatResponse(
-        member_id=result.member_id,
-        member_epoch=result.member_epoch,
-        heartbeat_interval_ms=result.interval_ms,
-        assignment=None
-        if result.assignment is None
-        else Assignment(
+    assignment = None
+    if result.assignment is not None:
+        assignment = Assignment(
             topic_partitions=[
                 TopicPartitions(topic_id=topic_id, partitions=indexes)
                 for topic_id, indexes in by_topic(result.assignment)
             ]
-        ),
+        )
+    return ShareGroupHeartbeatResponse(
+        member_id=result.member_id,
+        member_epoch=result.member_epoch,
+        heartbeat_interval_ms=result.interval_ms,
+        assignment=assignment,
     )
