@@ -1,4 +1,4 @@
-"""Detects configured settings that Ottla doesn't support or ignores."""
+"""Detects configured settings that Ottla either ignores or doesn't support."""
 
 from collections.abc import Iterator, Mapping
 

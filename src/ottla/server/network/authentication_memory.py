@@ -56,7 +56,7 @@ class _Usage:
 
 
 class AuthenticationMemory:
-    """Tracks the memory used by connections in a TLS handshake or SASL exchange, or unauthorized."""
+    """Tracks the memory used by connections that are unauthorized, or still negotiating TLS or SASL."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock

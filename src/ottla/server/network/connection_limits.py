@@ -37,7 +37,7 @@ class ConnectionLimits:
         self._hosts = by_address
 
     def add(self, connection: Connection, *, is_inter_broker: bool = False) -> int | None:
-        """Count a new connection and return None, or return its address's limit if that is reached.
+        """Count a new connection and return None, or return the limit if its address has reached it.
 
         Connections to the inter-broker listener are never paused, so that clients can't stop replication.
         """
@@ -55,7 +55,7 @@ class ConnectionLimits:
         return None
 
     def start_handshake(self, address: str) -> int | None:
-        """Count a TLS handshake as a connection, or return the address's limit if that is reached."""
+        """Count a TLS handshake as a connection, or return the limit if its address has reached it."""
         address_max = self._limit_for(address)
         if self._count_by_address[address] + self._handshakes_by_address[address] >= address_max:
             return address_max

@@ -189,6 +189,6 @@ def _count_early_request(sasl: SaslServerAuthenticator) -> None:
 
 
 def _expire(sasl: SaslServerAuthenticator, connection: Connection) -> None:
-    """Expire a session, so that the client must re-authenticate or be disconnected (KIP-368)."""
+    """Expire a session. Unless the client re-authenticates, its next request disconnects it (KIP-368)."""
     sasl.expire()
     connection.repeated = None

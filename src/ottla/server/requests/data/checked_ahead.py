@@ -1,4 +1,4 @@
-"""Validates all of a produce request's batches before appending any, in case validation is slow."""
+"""Validates all of a produce request's batches before appending any, when validation may be slow."""
 
 from functools import partial
 
@@ -60,7 +60,7 @@ def check_ahead(request: ProduceRequest, context: RequestContext) -> WithJobs[Pr
     checked = PrevalidationResults(context.version, context.now.wall_ms)
     allowance = WorkBudget()
     for topic in request.topic_data:
-        # Check quietly here, because the decision is logged again when the batch is appended.
+        # Check quietly here, because the decision is logged when the batch is appended.
         if context.authorize_topic(
             Operation.WRITE, topic.name, topic.topic_id, if_denied=TRACE, if_allowed=TRACE
         ):

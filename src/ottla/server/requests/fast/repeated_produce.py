@@ -57,7 +57,7 @@ _INT32 = Struct(">i").unpack_from
 _BASE_OFFSET = Struct(">q").unpack_from
 """Reads a batch's base offset, which must be 0 on this path.
 
-After a rejection, `append` resets the base offset to 0, which would otherwise hide an invalid value.
+After a rejection, `append` resets the base offset to 0, which would hide an invalid value.
 """
 _ACKS_AND_TIMEOUT_BYTES = 6
 _INDEX_BYTES = 4

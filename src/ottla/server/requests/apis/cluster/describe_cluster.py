@@ -4,7 +4,7 @@ Versions: v1 adds the endpoint type (KIP-919), and v2 can include fenced brokers
 
 Errors: MISMATCHED_ENDPOINT_TYPE (INVALID_REQUEST in version 0), UNSUPPORTED_ENDPOINT_TYPE.
 
-Permission: none on a broker; ALTER on the cluster on a controller.
+Permission: a broker requires none, and a controller requires ALTER on the cluster.
 """
 
 from ottla.protocol.authorization import Operation

@@ -10,7 +10,7 @@ CONCURRENT_TRANSACTIONS, PRODUCER_FENCED (INVALID_PRODUCER_EPOCH before v4), UNS
 NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE.
 
 Permissions: WRITE on the transactional id. A producer without one needs IDEMPOTENT_WRITE on the cluster or
-WRITE on any topic.
+WRITE on at least one topic.
 """
 
 from ottla.protocol.authorization import CLUSTER, Operation, Resource, ResourceType

@@ -342,7 +342,7 @@ def _transactional_producer(request: ProduceRequest) -> ProducerIdAndEpoch | Non
 
 
 def _transactional_partitions(request: ProduceRequest, context: RequestContext) -> list[Partition]:
-    """Return the transactional batches' partitions that this broker leads and the client may write."""
+    """Return the partitions with transactional batches that this broker leads and the client may write to."""
     leaders = [
         context.broker.partitions.find_leader(topic.name, topic.topic_id, data.index)[0]
         for topic in request.topic_data

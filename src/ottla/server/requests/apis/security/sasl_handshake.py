@@ -3,7 +3,7 @@
 Versions: after a v0 handshake, the client sends raw SASL tokens. After a v1 handshake, it wraps them in
 SaslAuthenticate requests.
 
-Errors: UNSUPPORTED_SASL_MECHANISM, which lists the supported mechanisms and then closes the connection;
+Errors: UNSUPPORTED_SASL_MECHANISM (with the supported mechanisms), after which the connection is closed;
 ILLEGAL_SASL_STATE if the client is already authenticated and doesn't need to re-authenticate, or if the
 listener doesn't use SASL.
 
