@@ -1,4 +1,12 @@
-"""Kafka Streams for Python: applications that transform topics, with state, exactly once."""
+"""Kafka Streams for Python: stateful, exactly-once stream processing.
+
+Create an `App`, read topics as a `Stream` or a `Table`, and chain steps to transform them. Use
+`TopologyTestDriver` to test the result without a broker.
+
+To follow the implementation, start with `app.py`. The `dsl` package builds a `topology` whose steps are
+implemented in `processors` and keep their data in `state`. The `runtime` package runs the topology as tasks,
+and `group` assigns those tasks to processes.
+"""
 
 from ottla.client.topic import Topic
 from ottla.extras import needs_extra

@@ -1,4 +1,4 @@
-"""An application: its topology, and how to run it."""
+"""The `App` class, which defines a topology, runs it and queries its state."""
 
 import asyncio
 import logging
@@ -50,8 +50,8 @@ _log = logging.getLogger("ottla.streams")
 class App:
     """An application that reads, transforms and writes topics.
 
-    `application_id` is the prefix of its topics, and the name of its consumer group. Call `run`, or use the
-    application with `async with` to run it alongside other code.
+    `application_id` names the application's consumer group and prefixes its internal topics. Call `run`, or
+    use `async with` to run the application alongside other code.
 
     Java: `StreamsBuilder` and `KafkaStreams`.
 
@@ -111,20 +111,22 @@ class App:
         timestamp: Callable[[ConsumerRecord[Key, Value | None]], int | datetime] | None = None,
         late: "Late[Key, Value | None]" = None,
     ) -> Table[Key, Value]:
-        """Read a topic as a table: the latest value of each key. A null value deletes the key.
+        """Read a topic as a table that holds each key's latest value. A null value deletes the key.
 
         Java: `StreamsBuilder.table`.
 
         Args:
             name: The name of the state store, which you can query. Required with `ttl` or `history`.
-            ttl: Deletes a key from the table, but not from the topic, after this duration without an update.
-            history: Keeps earlier values for this duration. A join then combines each record of a stream with
-                the table's value at the record's timestamp, even if records arrive out of order (KIP-914).
+            ttl: Deletes a key from the table (but not from the topic) once it has gone this long without an
+                update.
+            history: Keeps earlier values for this long. A join then combines each stream record with the
+                value that the table held at the record's timestamp, even if records arrive out of order
+                (KIP-914).
             timestamp: As in `stream`. It is also called for tombstones, whose value is None.
             late: What happens to records that are older than the history, as in `GroupedStream.windowed_by`.
 
         Raises:
-            TopologyError: The table has both `ttl` and `history`, or a stream also reads the topic.
+            TopologyError: If both `ttl` and `history` are set, or a stream also reads the topic.
 
         Example:
             ```
@@ -156,9 +158,9 @@ class App:
     def run(self, *, processes: int = 1) -> None:
         """Process records until the program receives SIGINT or SIGTERM.
 
-        Several `processes` share the work. If one is killed, it is restarted after an increasing delay. On
-        Windows, each program is limited to one process. This method raises failures to the caller, whereas
-        `main` prints them as messages.
+        Set `processes` to spread the work over several processes. If a process is killed, it is restarted
+        with an increasing backoff. Windows supports only one process per program. This method raises errors
+        to the caller, whereas `main` prints them as messages.
 
         Java: `KafkaStreams.start`.
 
@@ -176,21 +178,23 @@ class App:
             raise RuntimeError(
                 "An event loop is already running in this thread, as in Jupyter. Use `async with app`."
             )
+
         raise_open_files_limit()
-        with self._started() as directory:
+        with self._lock_for_running() as directory:
             if processes == 1:
                 asyncio.run(self._run_until_signal(directory))
             else:
                 Pool(partial(self._run_worker, directory), processes).run()
 
     @contextmanager
-    def _started(self) -> Iterator[StateDirectory]:
+    def _lock_for_running(self) -> Iterator[StateDirectory]:
         """Lock the state directory and the topology while the application runs."""
         topology = self.topology
         if topology.is_running:
             raise RuntimeError(
                 f"{topology.application_id} is already running. Create another App for a second member."
             )
+
         topology.is_running = True
         try:
             with locked_state_directory(self.settings, topology.application_id) as directory:
@@ -199,7 +203,7 @@ class App:
             topology.is_running = False
 
     def _run_worker(self, directory: StateDirectory, worker: int) -> None:
-        if directory.path is None:  # only processes that share a directory have the same id
+        if directory.path is None:  # processes share an id only if they share a directory
             directory = StateDirectory(None, f"{directory.process_id}-{worker}")
         with errors_as_messages():
             asyncio.run(self._run_until_signal(directory, worker))
@@ -218,11 +222,12 @@ class App:
     async def __aenter__(self) -> Self:
         """Start the application, and return when its tasks have restored their state and are running.
 
-        If processes of another version still own the tasks, return without waiting for these processes.
+        If processes running another version still own the tasks, return without waiting for them.
         """
-        directory = self._exit.enter_context(self._started())
+        directory = self._exit.enter_context(self._lock_for_running())
         runner = self._create_runner(directory)
         self._running = asyncio.create_task(runner.run())
+
         started = asyncio.create_task(runner.running.wait())
         try:
             await asyncio.wait((self._running, started), return_when=asyncio.FIRST_COMPLETED)
@@ -230,6 +235,7 @@ class App:
             if not started.done():
                 started.cancel()
                 await self.__aexit__()
+
         self._running.add_done_callback(self._log_error)
         return self
 
@@ -248,12 +254,13 @@ class App:
     async def __aexit__(self, *error: object) -> None:
         """Finish the current transaction and stop.
 
-        Raises the error with which the application has failed, if any.
+        If the application failed, its error is raised here.
 
         If the caller was cancelled, a transaction that needs more than 5 seconds is aborted instead.
         """
         assert self._runner is not None
         assert self._running is not None
+
         self._runner.stopped.set()
         is_cancelled = bool(error) and error[0] is asyncio.CancelledError
         with self._exit:
@@ -294,7 +301,7 @@ class App:
 
     @property
     def health(self) -> Health:
-        """The status of this process for health checks, readable from any thread."""
+        """This process's status, for health checks. Safe to read from any thread."""
         return Health("starting") if self._runner is None else self._runner.health
 
     def metrics(self) -> dict[MetricName, float]:
@@ -315,9 +322,9 @@ class App:
     ) -> StoreView[Key, Value]:
         """Return the current state of a table or a processor's store, for this process's partitions.
 
-        With `as_of_ms`, return the state at this time, which needs a table with a `history` (KIP-960). The
-        state includes the changes of the current transaction, which is not committed yet. With `allow_stale`,
-        it also includes the standby replicas of this process, which lag behind their tasks (KIP-535).
+        With `as_of_ms`, return the state as of that time, which requires a table with a `history` (KIP-960).
+        The state includes uncommitted changes from the current transaction. With `allow_stale`, it also
+        includes this process's standby replicas, which lag behind the active tasks (KIP-535).
 
         The view stays up to date. It raises QueryFailed outside the application's thread, and after the
         application has stopped. If an error stopped the application, the view raises that error.
@@ -342,8 +349,8 @@ class App:
     ) -> StoreView[Key, Value]:
         """Wait until this process has applied a record to the table, and then call `query` (KIP-796).
 
-        `record` is a result of `producer.send`, a list of such results, or a position. Raises QueryFailed
-        after `default_api_timeout_ms`.
+        `record` is the result of `producer.send`, a list of such results, or a position. Raises QueryFailed
+        if the record hasn't been applied within `default_api_timeout_ms`.
 
         Example:
             ```
@@ -375,12 +382,12 @@ class App:
         as_of_ms: int | None = None,
         **options: Unpack[QueryOptions],
     ) -> Value | None:
-        """Return the value of a key by querying the process that owns the key, locally or remotely.
+        """Return a key's value by querying the process that owns the key, whether local or remote.
 
         With `as_of_ms`, return the value at that time, which requires a table with a `history` (KIP-960). The
         options are `after`, `partition` and `allow_stale`; see `QueryOptions`.
 
-        Raises QueryFailed after `default_api_timeout_ms`.
+        Raises QueryFailed if there is no response within `default_api_timeout_ms`.
 
         Example:
             ```
@@ -398,9 +405,10 @@ class App:
         as_of_ms: int | None = None,
         **options: Unpack[QueryOptions],
     ) -> tuple[Value | None, Position]:
-        """Like `get`, but also return the last processed record of each partition that was read (KIP-796).
+        """Like `get`, but also return the position reached in each queried partition (KIP-796).
 
-        A query with `after=position` then never returns a value that is older than this result.
+        The position identifies the last processed record. Pass it to a later query as `after=position` to
+        make sure that you never read an older value.
         """
         return await self._look_up(key_query(table, key, **options)._replace(as_of_ms=as_of_ms))
 
@@ -413,7 +421,7 @@ class App:
         to_ms: int = TIME_MAX,
         **options: Unpack[QueryOptions],
     ) -> list[tuple[Windowed[Key], Value]]:
-        """Like `get`, but return the windows of a key that start in a time range.
+        """Like `get`, but return a key's windows that start within a time range.
 
         For a session table, return the sessions that overlap the range.
         """
@@ -434,17 +442,14 @@ class App:
         return list((await self._look_up(query)).value)
 
     async def _look_up(self, query: KeyQuery) -> Result:
-        """Answer a query: with the router if the application runs in this thread, otherwise over HTTP."""
+        """Run a query through the router if the application runs in this thread, otherwise over HTTP."""
         runner = self._runner
         if runner is None or runner.router is None or runner.thread_id != get_ident() or runner.has_ended:
             return await ask_application(self.topology, self.settings, query)
         return await retry(partial(runner.router.answer, query), self.settings.default_api_timeout_ms)
 
     def _readable_runner(self) -> Runner:
-        """Return the runner if this thread may read its stores.
-
-        Otherwise, raise an error that says why the stores can't be read.
-        """
+        """Return the runner, or raise an error explaining why this thread can't read its stores."""
         if self._runner is None:
             raise QueryFailed(
                 "The application is not running here. Use `async with app`, or `await app.get(…)`."

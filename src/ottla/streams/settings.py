@@ -1,4 +1,4 @@
-"""Settings of an application."""
+"""The settings of a Streams application."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields
@@ -24,7 +24,7 @@ Optimization = Literal["none", "reuse.ktable.source.topics", "all"]
 
 OffsetReset = Literal["earliest", "latest"] | timedelta
 
-_OF_PRODUCER: Final = (
+_PRODUCER_SETTING_NAMES: Final = (
     "compression_type",
     "compression_gzip_level",
     "compression_lz4_level",
@@ -37,7 +37,7 @@ _OF_PRODUCER: Final = (
     "delivery_timeout_ms",
     "transaction_timeout_ms",
 )
-_OF_CONSUMERS: Final = (
+_CONSUMER_SETTING_NAMES: Final = (
     "fetch_min_bytes",
     "fetch_max_wait_ms",
     "fetch_max_bytes",
@@ -47,32 +47,33 @@ _OF_CONSUMERS: Final = (
 
 
 class UnusableSetting(ValueError):
-    """A directory or an address in the settings can't be used, for example because it is in use."""
+    """A configured directory or address can't be used, for example because it is already in use."""
 
 
 @dataclass(frozen=True, kw_only=True, eq=False, repr=False)
 class StreamsSettings(ClientSettings):
-    """The settings of an application: the common client settings, plus those of Kafka Streams."""
+    """An application's settings, which extend the common client settings with Kafka Streams options."""
 
     processing_guarantee: ProcessingGuarantee = "exactly_once_v2"
     """With `at_least_once`, consumers see results immediately, but may see duplicates after a failure."""
     commit_interval_ms: int = 100
-    """How long a transaction accepts new records. Consumers see the results when it is committed."""
+    """How long a transaction accepts new records. Consumers see the results once it commits."""
     dead_letter_topic: str | None = None
     """Topic for records that can't be decoded or processed, or whose results can't be written.
 
     The equivalent Kafka property is `errors.dead.letter.queue.topic.name`.
     """
     error_handler: ErrorHandler | None = None
-    """Decides whether to skip a record that fails. The default skips it if there is a dead-letter topic."""
+    """Decides whether to skip a failed record. By default, it is skipped if a dead-letter topic is set."""
     retry_delays_ms: Sequence[int] | None = None
     """The delay before each retry of a failed record. The record's whole task is blocked while it waits.
 
     Required with `dead_letter_topic` or `error_handler`: use `[]` for pure computation, or
-    `[100, 1000, 10000]` if steps call other systems. Without these settings, the latter is the default.
+    `[100, 1000, 10000]` if steps call other systems. If neither is set, the default is `[100, 1000, 10000]`.
     """
     outage_errors: OutageErrors = ()
-    """Exception classes to treat as outages besides connection errors, or a function that decides instead.
+    """Exception classes to treat as outages in addition to connection errors, or a function that classifies
+    errors instead.
 
     During an outage, a task waits indefinitely and never skips a record.
     """
@@ -85,15 +86,18 @@ class StreamsSettings(ClientSettings):
     cancelled, so the application fails its liveness check until the function returns.
     """
     stall_timeout_ms: int = STALL_TIMEOUT_MS
-    """The application is reported as not ready if a partition finishes no pending record for this long."""
+    """The application is reported as not ready if a partition has pending records but completes none for this
+    long."""
     max_task_idle_ms: int = 0
-    """With 0, a task waits for each input that may have older records, even upstream of a repartition.
+    """With 0, a task waits for any input that may still deliver older records, even upstream of a
+    repartition.
 
-    With -1, it processes what it has fetched. Results are then never delayed, but windows and joins can drop
-    records as late whenever the application is behind.
+    With -1, a task processes whatever it has already fetched. Results are then never delayed, but windows and
+    joins can drop records as late whenever the application falls behind.
     """
     topology_optimization: Optimization = "none"
-    """With `reuse.ktable.source.topics`, `app.table` writes no changelog, so its topic must keep all keys.
+    """With `reuse.ktable.source.topics`, `app.table` doesn't write a changelog, so its topic must retain
+    every key.
 
     With `all`, steps on the same stream also share a repartition topic, and an inner self-join uses a single
     store.
@@ -101,12 +105,14 @@ class StreamsSettings(ClientSettings):
     statestore_cache_max_bytes: int = 0
     """The record cache size per process (KIP-63). With 0, later steps see every table update.
 
-    With a cache, they see only the last update to each key per commit, so a filter can miss a value.
+    With a cache, they see only the last update to each key per commit, so a filter can miss an intermediate
+    value.
     """
     state_store: StateDatabase = "lmdb"
     """Where table state is stored. In-memory state is restored from the changelogs on every startup."""
     state_dir: str | None = None
-    """Directory for state on disk, which is not encrypted. Default: under `~/.local/state/ottla/streams`."""
+    """The directory for on-disk state, which is not encrypted. Default: under
+    `~/.local/state/ottla/streams`."""
     state_cleanup_delay_ms: int = 600_000
     """How long a task's state stays on disk after the task has moved to another program."""
     state_cleanup_dir_max_age_ms: int | None = None
@@ -118,11 +124,12 @@ class StreamsSettings(ClientSettings):
     application_server: str | None = None
     """Address at which this process serves interactive queries, such as `localhost:8080`."""
     application_server_keystore_location: str | None = None
-    """File with the key and certificate for queries over HTTPS. Default: `ssl_keystore_location`."""
+    """The file containing the key and certificate for serving queries over HTTPS. Default:
+    `ssl_keystore_location`."""
     application_server_keystore_password: str | None = None
     """Password for `application_server_keystore_location`, or for the private key in that file."""
     application_server_subjects: str = ""
-    """With mutual TLS, additional certificate subjects that may query all tables, as in `CN=ana;CN=ben`."""
+    """With mutual TLS, additional certificate subjects that may query all tables, such as `CN=ana;CN=ben`."""
     application_server_behind_proxy: bool = False
     """Whether a proxy protects the query endpoint.
 
@@ -136,14 +143,16 @@ class StreamsSettings(ClientSettings):
     transaction_timeout_ms: int = 10_000
     """How long a transaction may be open. After a crash, other processes wait up to this long."""
     max_poll_records: int = 1_000
-    """How many records a process takes from its consumer at once. The results do not depend on it."""
+    """The maximum number of records that a process takes from its consumer at once. This doesn't affect the
+    results."""
     max_poll_interval_ms: int = 300_000
     """The time limit for processing the records from one poll.
 
     If a process exceeds it, its partitions are reassigned to other processes.
     """
     auto_offset_reset: OffsetReset = "earliest"
-    """Where a stream starts in a partition without a committed offset. Tables always read all records.
+    """Where a stream starts reading a partition that has no committed offset. Tables always read from the
+    beginning.
 
     `latest` reads only new records. `timedelta(hours=1)` starts with the records from the last hour.
     """
@@ -162,7 +171,7 @@ class StreamsSettings(ClientSettings):
     max_request_size: int = ProducerSettings.max_request_size
     """Maximum size of a result or a stored value in bytes. New internal topics accept this size too."""
     buffer_memory: int = ProducerSettings.buffer_memory
-    """Maximum size in bytes of all unwritten results. Tasks wait while the buffer is full."""
+    """The maximum total size in bytes of results waiting to be sent. Tasks block while the buffer is full."""
     max_block_ms: int = ProducerSettings.max_block_ms
     """How long tasks may wait for buffer space, or for topic metadata."""
     delivery_timeout_ms: int = ProducerSettings.delivery_timeout_ms
@@ -172,11 +181,13 @@ class StreamsSettings(ClientSettings):
     fetch_max_wait_ms: int = ConsumerSettings.fetch_max_wait_ms
     """How long the broker may wait for `fetch_min_bytes`."""
     fetch_max_bytes: int = ConsumerSettings.fetch_max_bytes
-    """Maximum size of a fetch response in bytes. Only a single larger batch may exceed it."""
+    """The maximum size of a fetch response in bytes. It is exceeded only if a single batch is larger."""
     max_partition_fetch_bytes: int = ConsumerSettings.max_partition_fetch_bytes
-    """Maximum bytes from one partition in a fetch response. Only a single larger batch may exceed it."""
+    """The maximum number of bytes per partition in a fetch response. It is exceeded only if a single batch is
+    larger."""
     client_rack: str = ConsumerSettings.client_rack
-    """Rack or zone of this process, like `broker.rack`. It can then read from a nearby replica."""
+    """This process's rack or zone, like `broker.rack`. Setting it lets the process read from a nearby
+    replica."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -184,8 +195,10 @@ class StreamsSettings(ClientSettings):
         check_choice("state_store", self.state_store, get_args(StateDatabase))
         check_choice("topology_optimization", self.topology_optimization, get_args(Optimization))
         check_choice("compression_type", self.compression_type, get_args(Compression))
+
         if not isinstance(self.auto_offset_reset, timedelta):
             check_choice("auto_offset_reset", self.auto_offset_reset, ("earliest", "latest"))
+
         for name in ("error_handler", "restore_listener"):
             if iscoroutinefunction(getattr(self, name)):
                 raise TypeError(f"{name} is an `async def`, which is never awaited. Pass a plain function.")
@@ -196,16 +209,19 @@ class StreamsSettings(ClientSettings):
             raise ValueError(
                 "dead_letter_topic must be a topic name: a string of letters, digits, '.', '_' and '-'."
             )
+
         self._check_numbers()
-        _ = self.addresses, self.endpoint, self.failure_policy  # these raise errors for invalid values
+        _ = self.addresses, self.endpoint, self.failure_policy  # evaluated only to validate them
 
     def _check_numbers(self) -> None:
         check_ranges(retry_delays_ms=self.retry_delays_ms)
         if self.max_poll_interval_ms <= self.commit_interval_ms:
             raise ValueError("max_poll_interval_ms must be longer than commit_interval_ms.")
+
         for name in ("max_poll_records", "handler_timeout_ms", "stall_timeout_ms"):
             if (number := getattr(self, name)) is not None and number < 1:
                 raise ValueError(f"{name} must be at least 1, not {number}.")
+
         if self.max_task_idle_ms not in (0, -1):
             raise ValueError(
                 f"max_task_idle_ms must be 0 or -1, not {self.max_task_idle_ms}. To wait for records that "
@@ -235,20 +251,20 @@ class StreamsSettings(ClientSettings):
 
     @property
     def client_settings(self) -> dict[str, Any]:
-        """The settings for the clients of the application."""
+        """The settings that all of the application's clients share."""
         return {field.name: getattr(self, field.name) for field in fields(ClientSettings)}
 
     @property
     def producer_settings(self) -> dict[str, Any]:
-        return self.client_settings | {name: getattr(self, name) for name in _OF_PRODUCER}
+        return self.client_settings | {name: getattr(self, name) for name in _PRODUCER_SETTING_NAMES}
 
     @property
     def consumer_settings(self) -> dict[str, Any]:
-        return self.client_settings | {name: getattr(self, name) for name in _OF_CONSUMERS}
+        return self.client_settings | {name: getattr(self, name) for name in _CONSUMER_SETTING_NAMES}
 
     @property
     def endpoint(self) -> tuple[str, int] | None:
-        """Host and port of `application_server`. Raises ValueError."""
+        """The host and port in `application_server`. Raises ValueError if the address is invalid."""
         if self.application_server is None:
             return None
         return read_address("application_server", self.application_server, "localhost:8080")

@@ -1,7 +1,11 @@
-"""Streams and tables: the steps that an application consists of.
+"""The DSL: streams and tables, whose methods add steps to an application's topology.
 
-A stream returns tables and a table returns streams. The modules therefore name each other's classes through
-this package, as `dsl.Table`, which is looked up when a step is added and not during the import.
+Start with `Stream` and `Table`. Grouping them returns a `GroupedStream` or a `GroupedTable`, which you can
+aggregate into a new table. These classes only describe the steps; the code that handles records is in
+`processors`.
+
+Stream methods return tables and vice versa. To avoid circular imports, the modules refer to each other's
+classes through this package (as in `dsl.Table`), so that the lookup happens only when a step is added.
 """
 
 from ottla.streams.dsl.cogrouped_stream import (

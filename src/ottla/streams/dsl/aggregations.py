@@ -1,7 +1,7 @@
-"""Adds the steps of aggregations to a topology. Step names and stores match those of Kafka Streams.
+"""Adds aggregation steps to a topology, using the same step names and stores as Kafka Streams.
 
-Each function returns the last step, and the values of the resulting table. `kind` is AGGREGATE or REDUCE, as
-in the names of the steps.
+Each function returns the last step and the resulting table's values. `kind` is AGGREGATE or REDUCE, and
+becomes part of the step names.
 """
 
 from collections.abc import Callable, Sequence
@@ -51,13 +51,15 @@ def aggregate(
     *,
     extra_retention_ms: int,
 ) -> AggregatedTable:
-    """Combine the records of each key, or of each key and window."""
+    """Aggregate records by key, or by key and window."""
     values = StoredValues(name)
     last = step.topology.new_name(f"KSTREAM-{kind}-")
     before = step.partitioned_by_key(name)
-    store, key, start = _results(step.key, value, windows, emit, ttl, values, extra_retention_ms)
+
+    store, key, start = _plan_results(step.key, value, windows, emit, ttl, values, extra_retention_ms)
     step.topology.add_store(store)
     step.topology.stream_aggregations.add(name)
+
     table = replace(before.then_named(last, start(aggregation), (name,)), key=key, value=value)
     return table if emit.on_close else table.cached(), values
 
@@ -73,37 +75,43 @@ def aggregate_cogrouped(
     *,
     extra_retention_ms: int,
 ) -> AggregatedTable:
-    """Combine the records of several streams. Each part is a stream and the function that adds a value."""
+    """Aggregate several streams. Each part pairs a stream with the function that adds its values."""
     values = StoredValues(name)
     topic_names = (name if number == 1 else f"{name}-{number}" for number in range(1, len(parts) + 1))
     steps = [step.partitioned_by_key(next(topic_names)) if step.has_new_key else step for step, _ in parts]
     topology = steps[0].topology
     topology.copartitioned += [(steps[0].name, step.name) for step in steps[1:]]
-    store, key, start = _results(steps[0].key, value, windows, Emit(), ttl, values, extra_retention_ms)
+
+    store, key, start = _plan_results(steps[0].key, value, windows, Emit(), ttl, values, extra_retention_ms)
     topology.add_store(store)
     topology.stream_aggregations.add(name)
+
     aggregated = [
-        step.then("COGROUPKSTREAM-AGGREGATE-", start(_cogrouping(initial, add, merge, number)), (name,))
+        step.then(
+            "COGROUPKSTREAM-AGGREGATE-", start(_cogroup_aggregation(initial, add, merge, number)), (name,)
+        )
         for number, (step, (_, add)) in enumerate(zip(steps, parts, strict=True))
     ]
+
     merged = topology.new_name("COGROUPKSTREAM-MERGE-")
     topology.add(Processor(merged, tuple(step.name for step in aggregated), stateless.pass_through))
     return replace(steps[0], name=merged, key=key, value=value).cached(), values
 
 
-def _cogrouping(
+def _cogroup_aggregation(
     initial: Callable[[], Any], add: UserFunction, merge: UserFunction | None, stream: int
 ) -> Aggregation:
-    """Return the aggregation of one stream.
+    """Build the aggregation for one stream in a cogroup.
 
-    `add` and `merge` were passed by the user to two different DSL methods.
+    The user passes `add` and `merge` to different DSL methods, so it may be that only one of them takes the
+    key.
     """
     if merge is None or merge.takes_key == add.takes_key:
         return Aggregation(initial, add.call, merge and merge.call, stream, add.takes_key)
     return Aggregation(initial, add.called_with_key(), merge.called_with_key(), stream, takes_key=True)
 
 
-def _results(
+def _plan_results(
     key: Format,
     value: Format,
     windows: Windows | None,
@@ -112,7 +120,7 @@ def _results(
     values: StoredValues,
     extra_retention_ms: int,
 ) -> tuple[Store, Format, Callable[[Aggregation], ProcessorFactory]]:
-    """Return the store for the results, the format of their keys, and the function that creates the step."""
+    """Return the result store, its key format, and a function that creates the step."""
     name = values.store
     if windows is None:
         return latest_values_store(name, key, value, ttl), key, partial(aggregating.aggregate, values)
@@ -121,6 +129,7 @@ def _results(
             f"{name} is windowed, and windows are deleted after their grace period. Remove ttl. To keep "
             "windows for longer, pass retention to windowed_by."
         )
+
     store, window = _window_store(
         name, require_serde(key, name), require_serde(value, name), windows, emit, extra_retention_ms
     )
@@ -139,6 +148,7 @@ def _results(
         else:
             time_name = f"{name}/{aggregation.stream}" if aggregation.stream else name
             start_emitter = partial(Emitter, name=time_name, windows=windows)
+
         match windows:
             case TimeWindows():
                 return windowing.aggregate_windows(values, windows, start_emitter, aggregation)
@@ -153,7 +163,7 @@ def _results(
 def _window_store(
     name: str, key: Serde[Any], value: Serde[Any], windows: Windows, emit: Emit, extra_ms: int
 ) -> tuple[Store, Serde[Any]]:
-    """Return the store for the results of windows, and the format of their keys."""
+    """Return the store for windowed results, and the serde for its keys."""
     kind = type(windows).__name__
     delay_ms = windows.closing_delay_ms
     retention_ms = minimum_retention_ms(windows) + extra_ms
@@ -182,16 +192,18 @@ def means_as_floats(step: Step, means: Values) -> tuple[Step, Values]:
 def aggregate_table(
     step: Step, name: str, kind: str, aggregation: Aggregation, remove: Aggregator, value: Format
 ) -> AggregatedTable:
-    """Combine the values of a table that was grouped by another key. `remove` subtracts an old value."""
+    """Aggregate a table that was regrouped by another key. `remove` subtracts an old value."""
     topology = step.topology
     topic = f"{name}-repartition"
     values = StoredValues(name)
     key = nullable(require_serde(step.key, topic))
     changes = ChangeSerde(require_serde(step.value, topic))
+
     topology.repartition_topics[topic] = None
     step.write("KSTREAM-SINK-", topic, key, changes)
     source = topology.new_name("KSTREAM-SOURCE-")
     topology.add(Source(source, (topic,), key, changes))
+
     topology.add_store(latest_values_store(name, step.key, value))
     start = aggregating.aggregate_table(values, aggregation, remove)
     return replace(step, name=source, value=value).then(f"KTABLE-{kind}-", start, (name,)).cached(), values

@@ -1,4 +1,4 @@
-"""Several grouped streams that are aggregated into one table (KIP-150)."""
+"""Cogrouping, which aggregates several grouped streams into one table (KIP-150)."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from ottla.streams.topology.user_function import UserFunction
 
 
 class _Cogroups(KeyAccess, Generic[K, Total]):
-    """Records of several streams, grouped by key, or by key and window."""
+    """Records from several streams, grouped by key, or by key and window."""
 
     def __init__(
         self,
@@ -35,7 +35,7 @@ class _Cogroups(KeyAccess, Generic[K, Total]):
         late: Late[Any, Any] = None,
         extra_ms: int = 0,
     ) -> None:
-        """Each item of `parts` is a stream and the function that adds its values to the aggregate."""
+        """Each item in `parts` pairs a stream with the function that adds its values to the aggregate."""
         self._parts = parts
         self._windows = windows
         self._late = late
@@ -60,6 +60,7 @@ class _Cogroups(KeyAccess, Generic[K, Total]):
             ttl,
             extra_retention_ms=self._extra_retention_ms,
         )
+
         for (records, _), step in zip(self._parts, merged.topology.nodes[merged.name].parents, strict=True):
             add_late_step(self._late, records, step, name)
         return dsl.Table(merged, values)
@@ -131,8 +132,8 @@ class CogroupedStream(_FixedCogroups[K, Total], Generic[K, Total, *Key]):
         Java: `CogroupedKStream.windowedBy`.
 
         Args:
-            late: As in `GroupedStream.windowed_by`. If it is a function, it is called once for each stream.
-            retention: How long queries can read a window, as in `GroupedStream.windowed_by`.
+            late: As in `GroupedStream.windowed_by`. If it is a function, it is called once per stream.
+            retention: How long a window remains available to queries, as in `GroupedStream.windowed_by`.
         """
         check_are_windows(windows)
         create = SessionCogroupedStream if isinstance(windows, SessionWindows) else WindowedCogroupedStream
@@ -164,7 +165,7 @@ class SessionCogroupedStream(_Cogroups[Windowed[K], Total], Generic[K, Total, *K
     """
 
     def with_key(self) -> SessionCogroupedStream[K, Total, K]:
-        """Pass the key of each record, without its session, to `merge` as its first argument."""
+        """Pass each record's key, without its session, as the first argument to `merge`."""
         keyed: SessionCogroupedStream[K, Total, K] = self._with_key()
         return keyed
 

@@ -120,19 +120,19 @@ class GroupedStream(_FixedGroups[K, V, *Key]):
         Args:
             emit: With "close", the step emits only the final result of each window (KIP-825). Queries still
                 see each change.
-            idle: After this duration without records, time advances with the wall clock, so that windows
-                close even if no more records arrive. Requires `emit="close"`.
+            idle: After this long without records, time advances with the wall clock, so that windows close
+                even if no more records arrive. Requires `emit="close"`.
             late: What happens to a record whose windows have all closed. By default, it goes to the
                 dead-letter topic; if none is set, the record is dropped and raises an alert. "drop" drops the
                 record without an alert, and "dead_letter" requires a dead-letter topic. A function is called
                 once per aggregation with a `Stream` of the late records, and adds steps to that stream.
-            retention: How long queries can read a window after its start, or a session after its end. It
-                follows stream time, not the wall clock, and doesn't keep windows open for longer. The default
-                is also the minimum: `size + grace`, `2 * difference + grace` or `gap + grace`. Like Java's
-                `Materialized.withRetention`.
+            retention: How long a window remains available to queries after it starts, or a session after it
+                ends. Retention is measured in stream time, not wall-clock time, and doesn't keep windows open
+                for longer. The default is also the minimum: `size + grace`, `2 * difference + grace` or
+                `gap + grace`. Like Java's `Materialized.withRetention`.
 
         Raises:
-            ValueError: `retention` is less than the minimum, or `idle` is set without `emit="close"`.
+            ValueError: If `retention` is less than the minimum, or `idle` is set without `emit="close"`.
 
         Example:
             ```

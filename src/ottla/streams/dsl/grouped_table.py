@@ -1,4 +1,4 @@
-"""The values of a table, grouped by another key, and their aggregations."""
+"""Aggregations over a table that has been regrouped by another key."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from ottla.streams.topology.types import Format, Type, format_of
 
 
 class GroupedTable(KeyAccess, Generic[K, V, *Key]):
-    """The values of a table, grouped by another key.
+    """A table's values, regrouped by another key.
 
     When a value changes, each aggregation subtracts the old value and adds the new one. A minimum or maximum
     can't be computed in this way. As in Java, a group whose values are all deleted keeps its count or sum.
@@ -32,7 +32,7 @@ class GroupedTable(KeyAccess, Generic[K, V, *Key]):
     """
 
     def __init__(self, step: Step, stores: tuple[str, ...]) -> None:
-        """Group the table whose old values come from `stores`."""
+        """`stores` names the stores that supply the table's old values."""
         self._step = step
         self._stores = stores
 

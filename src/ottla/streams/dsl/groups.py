@@ -1,4 +1,4 @@
-"""The aggregations that all grouped streams have, with and without windows."""
+"""The aggregations shared by all grouped streams, whether windowed or not."""
 
 from __future__ import annotations
 
@@ -24,20 +24,20 @@ from ottla.streams.topology.user_function import UserFunction
 
 
 class Windowing(NamedTuple):
-    """The arguments of `windowed_by`. The defaults are those of groups without windows."""
+    """The arguments passed to `windowed_by`. The defaults describe an unwindowed group."""
 
     windows: Windows | None = None
     emit: Emit = Emit()
     late: Late[Any, Any] = None
     extra_retention_ms: int = 0
-    """How much longer than necessary windows are kept, for queries."""
+    """How long windows are kept beyond the minimum retention, so that they can still be queried."""
 
 
 NO_WINDOWS = Windowing()
 
 
 class Groups(KeyAccess, Generic[K, V, *Key]):
-    """Records grouped by key, or by key and window. `K` is the type of the keys of the resulting tables."""
+    """Records grouped by key, or by key and window. `K` is the key type of the resulting tables."""
 
     def __init__(self, step: Step, windowing: Windowing = NO_WINDOWS) -> None:
         self.step = step
@@ -77,7 +77,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
             ```
         """
         format_ = statistics.sum_format(self._format_of(None, None, name)) if of is None else statistics.SUM
-        return self._aggregate(name, "AGGREGATE", statistics.summing(self._of(of)), format_, ttl)
+        return self._aggregate(name, "AGGREGATE", statistics.summing(self._wrap_extractor(of)), format_, ttl)
 
     def mean(
         self,
@@ -93,7 +93,9 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
             means = pulses.group_by_key().windowed_by(TimeWindows(timedelta(minutes=1))).mean("means")
             ```
         """
-        means = self._aggregate(name, "AGGREGATE", statistics.averaging(self._of(of)), statistics.MEAN, ttl)
+        means = self._aggregate(
+            name, "AGGREGATE", statistics.averaging(self._wrap_extractor(of)), statistics.MEAN, ttl
+        )
         return dsl.Table(*aggregations.means_as_floats(means.step, means.values))
 
     @overload
@@ -115,9 +117,10 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
         """Keep the smallest value in each group, or the smallest result of `of`. See `count`.
 
         Args:
-            value: The type or serde of the results of `of`. Default: its annotated return type, or numbers.
+            value: The type or serde of the values that `of` returns. Default: its annotated return type, or a
+                number.
         """
-        aggregation = statistics.choosing(min, self._of(of))
+        aggregation = statistics.choosing(min, self._wrap_extractor(of))
         return self._aggregate(name, "AGGREGATE", aggregation, self._format_of(of, value, name), ttl)
 
     @overload
@@ -137,7 +140,7 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
         self, name: str, of: Any = None, *, value: Any = None, ttl: timedelta | None = None
     ) -> dsl.Table[K, Any]:
         """Keep the largest value in each group, or the largest result of `of`. See `min`."""
-        aggregation = statistics.choosing(max, self._of(of))
+        aggregation = statistics.choosing(max, self._wrap_extractor(of))
         return self._aggregate(name, "AGGREGATE", aggregation, self._format_of(of, value, name), ttl)
 
     @overload
@@ -166,8 +169,9 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
             ```
         """
         if not isinstance(of, Mapping):
-            aggregation = statistics.summarizing(self._of(of))
+            aggregation = statistics.summarizing(self._wrap_extractor(of))
             return self._aggregate(name, "AGGREGATE", aggregation, serde_for(Summary), ttl)
+
         functions = {label: self._function(function, "value") for label, function in of.items()}
         aggregation = statistics.summarizing_each(functions)
         return self._aggregate(name, "AGGREGATE", aggregation, serde_for(dict[str, Summary]), ttl)
@@ -187,11 +191,11 @@ class Groups(KeyAccess, Generic[K, V, *Key]):
         aggregation = reduction(self._function(function, "total", "value"))
         return self._aggregate(name, "REDUCE", aggregation, self.step.value, ttl)
 
-    def _of(self, of: Any) -> UserFunction | None:
+    def _wrap_extractor(self, of: Any) -> UserFunction | None:
         return None if of is None else self._function(of, "value")
 
     def _format_of(self, of: Any, given: Any, name: str) -> Format:
-        """Return the format of the results of `of`, which are numbers unless the user names another type."""
+        """Return the format of the values that `of` returns, which defaults to numbers."""
         format_ = self.step.value if of is None and given is None else format_of(of, given, name, "value")
         return statistics.NUMBER if isinstance(format_, Unknown) else format_
 

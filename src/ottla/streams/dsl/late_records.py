@@ -1,4 +1,4 @@
-"""What happens to the records that are too late for a step."""
+"""Handling for records that arrive too late for a step."""
 
 from __future__ import annotations
 
@@ -15,19 +15,20 @@ from ottla.streams.topology.graph import Processor, TopologyError
 from ottla.streams.topology.types import call_site, check_takes
 
 Late: TypeAlias = "Literal['drop', 'dead_letter'] | Callable[[dsl.Stream[K, V]], object] | None"
-"""Drop late records, write them to the dead-letter topic, or add steps to a stream of them.
+"""How to handle late records: drop them, write them to the dead-letter topic, or pass them to further steps
+as a stream.
 
-With None, they are dead letters if the application has a topic for these, and are otherwise reported as lost.
+With None, they go to the dead-letter topic if the application has one, and are otherwise reported as lost.
 """
 
 
 def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str) -> None:
-    """Say what happens to the late records of a step.
+    """Configure how a step handles late records.
 
     Args:
-        records: The input of the step, which has the formats of the late records.
-        step: The name of the step in the topology.
-        name: The name by which the user knows the step.
+        records: The step's input, which determines the formats of the late records.
+        step: The step's name in the topology.
+        name: The step's name as the user knows it.
     """
     topology = records.topology
     if callable(late):
@@ -35,6 +36,7 @@ def add_late_step(late: Late[Any, Any], records: Step, step: str, name: str) -> 
         topology.add(Processor(f"{step}-late", (step,), stateless.pass_through, gets_late_records=True))
         late(dsl.Stream(replace(records, name=f"{step}-late", has_new_key=False)))
         return
+
     if late is not None:
         check_choice("late", late, ("drop", "dead_letter"))
     if late == "dead_letter" and not topology.has_dead_letter_topic:

@@ -33,7 +33,7 @@ _GENERATED = re.compile(r"KSTREAM.*-\d{10}")
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A step of a topology, and the formats of the records that it passes on."""
+    """A step in a topology, along with the key and value formats that it emits."""
 
     topology: Topology
     name: str
@@ -43,7 +43,7 @@ class Step:
     """Whether records may be in the wrong partition for their key."""
 
     def check_same_app(self, other: "Step") -> None:
-        """Raise TopologyError if a step that is combined with this one belongs to another application."""
+        """Raise TopologyError if `other` belongs to a different application."""
         if other.topology is not self.topology:
             name = next(iter(other.topology.nodes[other.name].stores), other.name)
             raise TopologyError(
@@ -63,22 +63,23 @@ class Step:
         *,
         uses_null_keys: bool = False,
     ) -> "Step":
-        """Add a step with this name."""
+        """Add a step with the given name."""
         self.topology.add(Processor(name, (self.name,), start, stores, uses_null_keys))
         return replace(self, name=name)
 
     def cached(self) -> "Step":
-        """Let the record cache hold back the changes of this step, which has a table with a store."""
+        """Allow the record cache to buffer this step's updates. The step must be a stored table."""
         serdes = require_serde(self.key, self.name), require_serde(self.value, self.name)
         self.topology.table_serdes[self.name] = serdes
         return self
 
     def partitioned_by_key(self, name: str | None) -> "Step":
-        """Repartition records that have new keys. An optimized topology does this only once for each step."""
+        """Repartition records if they were re-keyed. An optimized topology does this once per step."""
         if not self.has_new_key:
             return self
         if not self.topology.is_optimized:
             return self.repartitioned(name)
+
         sources = self.topology.shared_repartitions
         if self.name not in sources:
             sources[self.name] = self.repartitioned(name).name
@@ -87,15 +88,16 @@ class Step:
     def repartitioned(
         self, name: str | None, partitions: int | None = None, partitioner: Partitioner | None = None
     ) -> "Step":
-        """Write the records to a topic and read them again, so that each key has one partition.
+        """Send the records through a topic, so that each key ends up in a single partition.
 
-        The topic has the name `APPLICATION_ID-NAME-repartition`. Raises TopologyError without a `name`.
+        The topic is named `APPLICATION_ID-NAME-repartition`. Raises TopologyError if `name` is None.
         """
         if name is None:
             raise TopologyError(
                 f"The records of {self.name} were re-keyed, so the next step ({call_site()}) needs a topic "
                 "to repartition them. Pass a name to that step, for example name='by-patient'."
             )
+
         topology = self.topology
         topic = f"{name}-repartition"
         generated = [topology.new_name(f"KSTREAM-{kind}-") for kind in ("SINK", "FILTER", "SOURCE")]
@@ -103,9 +105,10 @@ class Step:
         sink, between, source = generated if _GENERATED.fullmatch(name) else named
         key = require_serde(self.key, topic)
         value = require_serde(self.value, topic)
+
         topology.repartition_topics[topic] = partitions
-        are_used = partial(topology.uses_null_keys, source)
-        topology.add(Processor(between, (self.name,), stateless.skip_null_keys(are_used)))
+        uses_null_keys = partial(topology.uses_null_keys, source)
+        topology.add(Processor(between, (self.name,), stateless.skip_null_keys(uses_null_keys)))
         topology.add(Sink(sink, (between,), topic, nullable(key), nullable(value), partitioner))
         topology.add(Source(source, (topic,), nullable(key), nullable(value)))
         return replace(self, name=source, has_new_key=False)
@@ -142,6 +145,7 @@ def read_stream(
         raise TypeError(
             f"The topics {names} have different types. Read each as a stream and merge the streams."
         )
+
     first = topics[0]
     name = topology.new_name("KSTREAM-SOURCE-")
     source = topology.add_source(

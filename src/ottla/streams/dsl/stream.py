@@ -1,4 +1,4 @@
-"""A stream of events, and the steps that can follow it."""
+"""The `Stream` class, which represents a stream of events."""
 
 from __future__ import annotations
 
@@ -71,6 +71,7 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         if not isinstance(other, Stream):
             raise TypeError(f"merge needs a stream, not {other!r}. Create one with app.stream or to_stream.")
         self.step.check_same_app(other.step)
+
         topology = self.step.topology
         mine = self.step
         others = other.step
@@ -181,22 +182,23 @@ class Stream(StreamJoins[K, V, *Key], StreamMappers[K, V, *Key]):
         return Stream(replace(step, value=format_of(None, value, step.name, "value")))
 
     def _connect(self, stores: tuple[Any, ...]) -> tuple[str, ...]:
-        """Add the stores and tables of a processor to its task. Returns the names of their stores."""
-        own: list[str] = []
-        of_tables: list[str] = []
+        """Connect a processor's stores and tables to its task, and return the store names."""
+        own_stores: list[str] = []
+        table_stores: list[str] = []
         for store in stores:
             if isinstance(store, ProcessorStore):
                 self.step.topology.share_store(store.definition)
-                own.append(store.name)
+                own_stores.append(store.name)
                 continue
             dsl.check_is_table(store)
             self.step.check_same_app(store.step)
             if isinstance(store, dsl.Table):
-                self._require_partitions_of(store.step)
-                of_tables += store.values.require_stores()
-        return (*own, *of_tables)
+                self._require_copartitioning(store.step)
+                table_stores += store.values.require_stores()
 
-    def _require_partitions_of(self, table: Step) -> None:
+        return (*own_stores, *table_stores)
+
+    def _require_copartitioning(self, table: Step) -> None:
         if self.step.has_new_key:
             raise TopologyError(
                 f"The records of {self.step.name} were re-keyed, so a processor ({call_site()}) would look "

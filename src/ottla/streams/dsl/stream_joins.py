@@ -1,4 +1,4 @@
-"""The joins of a stream: with a table, a global table or another stream."""
+"""Joins between a stream and a table, a global table or another stream."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _NO_TIME = timedelta(0)
 
 
 class _Options(NamedTuple):
-    """The arguments of a join."""
+    """The arguments passed to a join method."""
 
     on: Any
     within: timedelta | JoinWindows | None
@@ -105,8 +105,8 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
                 may arrive.
             value: The type or serde of the results. Default: the annotated return type of `function`.
             late: What happens to records whose matches may have expired, as in `GroupedStream.windowed_by`.
-                In a join of two streams, a `late` function is called once for each stream.
-                The step still joins a late record with the matches that have not expired.
+                In a stream-stream join, a `late` function is called once per stream. The step still joins a
+                late record with any matches that haven't expired.
 
         Example:
             ```
@@ -199,6 +199,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         self.step.check_same_app(other.step)
         can_be_late = isinstance(other, dsl.Stream) or other.values.is_versioned
         check_can_be_late(options.late, can_be_late=can_be_late, needs="a stream, or a table with a history")
+
         joiner = self._function(function, "value", "other")
         if isinstance(other, dsl.GlobalTable):
             on = self._function(options.on, "value")
@@ -209,6 +210,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
             step = self._join_table(other, joiner, options)
         else:
             step = self._join_stream(other.step, joiner, options)
+
         return dsl.Stream(replace(step, value=format_of(function, options.value, step.name, "value")))
 
     def _join_table(self, table: dsl.Table[Any, Any], joiner: UserFunction, options: _Options) -> Step:
@@ -230,6 +232,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
         assert within is not None, "checked by `_join`"
         if name is None:
             raise TypeError("Stream-stream joins need a `name` for their stores.")
+
         merged = joins.join_streams(
             self.step,
             other,
@@ -240,6 +243,7 @@ class StreamJoins(KeyAccess, Generic[K, V, *Key]):
             keeps_left=options.keeps_left,
             keeps_right=options.keeps_right,
         )
+
         sides = merged.topology.nodes[merged.name].parents
         for records, side in zip((self.step, other), sides, strict=True):
             add_late_step(options.late, records, side, name)

@@ -1,4 +1,4 @@
-"""The steps of a stream that process one record after the other, without state."""
+"""Stateless stream operations, which handle each record independently."""
 
 from __future__ import annotations
 
@@ -84,6 +84,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         """
         if not isinstance(concurrency, int) or concurrency < 1:
             raise ValueError(f"concurrency is {concurrency!r}, but must be an int of at least 1.")
+
         start = stateless.map_values_async(self._function(function, "value", may_be_async=True))
         step = self.step.then("KSTREAM-MAPVALUES-", start)
         step.topology.async_steps[step.name] = concurrency
@@ -169,7 +170,7 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         return dsl.Stream(replace(step, key=format_of(function, key, step.name, "key"), has_new_key=True))
 
     def peek(self, function: Callable[[K, V], object]) -> dsl.Stream[K, V]:
-        """Call `function` with the key and value of each record, and pass on the record unchanged.
+        """Call `function` with each record's key and value, and forward the record unchanged.
 
         After a failure, `function` can be called again for the same record.
 
@@ -204,8 +205,9 @@ class StreamMappers(KeyAccess, Generic[K, V, *Key]):
         functions = [self._function(predicate, "value") for predicate in predicates]
         topology = self.step.topology
         name = topology.new_name("KSTREAM-BRANCH-")
-        children = [f"{name}{at}" for at in (*range(1, len(predicates) + 1), 0)]
+        children = [f"{name}{index}" for index in (*range(1, len(predicates) + 1), 0)]
+
         branching = self.step.then_named(name, stateless.split(functions, children))
         for child in children:
-            topology.new_name(child)  # Kafka Streams uses a number for each branch
+            topology.new_name(child)  # Kafka Streams uses up a number for each branch
         return [dsl.Stream(branching.then_named(child, stateless.pass_through)) for child in children]

@@ -1,4 +1,4 @@
-"""Tables, which hold the latest value of each key, and the steps that can follow them."""
+"""The `Table` and `GlobalTable` classes, which hold the latest value for each key."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from ottla.streams.topology.user_function import UserFunction, holds
 
 
 class Table(TableJoins[K, V, *Key]):
-    """The latest value of each key. `App.table`, `Stream.to_table` and aggregations return one.
+    """The latest value for each key. Created by `App.table`, `Stream.to_table` or an aggregation.
 
     Later steps receive each update. Your functions receive the value, and also its key if you call
     `with_key()` first.
@@ -129,7 +129,7 @@ class Table(TableJoins[K, V, *Key]):
             name: Suppressed updates are buffered in the state store `NAME-store`.
             time_limit: Rate-limits the updates of any table. The first update of a key starts the time limit.
                 When the limit expires, only the latest value is emitted.
-            idle: When no record arrives for this duration, time advances with the wall clock.
+            idle: If no record arrives for this long, time advances with the wall clock.
             max_records: How many keys each task may buffer.
             max_bytes: How many bytes each task may buffer.
             when_full: With "fail", the application fails with `BufferFull`. With "emit", the oldest changes
@@ -162,7 +162,7 @@ class Table(TableJoins[K, V, *Key]):
         selector = self._function(function, "value")
         self.values.require_old_values()
 
-        def serialize(group: Any) -> bytes | None:  # `grouped` needs the name of the step, so it comes later
+        def serialize(group: Any) -> bytes | None:  # `grouped` is defined below, as it needs the step's name
             return require_serde(grouped.key, step.name).serialize(group)
 
         start = tables.without_late_changes(self.values, tables.group_by(selector, serialize))
@@ -196,7 +196,7 @@ class Table(TableJoins[K, V, *Key]):
 
     @property
     def store(self) -> str:
-        """The name of the store. Raises ValueError if the table has none.
+        """The name of the table's store. Raises ValueError if the table doesn't have one.
 
         Java: `KTable.queryableStoreName`.
         """
@@ -225,6 +225,6 @@ class GlobalTable(Generic[K, V]):
 
 
 def check_is_table(table: object) -> None:
-    """Raise TypeError if `table` is not a table, but for example a stream or a table name."""
+    """Raise TypeError if `table` isn't a table (for example, if it is a stream or a table name)."""
     if not isinstance(table, Table | GlobalTable):
         raise TypeError(f"{table!r} is not a table. Pass the result of a step such as `count` or `to_table`.")

@@ -1,4 +1,4 @@
-"""The joins of a table with another table: by key, or by a foreign key."""
+"""Table-table joins, by primary key or by foreign key."""
 
 from __future__ import annotations
 
@@ -134,6 +134,7 @@ class TableJoins(KeyAccess, Generic[K, V, *Key]):
                 is_left=keeps_left,
             )
             return dsl.Table(step, joined)
+
         merged = self.step.topology.new_name("KTABLE-MERGE-")
         values = joining.JoinedValues(
             self.values, other.values, joiner, keeps_left=keeps_left, keeps_right=keeps_right

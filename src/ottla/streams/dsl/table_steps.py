@@ -1,6 +1,6 @@
-"""Adds the steps of tables to a topology. Step names and stores match those of Kafka Streams.
+"""Adds table steps to a topology, using the same step names and stores as Kafka Streams.
 
-Most functions return the last step, and the values of the resulting table.
+Most functions return the last step and the resulting table's values.
 """
 
 from dataclasses import replace
@@ -40,23 +40,27 @@ def read_table(
     history: timedelta | None = None,
     timestamp: TimestampExtractor | None = None,
 ) -> tuple[Step, SourceValues]:
-    """Read a topic as a table. Without a `name`, it only has a store if a later step needs its values."""
+    """Read a topic as a table. Without a `name`, it is materialized only if a later step needs it."""
     check_is_topic(topic)
     check_is_function_or_none(timestamp)
     if name is None and (ttl or history):
         raise TopologyError(
             f"The table for {topic.name} has a ttl or a history, so it needs a name. Pass one to this step."
         )
+
     source_topic = topic.name if is_global or topology.reuses_source_topics else None
-    # The number in a generated name changes when steps are added. The table would then lose its changelog.
+    # Avoid a generated name: its number changes when steps are added, which would cost the table its
+    # changelog.
     prefix = f"{topic.name}-STATE-STORE"
     store_name = name or topology.new_name(f"{prefix}-", None if source_topic else prefix)
     topology.table_topics[topic.name] = store_name
+
     source = topology.new_name("KSTREAM-SOURCE-")
     topology.add_source(Source(source, (topic.name,), nullable(topic.key), nullable(topic.value), timestamp))
     store = replace(
         table_store(store_name, topic.key, topic.value, source_topic, ttl, history), is_global=is_global
     )
+
     step = Step(topology, source, topic.key, topic.value)
     is_stored = name is not None or is_global
     return keep_latest_values(step, topology.new_name("KTABLE-SOURCE-"), store, is_stored=is_stored)
@@ -65,7 +69,7 @@ def read_table(
 def stream_to_table(
     stream: Step, name: str, ttl: timedelta | None, history: timedelta | None
 ) -> tuple[Step, SourceValues]:
-    """Keep the latest value of each key of a stream."""
+    """Convert a stream to a table that keeps each key's latest value."""
     stream.topology.new_name("KSTREAM-TOTABLE-", name)
     step = stream.partitioned_by_key(name)
     store = table_store(name, step.key, step.value, ttl=ttl, history=history)
@@ -75,9 +79,9 @@ def stream_to_table(
 def keep_latest_values(
     records: Step, name: str, store: Store, *, is_stored: bool = True
 ) -> tuple[Step, SourceValues]:
-    """Add the step `name`, which turns records into the changes of a table.
+    """Add the step `name`, which turns records into table updates.
 
-    Unless `is_stored`, the store is only created when a later step needs the values.
+    If `is_stored` is false, the store is created only when a later step needs the values.
     """
     processor = Processor(name, (records.name,), stateless.pass_through)
     values = SourceValues(records.topology, processor, store)
@@ -98,16 +102,17 @@ def replace_values(
     *,
     is_filter: bool,
 ) -> tuple[Step, Values]:
-    """Replace each value by the result of `function`, or delete the key if the result is None.
+    """Replace each value with the result of `function`, or delete the key if the result is None.
 
-    With a `name`, the results have a store.
+    With a `name`, the results are kept in a store.
     """
     computed: Values = ComputedValues(values, function) if name is None else StoredValues(name)
     if name is not None:
         table.topology.add_store(latest_values_store(name, table.key, value))
     if is_filter:
-        # A filter needs the old value, so that it sends no tombstones for keys that it has never forwarded.
+        # A filter needs the old value to avoid sending tombstones for keys that it never forwarded.
         computed.sends_old = values.require_old_values(if_stored=True)
+
     start = tables.replace_values(computed, function, name, skips_empty=is_filter and not values.is_versioned)
     step = replace(table.then(prefix, start, () if name is None else (name,)), value=value)
     return step if name is None else step.cached(), computed
@@ -121,11 +126,12 @@ def suppress(
     idle: timedelta | None,
     buffer: suppressing.BufferConfig,
 ) -> tuple[Step, SuppressedValues]:
-    """Hold back changes for `time_limit`, or else until their window closes."""
+    """Buffer updates for `time_limit` or, if there is no limit, until their window closes."""
     key = require_serde(table.key, name)
     value = require_serde(table.value, name)
     if values.is_versioned:
         raise TopologyError(f"suppress({name!r}) needs a table without a history.")
+
     if time_limit is not None:
         wait_ms = milliseconds(time_limit)
     elif isinstance(key, WindowSerde | SessionSerde):
@@ -134,11 +140,13 @@ def suppress(
         raise TopologyError(
             f"suppress({name!r}) needs a time_limit, because {table.name} is not a windowed table."
         )
+
     store = f"{name}-store"
     is_final = time_limit is None
     _check_buffer(name, buffer, is_final=is_final)
     if idle is not None:
         check_positive(idle, "idle")
+
     table.topology.add_store(Store(store, partial(PendingStore, key, value)))
     suppressed = SuppressedValues(values, store, is_final=is_final)
     idle_ms = None if idle is None else milliseconds(idle)
@@ -172,14 +180,16 @@ def table_store(
 ) -> Store:
     """Return the store for a table: a versioned store if `history` is set, else a key-value store.
 
-    A table with a `source_topic` is restored from this topic. With a `ttl` it needs a changelog, because the
-    topic still has the keys that have expired.
+    A table with a `source_topic` is restored from that topic, unless it has a `ttl`. In that case it needs a
+    changelog, because the topic still contains the expired keys.
     """
     if history is None:
         return replace(latest_values_store(name, key, value, ttl), source_topic=None if ttl else source_topic)
+
     if ttl is not None:
         raise TopologyError(f"{name} has both a ttl and a history. Remove one of them.")
     check_positive(history, "history")
+
     history_ms = milliseconds(history)
     serdes = require_serde(key, name), require_serde(value, name)
     create = partial(VersionedStore, *serdes, history_ms=history_ms)

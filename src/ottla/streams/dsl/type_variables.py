@@ -1,4 +1,4 @@
-"""The type variables in the signatures of streams and tables."""
+"""Type variables used in stream and table signatures."""
 
 from decimal import Decimal
 from typing import TypeVar, TypeVarTuple
@@ -6,7 +6,8 @@ from typing import TypeVar, TypeVarTuple
 K = TypeVar("K", covariant=True)
 V = TypeVar("V", covariant=True)
 Key = TypeVarTuple("Key")
-"""The arguments that functions get before the values: none, or the key after `with_key()`."""
+"""The arguments that a function receives before the values: none by default, or the key after
+`with_key()`."""
 NewKey = TypeVar("NewKey")
 NewValue = TypeVar("NewValue")
 Other = TypeVar("Other")

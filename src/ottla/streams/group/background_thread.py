@@ -1,6 +1,6 @@
-"""Runs coroutines while the application blocks its own event loop.
+"""Keeps coroutines running even while the application blocks its own event loop.
 
-These coroutines run in another thread. They are blocked only while a C function, such as a slow regular
+The coroutines run in another thread, so they are blocked only while a C function, such as a slow regular
 expression, holds the GIL.
 """
 
@@ -13,7 +13,7 @@ from ottla.client.blocking.loop_bridge import background_loop
 
 
 async def run_in_background_thread(work: Coroutine[Any, Any, None]) -> None:
-    """Run `work` in the event loop of the blocking clients.
+    """Run `work` on the background event loop that the blocking clients use.
 
     If cancelled, cancel `work` and wait until it has finished.
     """

@@ -1,7 +1,7 @@
-"""A member of an application's group, without I/O (KIP-1071).
+"""The sans-I/O state machine for a member of an application's group (KIP-1071).
 
-The coordinator assigns tasks in its responses to heartbeats. If a task is no longer assigned, the member
-stops it and confirms this with its next heartbeat. Only then does another member get the task.
+The coordinator assigns tasks in its heartbeat responses. When a task is revoked, the member stops it and
+confirms this in its next heartbeat. Only then is the task assigned to another member.
 """
 
 from collections.abc import Mapping, Sequence
@@ -42,23 +42,24 @@ from ottla.streams.group.tasks import (
 _MEMBERSHIP_LOST: Final = frozenset({ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH})
 _FIRST_INTERVAL_MS: Final = 100
 _COPYING_INTERVAL_MS: Final = 250
-"""Longest heartbeat interval of a member with standby or warm-up tasks.
+"""The maximum heartbeat interval for a member with standby or warm-up tasks.
 
-Such a member may take over a task soon. Once the old owner has stopped the task, no process runs the task
-until this member's next heartbeat, so the interval must be short.
+Such a member may soon take over a task. Once the old owner has stopped the task, it sits idle until this
+member's next heartbeat, so the interval must be short.
 """
 
 
 class MemberDescription(NamedTuple):
-    """The properties of a member, which it sends when it joins."""
+    """The details that a member sends when it joins the group."""
 
     group_id: str
     member_id: str
     process_id: str
-    """Members with the same `process_id` share a state directory, so they never have the same task."""
+    """Members with the same `process_id` share a state directory, so they are never assigned the same
+    task."""
     topology: Topology
     steps: TopologyDescription
-    """The description of the topology's steps, which admin tools display."""
+    """A description of the topology's steps, for admin tools to display."""
     rebalance_timeout_ms: int
     """How long the member may take to stop tasks."""
     endpoint: HostInfo | None = None
@@ -68,7 +69,7 @@ class MemberDescription(NamedTuple):
 
 
 class StreamsMember:
-    """The state of one member."""
+    """Builds a member's heartbeats, and tracks its assignment from the responses."""
 
     def __init__(self, description: MemberDescription) -> None:
         self._description = description
@@ -76,37 +77,38 @@ class StreamsMember:
         self.assigned: Tasks | None = None
         """The tasks to run, or None before the first assignment. An assignment can be empty."""
         self.owned = NO_TASKS
-        """The tasks that the member runs."""
+        """The tasks that the member is currently running."""
         self.must_stop = False
-        """Whether to stop all tasks before the next heartbeat, because other members may already own these
-        tasks.
-        """
+        """Whether all tasks must stop before the next heartbeat, because other members may already own
+        them."""
         self.must_fetch_assignment = False
-        """Whether the member may have missed a new assignment, because a heartbeat has failed.
+        """Whether a heartbeat failed, in which case the member may have missed a new assignment.
 
-        Apache Kafka sends each assignment only once, even if the response is lost or becomes an error.
+        Apache Kafka sends each assignment only once, even if the response is lost or replaced by an error.
         """
         self._confirmed: Tasks | None = None
-        """The tasks that the member has last reported to the coordinator, or None after a failure."""
+        """The tasks last reported to the coordinator, or None after a failure."""
         self.problems: Sequence[Problem] = ()
-        """Problems of the application that the coordinator has reported."""
+        """The application problems reported by the coordinator."""
         self.endpoints: Mapping[TopicPartition, HostInfo] = {}
         """The query endpoint of the member that processes each partition."""
         self.standby_endpoints: Mapping[TopicPartition, Sequence[HostInfo]] = {}
-        """The query endpoints of the members that have a standby replica of each partition."""
+        """The query endpoints of the members that hold a standby replica of each partition."""
         self._endpoints_epoch = -1
         self.progress_reports = ProgressReports()
         self.must_describe = False
         """Whether the coordinator needs a description of the topology."""
         self._interval_ms = 0
         self._unchanged_heartbeats = 0
-        """Successful heartbeats since the last change of the assignment or of the problems."""
+        """The number of successful heartbeats since the assignment or the reported problems last changed."""
 
     @property
     def identity(self) -> ConsumerGroupMetadata:
         """The identity to commit offsets with, so that the coordinator can fence a former member."""
-        own = self._description
-        return ConsumerGroupMetadata(own.group_id, self._epoch, own.member_id, own.instance_id)
+        description = self._description
+        return ConsumerGroupMetadata(
+            description.group_id, self._epoch, description.member_id, description.instance_id
+        )
 
     @property
     def interval_ms(self) -> int:
@@ -118,7 +120,7 @@ class StreamsMember:
         return min(interval_ms, _COPYING_INTERVAL_MS) if self.owned.copied else interval_ms
 
     def confirm(self, owned: Tasks) -> bool:
-        """Set the tasks that the member runs now. Returns whether to report this immediately."""
+        """Record which tasks are running, and return whether to report them immediately."""
         before = self.owned, self.must_stop
         self.owned = owned
         if owned == NO_TASKS:
@@ -128,58 +130,70 @@ class StreamsMember:
     def heartbeat(
         self, progress: Mapping[TaskId, ChangelogProgress] | None = None
     ) -> StreamsGroupHeartbeatRequest:
-        """Return the next heartbeat request, which includes the tasks' `progress` if that is given."""
-        own = self._description
+        """Build the next heartbeat request, including the tasks' `progress` if given."""
+        description = self._description
         request = StreamsGroupHeartbeatRequest(
-            group_id=own.group_id,
-            member_id=own.member_id,
+            group_id=description.group_id,
+            member_id=description.member_id,
             member_epoch=self._epoch,
-            instance_id=own.instance_id,
+            instance_id=description.instance_id,
             endpoint_information_epoch=self._endpoints_epoch,
         )
+
         if self._epoch == JOINING:
-            request.rebalance_timeout_ms = own.rebalance_timeout_ms
-            request.topology = own.topology
-            request.process_id = own.process_id
+            request.rebalance_timeout_ms = description.rebalance_timeout_ms
+            request.topology = description.topology
+            request.process_id = description.process_id
             request.client_tags = []
-            if own.endpoint is not None:
-                request.user_endpoint = messages.Endpoint(host=own.endpoint.host, port=own.endpoint.port)
-        # Always sent, so that the coordinator notices if the member has missed an assignment. The assignment
-        # can be in the response to a delayed heartbeat, for which the member no longer waits.
+            if description.endpoint is not None:
+                request.user_endpoint = messages.Endpoint(
+                    host=description.endpoint.host, port=description.endpoint.port
+                )
+
+        # Always report the owned tasks, so that the coordinator notices if the member missed an assignment.
+        # That happens if the assignment came in the response to a delayed heartbeat that the member had given
+        # up on.
         request.active_tasks, request.standby_tasks, request.warmup_tasks = map(write_tasks, self.owned)
         if progress is not None:
             request.task_offsets = [
                 _offset(id_, task.offset) for id_, task in progress.items() if task.offset is not None
             ]
             request.task_end_offsets = [_offset(id_, task.end) for id_, task in progress.items()]
+
         return request
 
     def describe_topology(self) -> StreamsGroupTopologyDescriptionUpdateRequest:
         """Return the request to send if `must_describe` is set."""
-        own = self._description
+        description = self._description
         return StreamsGroupTopologyDescriptionUpdateRequest(
-            group_id=own.group_id,
-            member_id=own.member_id,
-            topology_epoch=own.topology.epoch,
-            topology_description=own.steps,
+            group_id=description.group_id,
+            member_id=description.member_id,
+            topology_epoch=description.topology.epoch,
+            topology_description=description.steps,
         )
 
     def leave(self, *, returns: bool = False) -> StreamsGroupHeartbeatRequest:
-        """Return the heartbeat that leaves the group. Other members then get the tasks immediately.
+        """Build the heartbeat that leaves the group, so that the tasks are reassigned immediately.
 
         If `returns` is set, a static member intends to rejoin, and its tasks stay reserved until its session
         times out.
         """
-        own = self._description
-        epoch = LEAVING_FOR_RESTART if returns and own.instance_id is not None else LEAVING
+        description = self._description
+        epoch = LEAVING_FOR_RESTART if returns and description.instance_id is not None else LEAVING
         return StreamsGroupHeartbeatRequest(
-            group_id=own.group_id, member_id=own.member_id, instance_id=own.instance_id, member_epoch=epoch
+            group_id=description.group_id,
+            member_id=description.member_id,
+            instance_id=description.instance_id,
+            member_epoch=epoch,
         )
 
     def handle_response(self, reported: Tasks, response: StreamsGroupHeartbeatResponse) -> bool:
-        """Update the assignment. Returns whether the node is still the coordinator. Raises ApiError.
+        """Apply a heartbeat response, and return whether the node is still the coordinator.
 
-        `reported` are the `owned` tasks at the time of the request.
+        `reported` is the value that `owned` had when the request was sent.
+
+        Raises:
+            ApiError: If the response contains an error that the member can't recover from by itself.
         """
         self.must_describe = response.topology_description_required
         code = error_code(response.error_code)
@@ -192,19 +206,23 @@ class StreamsMember:
         if code is not ErrorCode.NONE:
             self.progress_reports.reset()
             raise ApiError(code, response.error_message)
+
         before = self._epoch, self.assigned, self.problems, self._confirmed
         self._epoch = response.member_epoch
         self._interval_ms = response.heartbeat_interval_ms
         self.progress_reports.configure(response.task_offset_interval_ms, response.acceptable_recovery_lag)
         self.problems = read_problems(response.status or ())
         self._confirmed = reported
+
         if response.active_tasks is not None:
             tasks = response.active_tasks, response.standby_tasks or (), response.warmup_tasks or ()
             self.assigned = Tasks(*map(read_tasks, tasks))
             self.must_fetch_assignment = False
+
         self._endpoints_epoch = response.endpoint_information_epoch
         if response.partitions_by_user_endpoint is not None:
             self._update_endpoints(response.partitions_by_user_endpoint)
+
         has_changed = before != (self._epoch, self.assigned, self.problems, self._confirmed)
         self._unchanged_heartbeats = 0 if has_changed else min(self._unchanged_heartbeats + 1, 20)
         return True
@@ -217,7 +235,7 @@ class StreamsMember:
                 self.must_fetch_assignment = False
 
     def _update_endpoints(self, members: Sequence[EndpointToPartitions]) -> None:
-        """Replace both mappings as a whole, because another thread reads them."""
+        """Replace both mappings instead of mutating them, because another thread reads them."""
         owners: dict[TopicPartition, HostInfo] = {}
         standbys: dict[TopicPartition, list[HostInfo]] = {}
         for member in members:
@@ -227,11 +245,12 @@ class StreamsMember:
             for topic in member.standby_partitions:
                 for index in topic.partitions:
                     standbys.setdefault(TopicPartition(topic.topic, index), []).append(endpoint)
+
         self.endpoints = owners
         self.standby_endpoints = standbys
 
     def lose_tasks(self) -> None:
-        """Called when the member has left the group or was removed. It stops all tasks and joins again."""
+        """Stop all tasks and rejoin, after the member has left the group or been removed from it."""
         self._epoch = JOINING
         self.assigned = NO_TASKS
         self._confirmed = None
@@ -240,7 +259,7 @@ class StreamsMember:
         self.progress_reports.reset()
 
     def change_ids(self, process_id: str, member_id: str) -> None:
-        """Called when the member has left the group. It joins again with these ids."""
+        """Rejoin with new ids, after the member has left the group."""
         self._description = self._description._replace(process_id=process_id, member_id=member_id)
         self.lose_tasks()
 

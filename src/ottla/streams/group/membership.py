@@ -1,4 +1,4 @@
-"""Sends the heartbeats of a process to the coordinator of its group."""
+"""Keeps a process in its group by sending heartbeats to the coordinator."""
 
 import asyncio
 import logging
@@ -36,8 +36,8 @@ _OTHER_INSTANCE = (
     "default."
 )
 _RETRY_MS = 500
-_REFUSALS_OF_OLD_VERSION = 2
-"""The first refusal of the steps can be a race between processes of this version."""
+_OLD_VERSION_REJECTIONS = 2
+"""A single rejection of the topology may just be a race between processes running this version."""
 _STUCK = (
     "The steps have processed the same records for more than max_poll_interval_ms=%d. Other processes of %s "
     "get the partitions."
@@ -48,8 +48,8 @@ _log = logging.getLogger("ottla.streams")
 class Membership:
     """A member of the application's group.
 
-    `run` sends the heartbeats. It can run in another thread than the tasks, so that it continues while a step
-    blocks their event loop. All other public methods are called by the thread of the tasks.
+    `run` sends the heartbeats. It can run in a separate thread, so that heartbeats continue while a step
+    blocks the tasks' event loop. All other public methods are called from the tasks' thread.
     """
 
     def __init__(
@@ -58,25 +58,25 @@ class Membership:
         description: MemberDescription,
         progress: Callable[[], Mapping[TaskId, ChangelogProgress]],
     ) -> None:
-        """`run` closes `cluster` when it exits. `progress` returns the restoration progress of each task."""
+        """`run` closes `cluster` when it exits. `progress` returns each task's restore progress."""
         self._cluster = cluster
         self._member = StreamsMember(description)
         self._progress = progress
         self._max_poll_interval_s = description.rebalance_timeout_ms / 1000
         self.is_connected = True
-        """Whether the last heartbeat has reached the coordinator."""
+        """Whether the last heartbeat reached the coordinator."""
         self._is_static = description.instance_id is not None
         self._confirmations = self._known_confirmations = 0
         self._confirmed_s = 0.0
-        """The time at which `_is_stuck` last noticed a new call of `confirm`."""
+        """When `_is_stuck` last noticed a new `confirm` call."""
         self._coordinator = Coordinator(description.group_id)
         self._loop: asyncio.AbstractEventLoop | None = None
-        """The event loop of `run`."""
+        """The event loop that `run` is running on."""
         self._confirmed = asyncio.Event()
         self._problem_since_s: dict[Problem, float] = {}
-        self._topology_refusals = self._instance_refusals = 0
+        self._topology_rejections = self._instance_rejections = 0
         self._new_ids: tuple[str, str] | None = None
-        """The ids passed to `change_ids`. They are kept here until the member has left with its old id."""
+        """The ids passed to `change_ids`, held here until the member has left the group under its old id."""
 
     @property
     def identity(self) -> ConsumerGroupMetadata:
@@ -95,19 +95,19 @@ class Membership:
 
     @property
     def standby_endpoints(self) -> Mapping[TopicPartition, Sequence[HostInfo]]:
-        """The query endpoints of the members that have a standby replica of each partition."""
+        """The query endpoints of the members that hold a standby replica of each partition."""
         return self._member.standby_endpoints
 
     @property
     def is_waiting(self) -> bool:
-        """Whether the coordinator will assign tasks later, for example when it has created the topics."""
+        """Whether the coordinator will assign tasks later, for example once it has created the topics."""
         return self.assigned is None or any(
             problem.status is not ProblemCode.STALE_TOPOLOGY for problem in self._member.problems
         )
 
     @property
     def obstacle(self) -> str:
-        """Why this process does not have its tasks now, or ""."""
+        """The reason why this process hasn't received its tasks yet, or "" if there is none."""
         for problem in self._member.problems:
             if problem.status is not ProblemCode.STALE_TOPOLOGY:
                 return problem.detail
@@ -117,29 +117,29 @@ class Membership:
 
     @property
     def awaits_old_version(self) -> bool:
-        """Whether this process can only join when the processes of another version have stopped."""
-        return self._topology_refusals >= _REFUSALS_OF_OLD_VERSION and self.assigned is None
+        """Whether this process can't join until the processes running another version have stopped."""
+        return self._topology_rejections >= _OLD_VERSION_REJECTIONS and self.assigned is None
 
     def confirm(self, owned: Tasks) -> None:
-        """Report the tasks that this process runs now, so that other members can take over the rest.
+        """Report which tasks this process is running, so that other members can take over the rest.
 
-        Call this before each poll. After `max_poll_interval_ms` without a call, the process leaves the group,
-        and others get its tasks.
+        Call this before each poll. If it isn't called for `max_poll_interval_ms`, the process leaves the
+        group and its tasks are reassigned.
         """
         self._confirmations += 1
         if self._member.confirm(owned) and self._loop is not None:
             self._loop.call_soon_threadsafe(self._confirmed.set)
 
     def keep(self) -> None:
-        """Stay in the group without a poll, while the tasks wait for calls that have their own timeout."""
+        """Stay in the group without polling, while the tasks wait for calls with their own timeout."""
         self._confirmations += 1
 
     def change_ids(self, process_id: str, member_id: str) -> None:
-        """Give up all tasks at once. With the next heartbeat, leave the group and join it with these ids."""
+        """Give up all tasks now, then leave and rejoin with these ids at the next heartbeat."""
         self._new_ids = process_id, member_id
 
     async def run(self, leaves_group: Callable[[], bool | None]) -> None:
-        """Stay a member until cancelled. Raises TopologyError, ApiError.
+        """Send heartbeats until cancelled. Raises TopologyError or ApiError on a fatal error.
 
         On exit, `leaves_group` is called to decide whether to leave the group. If it returns None, a dynamic
         member leaves and a static member stays (KIP-1284).
@@ -149,7 +149,8 @@ class Membership:
             await self._send_heartbeats()
         finally:
             leaves = leaves_group()
-            if leaves is not False or self._is_static:  # a dynamic member stays by sending nothing
+            # A dynamic member stays by simply not sending anything.
+            if leaves is not False or self._is_static:
                 await self._leave(returns=not leaves)
             await self._cluster.close()
 
@@ -159,16 +160,19 @@ class Membership:
             if self._member.must_stop:
                 await self._confirmed.wait()
                 continue
+
             if self._new_ids is not None:
                 await self._leave()
                 self._member.change_ids(*self._new_ids)
                 self._new_ids = None
                 continue
+
             if self._is_stuck():
                 _log.warning(_STUCK, self._max_poll_interval_s * 1000, self._coordinator.key)
                 await self._leave()
                 self._member.lose_tasks()
                 continue
+
             try:
                 interval_ms = await self._send_heartbeat()
                 if self._member.must_describe:
@@ -183,15 +187,17 @@ class Membership:
                 self._cluster.forget_coordinator(self._coordinator)
                 await asyncio.sleep(self._cluster.settings.retry_backoff_ms / 1000)
                 continue
+
             if not self.is_connected:
                 _log.info("The coordinator of %s is available again.", self._coordinator.key)
             self.is_connected = True
+
             with suppress(TimeoutError):
                 async with asyncio.timeout(interval_ms / 1000):
                     await self._confirmed.wait()
 
     def _is_stuck(self) -> bool:
-        """Return whether the application has not called `confirm` for too long."""
+        """Return whether the application has gone too long without calling `confirm`."""
         now_s = asyncio.get_running_loop().time()
         if self._known_confirmations != self._confirmations:
             self._known_confirmations = self._confirmations
@@ -199,30 +205,32 @@ class Membership:
         return self._confirmations > 0 and now_s >= self._confirmed_s + self._max_poll_interval_s
 
     async def _leave(self, *, returns: bool = False) -> None:
-        """Leave the group. Other members get the tasks immediately, unless a static member `returns`."""
+        """Leave the group. The tasks are reassigned immediately, unless a static member `returns`."""
         with suppress(ClusterRestored, Disconnected, RetriableError, TimeoutError, UnsupportedVersion):
             async with asyncio.timeout(_LEAVE_TIMEOUT_S):
                 await self._cluster.request(self._coordinator, self._member.leave(returns=returns))
 
     async def _send_heartbeat(self) -> int:
-        """Send one heartbeat. Returns the time until the next one in milliseconds."""
+        """Send one heartbeat, and return the delay until the next one in milliseconds."""
         member = self._member
         now_s = asyncio.get_running_loop().time()
         owned = member.owned
         progress = member.progress_reports.next_report(self._progress(), now_s)
+
         try:
             response = await self._cluster.request(self._coordinator, member.heartbeat(progress))
             is_coordinator = member.handle_response(owned, response)
         except UnsupportedVersion:
-            raise self._unsupported() from None
+            raise self._unsupported_error() from None
         except ApiError as error:
             if error.code is ErrorCode.UNSUPPORTED_VERSION:
-                raise self._unsupported() from None
+                raise self._unsupported_error() from None
             if error.code is ErrorCode.INVALID_REQUEST and "Topology updates" in str(error):
                 return await self._replace_topology()
             if error.code is ErrorCode.UNRELEASED_INSTANCE_ID:
                 return await self._replace_instance()
             raise
+
         if not is_coordinator:
             raise RetriableError(ErrorCode.NOT_COORDINATOR)
         if member.must_fetch_assignment and response.error_code == ErrorCode.NONE:
@@ -236,23 +244,24 @@ class Membership:
             self._member.handle_description(call.read(await self._cluster.request(call.to, call.request)))
 
     async def _replace_topology(self) -> int:
-        """Make the coordinator forget the steps of an earlier version, if no process runs that version.
+        """Ask the coordinator to forget an earlier topology, provided that no process still runs it.
 
         Returns the time until the next heartbeat in milliseconds.
         """
         call = forget_topology(self._coordinator.key)
         if call.read(await self._cluster.request(call.to, call.request)):
-            self._topology_refusals = 0
+            self._topology_rejections = 0
             return 0
-        self._topology_refusals += 1
-        if self._topology_refusals == _REFUSALS_OF_OLD_VERSION:
+
+        self._topology_rejections += 1
+        if self._topology_rejections == _OLD_VERSION_REJECTIONS:
             _log.warning(_OTHER_TOPOLOGY, self._coordinator.key)
         return _RETRY_MS
 
     async def _replace_instance(self) -> int:
-        """Release the `group_instance_id`, which the coordinator still assigns to a process that was killed.
+        """Release the `group_instance_id`, which the coordinator still reserves for a killed process.
 
-        The release is refused if another process uses the id.
+        The coordinator rejects the release if another process is using the id.
 
         Returns the time until the next heartbeat in milliseconds.
         """
@@ -260,13 +269,14 @@ class Membership:
         code = error_code((await self._cluster.request(self._coordinator, request)).error_code)
         if code is ErrorCode.NONE:
             return 0
-        if not self._instance_refusals:
+
+        if not self._instance_rejections:
             _log.warning(_OTHER_INSTANCE, self._coordinator.key)
-        self._instance_refusals += 1
+        self._instance_rejections += 1
         return _RETRY_MS
 
     async def _describe_topology(self) -> None:
-        """Send the steps of the topology. If the coordinator does not accept them, it asks again later."""
+        """Send the topology description. If the coordinator rejects it, it will ask again later."""
         response = await self._cluster.request(self._coordinator, self._member.describe_topology())
         code = error_code(response.error_code)
         if code is not ErrorCode.NONE:
@@ -276,15 +286,16 @@ class Membership:
                 response.error_message or code.name,
             )
 
-    def _unsupported(self) -> ApiError:
+    def _unsupported_error(self) -> ApiError:
         command = tool_command("features", "--bootstrap-server", self._cluster.address)
         return ApiError(ErrorCode.UNSUPPORTED_VERSION, _UNSUPPORTED.format(command))
 
     def _check_problems(self) -> None:
-        """Log new problems. Raises TopologyError if one has lasted for longer than its timeout."""
+        """Log new problems, and raise TopologyError if any has outlasted its timeout."""
         now_s = asyncio.get_running_loop().time()
         before = self._problem_since_s
         self._problem_since_s = {problem: before.get(problem, now_s) for problem in self._member.problems}
+
         for problem, since_s in self._problem_since_s.items():
             timeout_ms = PROBLEM_TIMEOUT_MS.get(problem.status)
             if timeout_ms is None and problem not in before:

@@ -1,4 +1,4 @@
-"""Problems of an application that its coordinator reports."""
+"""Application problems that the group coordinator reports."""
 
 from collections.abc import Iterable, Sequence
 from enum import IntEnum
@@ -8,7 +8,7 @@ from ottla.streams.topology.reset_advice import RESET_WARNING
 
 
 class ProblemCode(IntEnum):
-    """Kinds of problems, with the numbers in Kafka's protocol."""
+    """The kinds of problem, numbered as in Kafka's protocol."""
 
     STALE_TOPOLOGY = 0
     MISSING_SOURCE_TOPICS = 1
@@ -17,7 +17,7 @@ class ProblemCode(IntEnum):
     SHUTDOWN_APPLICATION = 4
     ASSIGNMENT_DELAYED = 5
     UNKNOWN = 127
-    """A status that this client does not know, sent by a newer version of Kafka."""
+    """A status from a newer Kafka version that this client doesn't recognize."""
 
     @classmethod
     def _missing_(cls, value: object) -> "ProblemCode":
@@ -31,9 +31,9 @@ class Problem(NamedTuple):
     detail: str
 
     def text(self, topics_command: str) -> str:
-        """Return a message with the problem and its fix.
+        """Return a message that describes the problem and how to fix it.
 
-        `topics_command` is the shell command of the topics tool, which the message may suggest.
+        `topics_command` is the shell command that runs the topics tool, which the message may suggest.
         """
         advice = _ADVICE.get(self.status, "").format(topics_command=topics_command)
         return f"{self.detail.removesuffix('.')}. {advice}" if advice else self.detail
@@ -59,5 +59,5 @@ PROBLEM_TIMEOUT_MS: Final = {
 
 
 def read_problems(statuses: Iterable[Any]) -> Sequence[Problem]:
-    """Return the problems in a response."""
+    """Parse the problems in a heartbeat response."""
     return tuple([Problem(ProblemCode(status.status_code), status.status_detail) for status in statuses])

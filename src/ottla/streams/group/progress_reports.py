@@ -1,4 +1,4 @@
-"""Decides which heartbeats report how far the state of tasks is restored."""
+"""Decides which heartbeats should report the tasks' restore progress."""
 
 from collections.abc import Mapping
 
@@ -6,9 +6,9 @@ from ottla.streams.group.tasks import ChangelogProgress, TaskId
 
 
 class ProgressReports:
-    """The schedule of a member's progress reports.
+    """Schedules a member's progress reports.
 
-    The member reports once per interval, and whenever a task's lag crosses the acceptable lag.
+    The member reports once per interval, and also whenever a task's lag crosses the acceptable threshold.
     """
 
     def __init__(self) -> None:
@@ -17,7 +17,7 @@ class ProgressReports:
         self._last_s = 0.0
 
     def configure(self, interval_ms: int, acceptable_lag: int) -> None:
-        """Use the settings of the group."""
+        """Apply the group's settings."""
         self._interval_ms = interval_ms
         self._acceptable_lag = acceptable_lag
 
@@ -28,12 +28,13 @@ class ProgressReports:
         is_recent = now_s < self._last_s + self._interval_ms / 1000
         if self._last is not None and is_recent and self._summary(progress) == self._summary(self._last):
             return None
+
         self._last = progress
         self._last_s = now_s
         return progress
 
     def reset(self) -> None:
-        """Report with the next heartbeat, because the coordinator may not have the last report."""
+        """Force a report in the next heartbeat, because the coordinator may have missed the last one."""
         self._last = None
 
     def _summary(self, progress: Mapping[TaskId, ChangelogProgress]) -> dict[TaskId, bool]:

@@ -1,4 +1,4 @@
-"""The progress of a task that restores its state."""
+"""Progress reporting for a task that is restoring its state."""
 
 from typing import Final, NamedTuple
 

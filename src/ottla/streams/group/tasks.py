@@ -9,7 +9,7 @@ from ottla.protocol.wire.messages.streams_group_heartbeat_request import TaskIds
 
 
 class TaskId(NamedTuple):
-    """A partition of a sub-topology."""
+    """Identifies a task by its sub-topology and partition."""
 
     subtopology: int
     partition: int
@@ -19,18 +19,19 @@ class TaskId(NamedTuple):
 
 
 class Tasks(NamedTuple):
-    """The tasks of a member by role."""
+    """A member's tasks, grouped by role."""
 
     active: frozenset[TaskId] = frozenset()
     """Tasks that process records."""
     standby: frozenset[TaskId] = frozenset()
-    """Tasks of other members. This member has a copy of their state, to take over quickly."""
+    """Tasks that other members own. This member keeps a copy of their state so that it can take over
+    quickly."""
     warmup: frozenset[TaskId] = frozenset()
-    """Tasks of other members. This member copies their state, because it will get the tasks soon."""
+    """Tasks that are about to move to this member, which is copying their state in preparation."""
 
     @property
     def copied(self) -> frozenset[TaskId]:
-        """Tasks of other members whose state this member copies."""
+        """The standby and warm-up tasks, whose state this member copies from other members."""
         return self.standby | self.warmup
 
 
@@ -42,7 +43,7 @@ class HostInfo(NamedTuple):
 
 
 class ChangelogProgress(NamedTuple):
-    """How far the changelogs of a task are read. Both fields are sums of offsets."""
+    """How far a task has read its changelogs. Both fields are sums of offsets."""
 
     offset: int | None
     """The sum of the restored changelog offsets, or None for a task that is already running."""
@@ -60,16 +61,16 @@ NO_TASKS: Final = Tasks()
 
 
 def read_tasks(tasks: Iterable[Any]) -> frozenset[TaskId]:
-    """Convert the task ids of a heartbeat response."""
+    """Parse the task ids in a heartbeat response."""
     return frozenset(
         TaskId(int(ids.subtopology_id), partition) for ids in tasks for partition in ids.partitions
     )
 
 
 def write_tasks(tasks: Iterable[TaskId]) -> list[TaskIds]:
-    """Convert tasks to the task ids of a heartbeat request."""
+    """Convert tasks to the format used in a heartbeat request."""
     by_subtopology = groupby(sorted(tasks), key=itemgetter(0))
     return [
-        TaskIds(subtopology_id=str(id_), partitions=[task.partition for task in of_subtopology])
-        for id_, of_subtopology in by_subtopology
+        TaskIds(subtopology_id=str(id_), partitions=[task.partition for task in group])
+        for id_, group in by_subtopology
     ]

@@ -1,4 +1,4 @@
-"""Describes the steps of a topology for tools, when the coordinator asks for it (KIP-1331)."""
+"""Describes a topology's steps for admin tools, when the coordinator requests it (KIP-1331)."""
 
 from ottla.protocol.topology_description import NodeType
 from ottla.protocol.wire.messages.streams_group_topology_description_update_request import (
@@ -16,30 +16,33 @@ def describe_steps(topology: Topology) -> TopologyDescription:
     return TopologyDescription(
         subtopologies=[
             TopologyDescriptionSubtopology(
-                subtopology_id=str(subtopology.id), nodes=_nodes(topology, subtopology)
+                subtopology_id=str(subtopology.id), nodes=_describe_nodes(topology, subtopology)
             )
             for subtopology in subtopologies
             if not subtopology.is_global
         ],
         global_stores=[
-            _global_store(topology, subtopology) for subtopology in subtopologies if subtopology.is_global
+            _describe_global_store(topology, subtopology)
+            for subtopology in subtopologies
+            if subtopology.is_global
         ],
     )
 
 
-def _global_store(topology: Topology, subtopology: Subtopology) -> TopologyDescriptionGlobalStore:
-    source, processor = sorted(_nodes(topology, subtopology), key=lambda node: node.node_type)
+def _describe_global_store(topology: Topology, subtopology: Subtopology) -> TopologyDescriptionGlobalStore:
+    source, processor = sorted(_describe_nodes(topology, subtopology), key=lambda node: node.node_type)
     return TopologyDescriptionGlobalStore(source=source, processor=processor)
 
 
-def _nodes(topology: Topology, subtopology: Subtopology) -> list[TopologyDescriptionNode]:
-    return [_node(topology, node) for node in sorted(subtopology.nodes, key=lambda node: node.name)]
+def _describe_nodes(topology: Topology, subtopology: Subtopology) -> list[TopologyDescriptionNode]:
+    return [_describe_node(topology, node) for node in sorted(subtopology.nodes, key=lambda node: node.name)]
 
 
-def _node(topology: Topology, node: Node) -> TopologyDescriptionNode:
+def _describe_node(topology: Topology, node: Node) -> TopologyDescriptionNode:
     """Describe one step. A sink that chooses the topic for each record is described without a topic."""
     described = TopologyDescriptionNode(name=node.name, node_type=NodeType.PROCESSOR)
     described.successors = sorted(child.name for child in topology.children(node.name))
+
     match node:
         case Source():
             described.node_type = NodeType.SOURCE
@@ -50,4 +53,5 @@ def _node(topology: Topology, node: Node) -> TopologyDescriptionNode:
             described.node_type = NodeType.SINK
         case _:
             described.stores = sorted(node.stores)
+
     return described

@@ -24,9 +24,9 @@ class TopicSettings(Protocol):
 
 
 def topology_message(topology: Topology, settings: TopicSettings) -> messages.Topology:
-    """Return the topology for a heartbeat."""
+    """Convert the topology to the format used in a heartbeat request."""
     described = [
-        _subtopology(topology, subtopology, settings)
+        _describe_subtopology(topology, subtopology, settings)
         for subtopology in topology.subtopologies()
         if not subtopology.is_global
     ]
@@ -35,14 +35,19 @@ def topology_message(topology: Topology, settings: TopicSettings) -> messages.To
     )
 
 
-def _subtopology(
+def _describe_subtopology(
     topology: Topology, subtopology: Subtopology, settings: TopicSettings
 ) -> messages.Subtopology:
-    own = topology.repartition_topics
-    external = [name for name in subtopology.topics if name not in own]
-    internal = sorted((topology.topic(name), own[name] or 0) for name in subtopology.topics if name in own)
-    sinks = {node.topic for node in subtopology.nodes if isinstance(node, Sink) and node.topic in own}
+    repartitions = topology.repartition_topics
+    external = [name for name in subtopology.topics if name not in repartitions]
+    internal = sorted(
+        (topology.topic(name), repartitions[name] or 0) for name in subtopology.topics if name in repartitions
+    )
+    sinks = {
+        node.topic for node in subtopology.nodes if isinstance(node, Sink) and node.topic in repartitions
+    }
     stores = [topology.stores[name] for name in subtopology.stores]
+
     return messages.Subtopology(
         subtopology_id=str(subtopology.id),
         source_topics=external,
@@ -57,8 +62,10 @@ def _subtopology(
         ],
         copartition_groups=[
             CopartitionGroup(
-                source_topics=[at for at, name in enumerate(external) if name in topics],
-                repartition_source_topics=[at for at, (name, _) in enumerate(internal) if name in topics],
+                source_topics=[index for index, name in enumerate(external) if name in topics],
+                repartition_source_topics=[
+                    index for index, (name, _) in enumerate(internal) if name in topics
+                ],
             )
             for topics in _joined_topics(topology, subtopology)
         ],
@@ -66,7 +73,7 @@ def _subtopology(
 
 
 def _joined_topics(topology: Topology, subtopology: Subtopology) -> Iterator[set[str]]:
-    """Yield the topics of each join. They must have the same number of partitions."""
+    """Yield the input topics of each join, which must all have the same number of partitions."""
     steps = {node.name for node in subtopology.nodes}
     for one, other in topology.copartitioned:
         if one in steps:
@@ -74,7 +81,7 @@ def _joined_topics(topology: Topology, subtopology: Subtopology) -> Iterator[set
 
 
 def changelog_configs(store: Store) -> Mapping[str, str]:
-    """Return the configuration that the changelog of a store needs."""
+    """Return the topic configuration for a store's changelog."""
     if store.history_ms is not None:
         lag_ms = store.history_ms + _ADDITIONAL_RETENTION_MS
         return {"cleanup.policy": "compact", "min.compaction.lag.ms": str(lag_ms)}
@@ -87,7 +94,7 @@ def changelog_configs(store: Store) -> Mapping[str, str]:
 def _topic(name: str, configs: Mapping[str, str], settings: TopicSettings, partitions: int = 0) -> TopicInfo:
     if settings.max_request_size > ProducerSettings.max_request_size:
         configs = {**configs, "max.message.bytes": str(settings.max_request_size)}
-    replicas = max(0, settings.replication_factor)  # 0 is the default of the cluster
+    replicas = max(0, settings.replication_factor)  # 0 selects the cluster's default
     return TopicInfo(
         name=name, partitions=partitions, replication_factor=replicas, topic_configs=_pairs(configs.items())
     )

@@ -1,1 +1,1 @@
-"""The Processor API: the context and the stores of the processors that users write."""
+"""The Processor API: the contexts and state stores available to custom processors."""

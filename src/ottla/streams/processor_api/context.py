@@ -1,4 +1,4 @@
-"""The current record, stores, tables, timers and output of the processors that users write."""
+"""The contexts through which custom processors reach records, stores, tables and timers."""
 
 from collections import defaultdict
 from collections.abc import Callable, Sequence
@@ -57,7 +57,7 @@ class _TaskAccess(Protocol):
 
 
 class RecordProcessor(Protocol[InKey, InValue]):
-    """An object with the method `process`. Each task has its own instance."""
+    """Any object with a `process` method. Each task creates its own instance."""
 
     def process(self, key: InKey, value: InValue, /) -> object:
         """Called for each record."""
@@ -102,15 +102,15 @@ class BaseContext:
 
     @property
     def partition(self) -> int:
-        """The partition of the task, and of all records that it reads."""
+        """The task's partition, which every record that it reads comes from."""
         return self._task.partition
 
     @property
     def offset(self) -> int | None:
         """The current record's offset. None inside a timer callback, and for records forwarded by one.
 
-        If an earlier step has buffered the current record, the offset is None or that of the input record
-        that caused its release.
+        If an earlier step buffered the current record, this is either None or the offset of the input record
+        that released it.
         """
         record = self._record()
         return None if record is None else record.offset
@@ -129,15 +129,15 @@ class BaseContext:
         Java: `ProcessingContext.getStateStore`.
 
         Raises:
-            ValueError: The store was not passed to the step.
+            ValueError: If the store wasn't passed to the step.
         """
         return store.open(self._task.store(store.name), self)
 
     def table(self, table: "Table[K, V] | GlobalTable[K, V]") -> TableReader[K, V]:
-        """Return a table to read. Unless the table is global, a task sees only its partition's keys.
+        """Return a read-only view of a table. Unless it is global, a task sees only its own partition.
 
         Raises:
-            ValueError: The table was not passed to the step.
+            ValueError: If the table wasn't passed to the step.
         """
         task: Any = self._task  # getters only use `store`
         return TableReader(table.values.getter(task))
@@ -145,9 +145,9 @@ class BaseContext:
     def every(self, interval: timedelta, function: Callable[[], object], *, clock: Clock = "wall") -> Timer:
         """Call `function` periodically, until the timer is cancelled.
 
-        Create timers in the processor's constructor, and keep deadlines in a store. A retry, a restart or a
-        rebalance constructs the processor again, so a timer created in `process` is lost. A wall-clock timer
-        created in the constructor keeps its due time, which costs a commit for each call.
+        Create timers in the processor's constructor, and keep deadlines in a store. The processor is
+        recreated after a retry, restart or rebalance, so a timer created in `process` would be lost. A
+        wall-clock timer created in the constructor keeps its due time, at the cost of one commit per call.
 
         Java: `ProcessingContext.schedule`.
 
@@ -176,17 +176,18 @@ class BaseContext:
         return self._task.call_every(milliseconds(interval), call, clock)
 
     def _before_forward(self, value: V) -> V:
-        """Save the changes to stores that later steps share, and return a copy of `value` for these steps.
+        """Flush changes to stores that later steps share, and return a copy of `value` to forward.
 
-        The value can contain objects that were read from a store. A later step must not change a store
-        through these objects, and an asynchronous step must not see what the processor does with them next.
+        The value may contain objects that were read from a store. Copying it prevents a later step from
+        modifying the store through those objects, and prevents an asynchronous step from seeing the
+        processor's subsequent changes to them.
         """
         for name in self._task.shared_stores:
             self.caches[self._task.store(name)].save()
         return copy_of(value)
 
     def _forward_with(self, headers: Sequence[Header], key: Any, value: Any, timestamp: int) -> None:
-        """Forward a record with `headers`, and leave the headers of the current record unchanged."""
+        """Forward a record with `headers`, leaving the current record's headers unchanged."""
         current = self._task.headers()
         self._task.set_headers(_checked_headers(headers))
         try:
@@ -220,18 +221,19 @@ class Context(BaseContext, Generic[OutKey, OutValue]):
         timestamp_ms: int | None = None,
         headers: Sequence[Header] | None = None,
     ) -> None:
-        """Forward a record downstream, by default with the timestamp and the headers of the current record.
+        """Forward a record downstream, by default with the current record's timestamp and headers.
 
         Java: `ProcessorContext.forward`.
 
         Args:
-            timestamp_ms: In milliseconds since 1970.
-            headers: Replace all headers. To add a header, pass `[*context.headers, (name, value)]`.
+            timestamp_ms: The new record's timestamp, in milliseconds since 1970.
+            headers: Replaces all headers. To add a header, pass `[*context.headers, (name, value)]`.
         """
         if timestamp_ms is None:
             timestamp_ms = self.timestamp
         else:
             check_time(timestamp_ms, "timestamp_ms")
+
         if not self._task.only_writes:
             key = copy_of(key)
             value = self._before_forward(value)
@@ -263,13 +265,14 @@ class ValuesContext(BaseContext, Generic[OutValue]):
         Java: `FixedKeyProcessorContext.forward`.
 
         Raises:
-            ValueError: The method was called from a timer, which has no current key.
+            ValueError: If called from a timer callback, where there is no current key.
         """
         if self._is_in_timer:
             raise ValueError(
                 "A timer has no current record, so `forward` has no key to use. Use `process` instead of "
                 "`process_values`: its context provides `forward(key, value)`."
             )
+
         if not self._task.only_writes:
             value = self._before_forward(value)
         if headers is None:
@@ -279,7 +282,7 @@ class ValuesContext(BaseContext, Generic[OutValue]):
 
 
 def _call(caches: dict[object, WriteBackCache], function: Callable[..., object], *arguments: Any) -> None:
-    """Call a processor or its timer, and then write back the store values that it has modified."""
+    """Call a processor or timer callback, then write back any store values that it modified."""
     try:
         if (result := function(*arguments)) is not None:
             check_has_run(result)
@@ -325,7 +328,7 @@ def process_with(create: Callable[[Context[Any, Any]], RecordProcessor[Any, Any]
 def process_values_with(
     create: Callable[[ValuesContext[Any]], RecordProcessor[Any, Any]],
 ) -> ProcessorFactory:
-    """Like `process_with`, for processors that pass on values only."""
+    """Like `process_with`, but for processors that forward only values."""
 
     def start(task: ProcessorContext) -> RecordHandler:
         context = ValuesContext[Any](task)

@@ -1,4 +1,4 @@
-"""The stores of the processors that users write. A processor uses most of them as a dictionary."""
+"""State stores for custom processors, most of which behave like dictionaries."""
 
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, MutableMapping
@@ -35,13 +35,13 @@ class StoreContext(Protocol):
 
 
 class Entries(Protocol[ReadKey, ReadValue]):
-    """An opened store of any kind. Type checkers infer the keys and values of a query from it."""
+    """An open store of any kind. Type checkers use it to infer a query's key and value types."""
 
     def items(self) -> Iterable[tuple[ReadKey, ReadValue]]: ...
 
 
 class ProcessorStore(Generic[Opened]):
-    """The definition of a store. `open` wraps the store of one task for a processor."""
+    """A store definition, whose `open` wraps one task's instance of the store for a processor."""
 
     def __init__(self, definition: Store, open_: Callable[[Any, StoreContext], Opened]) -> None:
         self.name = definition.name
@@ -50,9 +50,9 @@ class ProcessorStore(Generic[Opened]):
 
 
 class _StoreMapping(MutableMapping[K, V]):
-    """A store as a dictionary. New values have the timestamp of the current record.
+    """A dictionary interface to a store. New values take the current record's timestamp.
 
-    Changes to a value, as in `store[key].append(x)`, are saved when the call of the processor ends.
+    In-place changes, such as `store[key].append(x)`, are saved when the processor call returns.
     """
 
     def __init__(self, store: Any, context: StoreContext) -> None:
@@ -66,7 +66,7 @@ class _StoreMapping(MutableMapping[K, V]):
         value = self._read(key)
         if value is None:
             raise KeyError(key)
-        return self._cached(key, value)
+        return self._cache_read_value(key, value)
 
     def __contains__(self, key: Any) -> bool:
         return self._read(key) is not None
@@ -92,8 +92,8 @@ class _StoreMapping(MutableMapping[K, V]):
 
     def clear(self) -> None:
         """Delete all keys. A versioned store keeps values that are newer than the current record."""
-        # The inherited method deletes until the store is empty. A versioned store may never be empty: it
-        # keeps a value whose timestamp is later than that of the current record.
+        # The inherited method deletes until the store is empty, which may never happen with a versioned
+        # store, because it keeps values that are newer than the current record.
         for key in self:
             self[key] = None
 
@@ -110,15 +110,17 @@ class _StoreMapping(MutableMapping[K, V]):
         """
         self._store.put(key, value, self._context.timestamp)
 
-    def _cached(self, key: K, stored: V) -> V:
-        """Cache a value that was just read. Within one call of a processor, a key returns the same object."""
+    def _cache_read_value(self, key: K, stored: V) -> V:
+        """Cache a value that was just read, so that a key yields the same object throughout one call."""
         if type(stored) in IMMUTABLE:
             return stored
+
         cache_key = self._cache_key(key)
         cache = self._cache
         value: V | None = cache.find(cache_key, stored) if cache_key in cache else None
         if value is not None:
             return value
+
         self._add_to_cache(cache_key, key, stored)
         return stored
 
@@ -132,7 +134,7 @@ class _StoreMapping(MutableMapping[K, V]):
 
 
 class _KeyValueMapping(_StoreMapping[K, V]):
-    """A `_StoreMapping` for key-value stores. It caches the stored bytes instead of encoding them again."""
+    """A `_StoreMapping` for key-value stores, which caches the stored bytes to avoid re-encoding."""
 
     def get(self, key: K, default: Any = None) -> Any:
         store = self._store
@@ -142,8 +144,9 @@ class _KeyValueMapping(_StoreMapping[K, V]):
         value = None if data is None else self.value_format.deserialize(data)
         if type(value) in IMMUTABLE:
             return default if value is None else value
+
         if key_bytes in cache or type(key) not in IMMUTABLE:
-            return self._cached(key, value)  # type: ignore[arg-type]  # None is immutable
+            return self._cache_read_value(key, value)  # type: ignore[arg-type]  # None is immutable
         cache[key_bytes] = value, data, self._encode, self, key
         return value
 
@@ -159,6 +162,7 @@ class _KeyValueMapping(_StoreMapping[K, V]):
         key_bytes = self._key_format.serialize(key)
         data = None if value is None else self.value_format.serialize(value)
         store.put_bytes(key_bytes, data, context.timestamp)
+
         if type(value) not in IMMUTABLE:
             key = key if type(key) in IMMUTABLE else deepcopy(key)
             self._cache[key_bytes] = value, data, self._encode, self, key
@@ -192,12 +196,12 @@ class WindowMapping(_StoreMapping[Windowed[K], V]):
     """A window or session store, used as a dictionary. Java: `WindowStore` and `SessionStore`."""
 
     def fetch(self, key: K, from_ms: int, to_ms: int) -> list[tuple[Windowed[K], V]]:
-        """Return the windows of `key` that start in this period, or its sessions that overlap it.
+        """Return the windows of `key` that start in this range, or the sessions that overlap it.
 
         Both `from_ms` and `to_ms` are inclusive. The result is sorted by end time.
         """
         found = list(self._store.find(key, from_ms, to_ms))
-        return [(window, self._cached(window, value)) for window, value in found]
+        return [(window, self._cache_read_value(window, value)) for window, value in found]
 
     def _read(self, key: Windowed[K]) -> V | None:
         self._check(key)
@@ -263,7 +267,7 @@ class _Sessions(WindowMapping[K, V]):
 class StateStore(ProcessorStore[MutableMapping[K, V]]):
     """A key-value state store, which a processor uses as a dictionary.
 
-    With a `ttl`, a key is deleted when its value has not been set for this duration.
+    With a `ttl`, a key is deleted once it has gone that long without being set.
 
     Java: `Stores.keyValueStoreBuilder`.
 
@@ -373,6 +377,7 @@ def _window_store(
     retention_ms = milliseconds(retention)
     if retention_ms < size_ms:
         raise ValueError("retention is shorter than size, so windows would be deleted before they end.")
+
     create = partial(
         WindowStore, *serdes, size_ms=size_ms, retention_ms=retention_ms, keeps_duplicates=keeps_duplicates
     )

@@ -1,7 +1,8 @@
-"""Saves the changes that a processor makes to the objects of its stores, as in `store[key].append(x)`.
+"""Saves a processor's in-place changes to stored objects, such as `store[key].append(x)`.
 
-A store holds bytes, and decodes a new object for each read. So each object that a processor gets or sets is
-cached until the processor's call returns, and is written again if it has changed.
+A store holds bytes and decodes a new object on every read, so such changes would normally be lost. To prevent
+that, every object that a processor reads or sets is cached until the call returns, and is written back if it
+has changed.
 """
 
 from collections.abc import Callable, Hashable
@@ -16,9 +17,9 @@ _REPEATABLE_FORMATS: Final = ("JSON", "JsonSchema", "Avro")
 
 
 CacheEntry = tuple[Any, bytes | None, Callable[[Any], bytes | None], "BackingStore", Any]
-"""The fields are: object, last stored bytes, serializer, store, key.
+"""A tuple of (object, last stored bytes, serializer, store, key).
 
-A plain tuple is used for speed, because each read and each write creates an entry.
+This is a plain tuple for speed, because every read and write creates an entry.
 """
 
 
@@ -31,10 +32,10 @@ class BackingStore(Protocol):
 
 
 class WriteBackCache(dict[Hashable, CacheEntry]):
-    """The objects of one store that the current call of a processor has read or set, by encoded key."""
+    """The objects that the current processor call has read from or set in a store, by encoded key."""
 
     def find(self, cache_key: Hashable, stored: Any) -> Any:
-        """Return the cached object of a key, or None if it is missing or stale.
+        """Return the cached object for a key, or None if it is missing or stale.
 
         `stored` is the key's current value in the store.
         """
@@ -44,7 +45,7 @@ class WriteBackCache(dict[Hashable, CacheEntry]):
     def save(self, only: Hashable = None) -> None:
         """Write the changed objects back to the store.
 
-        If `only` is given, write only that key. Errors of the serde are propagated.
+        If `only` is given, write just that key. Serde errors propagate to the caller.
         """
         for cache_key in self if only is None else self.keys() & {only}:
             value, data, encode, store, key = self[cache_key]
@@ -52,7 +53,7 @@ class WriteBackCache(dict[Hashable, CacheEntry]):
                 has_same_bytes = encode(value) == data
             except (TypeError, ValueError):  # `write` raises a better error
                 has_same_bytes = False
-            if has_same_bytes and (data or b"").find(b"null") < 0:  # JSON also has null for NaN
+            if has_same_bytes and (data or b"").find(b"null") < 0:  # JSON also encodes NaN as null
                 continue
             if _has_changed(value, data, store.value_format, has_same_bytes=has_same_bytes):
                 store.write(key, value)
@@ -62,7 +63,7 @@ class WriteBackCache(dict[Hashable, CacheEntry]):
 def _has_changed(value: Any, data: bytes | None, format_: Serde[Any], *, has_same_bytes: bool) -> bool:
     """Return whether a cached object has changed and must be written back.
 
-    `==` alone is not enough, because it ignores the order of a dictionary, and can ignore fields.
+    `==` alone isn't enough, because it ignores dictionary order and may ignore some fields.
     """
     stored = format_.deserialize(data)
     if not _is_equal(value, stored, format_):
@@ -72,7 +73,8 @@ def _has_changed(value: Any, data: bytes | None, format_: Serde[Any], *, has_sam
 
 
 def _is_equal(first: Any, second: Any, format_: Serde[Any]) -> bool:
-    with suppress(ValueError):  # arrays of NumPy have no truth value
+    with suppress(ValueError):  # NumPy arrays have no truth value
         if first == second:
             return True
-    return second is not None and format_.serialize(first) == format_.serialize(second)  # without `__eq__`
+    # If `__eq__` is missing.
+    return second is not None and format_.serialize(first) == format_.serialize(second)

@@ -1,4 +1,4 @@
-"""Steps that combine all values of a key into one. They forward changes: pairs of new and old value."""
+"""Aggregation steps, which fold a key's values into one and forward (new, old) changes."""
 
 from collections.abc import Callable
 from functools import partial
@@ -11,22 +11,24 @@ from ottla.streams.topology.table_values import StoredValues
 from ottla.streams.topology.user_function import UserFunction
 
 Aggregator = Callable[..., Any]
-"""Returns the new aggregate from the old aggregate and a value. The key is an optional first argument."""
+"""Computes the new aggregate from the old aggregate and a value, optionally taking the key as its first
+argument."""
 _NOTHING: Final = object()
 
 
 class Aggregation(NamedTuple):
-    """How to combine values."""
+    """The functions that define an aggregation."""
 
     initial: Callable[[], Any]
     """Returns the initial aggregate."""
     combine: Aggregator
     merge: Aggregator | None = None
-    """Combines the aggregates of two sessions that become one."""
+    """Combines the aggregates of two sessions when they merge."""
     stream: int = 0
-    """Index of the stream in a `cogroup`. As in Java, each stream closes windows by its own timestamps."""
+    """The stream's index in a `cogroup`. As in Java, each stream closes windows based on its own
+    timestamps."""
     takes_key: bool = False
-    """Whether `combine` and `merge` get the key. Processors then use the result of `for_key`."""
+    """Whether `combine` and `merge` take the key, in which case processors bind it with `for_key`."""
 
     def for_key(self, key: Any) -> "Aggregation":
         """Return this aggregation with `key` bound, so that its functions take only values."""
@@ -64,7 +66,7 @@ def reduction(function: UserFunction) -> Aggregation:
 
 
 def aggregate(values: StoredValues, aggregation: Aggregation) -> ProcessorFactory:
-    """Combine the values of each key. Records without a key or value are skipped."""
+    """Aggregate each key's values, skipping records with a null key or value."""
     takes_key = aggregation.takes_key
 
     def start(context: ProcessorContext) -> RecordHandler:
@@ -78,7 +80,8 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> ProcessorFactor
             if key is None or value is None:
                 context.drop()
                 return
-            # Read the aggregate twice, because `combine` may change the object that it gets.
+
+            # Read the aggregate twice, because `combine` may mutate the object that it is passed.
             old = aggregation.old_value(store.get(key)) if sends_old else None
             add = aggregation.for_key(key).add if takes_key else add_value
             new, latest = store.update(key, add, value, timestamp)
@@ -90,7 +93,7 @@ def aggregate(values: StoredValues, aggregation: Aggregation) -> ProcessorFactor
 
 
 def aggregate_table(values: StoredValues, aggregation: Aggregation, remove: Aggregator) -> ProcessorFactory:
-    """Process changes of a table: remove the old value from the aggregate, and add the new one."""
+    """Apply a table's changes by subtracting the old value from the aggregate and adding the new one."""
     takes_key = aggregation.takes_key
 
     def start(context: ProcessorContext) -> RecordHandler:
@@ -101,18 +104,21 @@ def aggregate_table(values: StoredValues, aggregation: Aggregation, remove: Aggr
         def process(key: Any, change: tuple[Any, Any], timestamp: int) -> None:
             new_value, old_value = change
             old = aggregation.old_value(store.get(key)) if sends_old else None
-            found = store.get(key)
+
+            current = store.get(key)
             latest = timestamp
-            if found is not None:
-                latest = max(timestamp, found.timestamp)
+            if current is not None:
+                latest = max(timestamp, current.timestamp)
                 if old_value is not None:
-                    total = found.value
-                    left = remove(key, total, old_value) if takes_key else remove(total, old_value)
-                    found = None if left is None else Timestamped(left, latest)
+                    total = current.value
+                    remainder = remove(key, total, old_value) if takes_key else remove(total, old_value)
+                    current = None if remainder is None else Timestamped(remainder, latest)
+
             if new_value is not None:
-                of_key = aggregation.for_key(key) if takes_key else aggregation
-                found = Timestamped(*of_key.add(found, new_value, latest))
-            new = None if found is None else found.value
+                keyed = aggregation.for_key(key) if takes_key else aggregation
+                current = Timestamped(*keyed.add(current, new_value, latest))
+
+            new = None if current is None else current.value
             store.put(key, new, timestamp if new is None else latest)
             forward(key, (new, old), latest)
 

@@ -1,4 +1,4 @@
-"""Fast deep copies. For a small dataclass, `deepcopy` takes longer than all other work on the record."""
+"""Fast deep copies, since `deepcopy` can take longer than all the other work on a small record."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -20,14 +20,14 @@ _COPY_HOOKS: Final = {
 
 
 def copy_of(value: T) -> T:
-    """Return a deep copy of a result that the user's code can still change.
+    """Return a deep copy of a result that user code might still modify.
 
     Unlike with `deepcopy`, two references to one object can become two separate copies.
     Parts that can't be copied, such as a lock or a connection, are shared.
     """
     try:
         copied: T = _copy(value)
-    except RecursionError:  # it contains itself
+    except RecursionError:  # the value contains a reference cycle
         return deepcopy(value)
     return copied
 
@@ -47,7 +47,7 @@ def with_copies(forward: Callable[[Any, Any, int], None]) -> Callable[[Any, Any,
 
 def _copy(value: Any) -> Any:
     class_: type = type(value)
-    if class_ in IMMUTABLE or class_ is object:  # a sentinel has only its identity
+    if class_ in IMMUTABLE or class_ is object:  # a sentinel must keep its identity
         return value
     if class_ is list:
         return [item if type(item) in IMMUTABLE else _copy(item) for item in value]
@@ -55,6 +55,7 @@ def _copy(value: Any) -> Any:
         return {key: item if type(item) in IMMUTABLE else _copy(item) for key, item in value.items()}
     if class_ is tuple:
         return tuple(map(_copy, value))
+
     if not _is_plain_dataclass(class_):
         return _copy_object(value)
     copied: object = object.__new__(class_)
@@ -74,6 +75,6 @@ def _copy_object(value: Any) -> Any:
 
 @cache
 def _is_plain_dataclass(class_: type) -> bool:
-    """Return whether objects of a class consist only of their `__dict__`."""
+    """Return whether a class's instances keep all of their state in `__dict__`."""
     own = class_.__mro__[:-1]
     return bool(own) and all(is_dataclass(base) and _COPY_HOOKS.isdisjoint(vars(base)) for base in own)

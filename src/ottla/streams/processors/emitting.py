@@ -1,4 +1,4 @@
-"""Closes windows, and passes on their results: at each change, or once when they close (KIP-825)."""
+"""Closes windows and emits their results, either on every update or once on close (KIP-825)."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -17,15 +17,15 @@ EmitOn = Literal["update", "close"]
 
 
 class Emit(NamedTuple):
-    """When an aggregation of windows passes on its results."""
+    """When a windowed aggregation emits its results."""
 
     on_close: bool = False
     idle_ms: int | None = None
-    """After this time without records, time advances with the wall clock, and windows close."""
+    """After this long without records, time advances with the wall clock so that windows can close."""
 
 
 def checked_emit(emit: EmitOn, idle: timedelta | None) -> Emit:
-    """Return the arguments of `windowed_by` as one value. Raises ValueError."""
+    """Validate and combine the `emit` and `idle` arguments to `windowed_by`. Raises ValueError."""
     check_choice("emit", emit, get_args(EmitOn))
     if idle is None:
         return Emit(emit == "close")
@@ -39,19 +39,19 @@ EmitterFactory = Callable[[ProcessorContext], "Emitter"]
 
 
 class Emitter:
-    """Passes on each change of a window."""
+    """Emits every update to a window."""
 
     def __init__(self, context: ProcessorContext, name: str, windows: Windows) -> None:
-        """`name` is the name of the `SavedTime` up to which windows are closed.
+        """`name` identifies the `SavedTime` that records how far windows have closed.
 
-        Kafka Streams in Java uses the store's name for it.
+        Java's Kafka Streams uses the store's name for this.
         """
         self._closed = context.saved_time(name)
         self._delay_ms = windows.closing_delay_ms
         self.forward_change: RecordHandler = context.forward
 
     def advance(self, timestamp: int) -> int:
-        """Called before a record is aggregated. Returns the time up to which windows are closed."""
+        """Advance time before aggregating a record, and return the time up to which windows are closed."""
         closed = self._closed
         if timestamp - self._delay_ms > closed.ms:
             closed.ms = timestamp - self._delay_ms
@@ -59,7 +59,7 @@ class Emitter:
 
 
 class FinalEmitter(Emitter):
-    """Passes on only the final result of each window."""
+    """Emits only each window's final result."""
 
     def __init__(
         self, context: ProcessorContext, name: str, windows: Windows, key: Serde[Any], idle_ms: int | None
@@ -72,15 +72,17 @@ class FinalEmitter(Emitter):
         self._store: ClosingWindowStore[Any, Any] | ClosingSessionStore[Any, Any] = context.store(name)
         self.forward_change = self._on_change
         self._release = release_changes(context, key, self._store.formats[1])
+
         self._extra_ms = 1 if isinstance(windows, TimeWindows) else 0
-        """`TimeWindows` do not include their end, so they close one millisecond earlier than the others."""
+        """`TimeWindows` exclude their end time, so they close one millisecond earlier than other windows."""
         self._latest = context.saved_time(f"{name}/latest")
-        """The latest timestamp of all changes. Idle time is added to this timestamp."""
+        """The latest timestamp of any update. Idle time is counted from here."""
         self._idle = IdleTimer(
             context, idle_ms, self._latest, self._on_idle, lambda: self._store.index.first_end_ms
         )
+
         context.saved_time(closing_delay_name(name)).ms = self._delay_ms
-        # After a restoration, the index also has windows whose results were already passed on.
+        # After a restore, the index also contains windows whose results have already been emitted.
         self._store.index.remove_before(self._closed.ms + self._extra_ms)
 
     def advance(self, timestamp: int) -> int:
@@ -89,7 +91,7 @@ class FinalEmitter(Emitter):
         return closed_ms
 
     def _on_change(self, _window: Any, _change: Any, timestamp: int) -> None:
-        """Start the idle time again. A late record changes no window, so it keeps none open."""
+        """Restart the idle timer. Late records don't update any window, so they can't keep one open."""
         self._idle.reset()
         self._latest.ms = max(self._latest.ms, timestamp)
 

@@ -1,16 +1,17 @@
-"""Joins of tables by foreign key (KIP-213).
+"""Foreign-key joins between tables (KIP-213).
 
-The task of a left value sends a subscription to the task that has its foreign key in the right table. That
-task responds with the current value of the foreign key, and again after each change.
+The task that owns a left value sends a subscription to the task that owns its foreign key in the right table.
+That task responds with the current right value, and responds again whenever the value changes.
 
-A response is stale if the left value has changed meanwhile. As in Java, the response has the hash of the left
-value's bytes to detect this. But equal objects can have different bytes: a set has no order, 1 is read back
-as 1.0, and a new version of the application writes another schema. So for objects, the response also has the
-foreign key in a header, and is valid as long as the left value has this foreign key.
+A response is stale if the left value has changed in the meantime. As in Java, the response carries a hash of
+the left value's bytes to detect this. However, equal objects can encode to different bytes: sets are
+unordered, 1 may be read back as 1.0, and a new application version may write a different schema. For objects,
+the response therefore also carries the foreign key in a header, and stays valid as long as the left value
+still has that foreign key.
 
-A stale response may be the response that deletes a result. In an inner join, Java sends no further response
-while the left value has no match, so the old result stays. Ottla responds to each subscription. These extra
-responses only have an effect if there is a result to delete.
+A stale response may be the very one that should have deleted a result. In an inner join, Java sends no
+further response while the left value is unmatched, so the old result lingers. Ottla responds to every
+subscription instead, and these extra responses take effect only if there is a result to delete.
 """
 
 from collections.abc import Callable
@@ -31,31 +32,31 @@ from ottla.streams.topology.table_values import Values
 from ottla.streams.topology.user_function import UserFunction
 
 _FOREIGN_KEY: Final = "__streams.foreign-key"
-"""The name of the header that carries the foreign key. It is the last header of a response."""
+"""The name of the header that carries the foreign key. It is always the last header in a response."""
 _NO_MATCH: Final = ("__streams.no-match", b"")
-"""The header that marks a response which Java would not send. It precedes the foreign-key header."""
+"""Marks a response that Java wouldn't send. It precedes the foreign-key header."""
 _DELETE_IF_PRESENT: Final = object()
-_ONE_ENCODING: Final = ("bytes", "text", "integer")
-"""The formats in which equal values have the same bytes."""
+_CANONICAL_FORMATS: Final = ("bytes", "text", "integer")
+"""The formats that always encode equal values to the same bytes."""
 
 
 @dataclass(frozen=True)
 class ForeignKeyJoin:
-    """A join of two tables. `select` returns the foreign key of a left value."""
+    """The steps of a foreign-key join. `select` extracts the foreign key from a left value."""
 
     left: Values
     right: Values
     select: UserFunction
     function: UserFunction
     value: Serde[Any]
-    """The serde of left values."""
+    """The serde for left values."""
     foreign_key: Serde[Any]
     store: str
     """The store for subscriptions."""
     is_left: bool
 
     def subscribe(self, context: ProcessorContext) -> RecordHandler:
-        """Process changes of the left table."""
+        """Send subscriptions as the left table changes."""
         forward = context.forward
         partition = context.partition
 
@@ -71,12 +72,14 @@ class ForeignKeyJoin:
         select, takes_key = self.select
         new_key = None if new is None else select(key, new) if takes_key else select(new)
         old_key = None if old is None else select(key, old) if takes_key else select(old)
+
         if new is None and old is None:
             return []
         has_moved = old_key is not None and self._encode(new_key) != self._encode(old_key)
         if self.is_left:
-            leave = [(old_key, Instruction.DELETE_KEY_NO_PROPAGATE)] if has_moved else []
-            return [*leave, (new_key, Instruction.PROPAGATE_NULL_IF_NO_FK_VAL_AVAILABLE)]
+            unsubscribe = [(old_key, Instruction.DELETE_KEY_NO_PROPAGATE)] if has_moved else []
+            return [*unsubscribe, (new_key, Instruction.PROPAGATE_NULL_IF_NO_FK_VAL_AVAILABLE)]
+
         if new_key is None:
             return [] if old_key is None else [(old_key, Instruction.DELETE_KEY_AND_PROPAGATE)]
         if has_moved:
@@ -87,7 +90,7 @@ class ForeignKeyJoin:
         return [(new_key, Instruction.PROPAGATE_ONLY_IF_FK_VAL_AVAILABLE)]
 
     def receive(self, context: ProcessorContext) -> RecordHandler:
-        """Store subscriptions."""
+        """Store incoming subscriptions."""
         forward = context.forward
         store: SubscriptionStore = context.store(self.store)
 
@@ -110,9 +113,11 @@ class ForeignKeyJoin:
             found = None if foreign_key is None else get(foreign_key)
             if instruction is Instruction.DELETE_KEY_NO_PROPAGATE:
                 return
+
             headers = context.headers()
             if instruction is Instruction.PROPAGATE_ONLY_IF_FK_VAL_AVAILABLE and found is None:
                 context.set_headers((*headers, _NO_MATCH))
+
             is_deleted = instruction is Instruction.DELETE_KEY_AND_PROPAGATE
             value = None if found is None or is_deleted else found.value
             latest = timestamp if found is None else max(timestamp, found.timestamp)
@@ -122,7 +127,7 @@ class ForeignKeyJoin:
         return process
 
     def respond_to_all(self, context: ProcessorContext) -> RecordHandler:
-        """Respond to all subscriptions when a value of the right table changes."""
+        """Respond to every subscriber when a value in the right table changes."""
         send = self._sender(context)
         store: SubscriptionStore = context.store(self.store)
 
@@ -134,8 +139,8 @@ class ForeignKeyJoin:
         return process
 
     def _sender(self, context: ProcessorContext) -> Callable[[Any, Response, int, Any], None]:
-        """Return the function that sends a response. Its last argument is the left value's foreign key."""
-        needs_header = format_name(self.value) not in _ONE_ENCODING
+        """Return a function that sends a response. Its last argument is the left value's foreign key."""
+        needs_header = format_name(self.value) not in _CANONICAL_FORMATS
 
         def send(key: Any, response: Response, timestamp: int, foreign_key: Any) -> None:
             headers = context.headers()
@@ -147,7 +152,7 @@ class ForeignKeyJoin:
         return send
 
     def resolve(self, context: ProcessorContext) -> RecordHandler:
-        """Join a response with the left value. Ignore the response if it is outdated."""
+        """Join a response with the left value, unless the response is stale."""
         forward = context.forward
         get = self.left.getter(context)
         join, takes_key = self.function
@@ -158,6 +163,7 @@ class ForeignKeyJoin:
             left = None if found is None else found.value
             header = _pop_header(context, _FOREIGN_KEY)
             has_no_match = _pop_header(context, _NO_MATCH[0]) is not None
+
             if response.hash != self._hash(left):
                 foreign_key = None if left is None else select(key, left)
                 if foreign_key is None and not self.is_left:  # this value has no subscription
@@ -168,6 +174,7 @@ class ForeignKeyJoin:
                     or header != (_FOREIGN_KEY, self._encode(foreign_key))
                 ):
                     return
+
             right = response.value
             if has_no_match:
                 forward(key, _DELETE_IF_PRESENT, timestamp)
@@ -204,7 +211,7 @@ def keep_results(store_name: str, start_table: ProcessorFactory) -> ProcessorFac
 
 
 def _pop_header(context: ProcessorContext, name: str) -> Header | None:
-    """Remove and return the last header of the current record, if it has this name."""
+    """Remove and return the current record's last header, if it has the given name."""
     headers = context.headers()
     if not headers or headers[-1][0] != name:
         return None

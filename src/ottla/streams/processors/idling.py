@@ -1,4 +1,4 @@
-"""Advances time with the wall clock for a step that gets no records."""
+"""Advances time with the wall clock while a step isn't receiving records."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -13,8 +13,8 @@ class IdleTimer:
 
     If `idle_ms` is None, the timer is disabled.
 
-    `on_idle` gets the event time: `latest`, plus the whole intervals since the last record. For its limit and
-    for `held_ms`, see `ProcessorContext.call_when_caught_up`.
+    `on_idle` receives the event time, which is `latest` plus the whole intervals that have elapsed since the
+    last record. See `ProcessorContext.call_when_caught_up` for the limit on that time, and for `held_ms`.
     """
 
     def __init__(
@@ -37,17 +37,17 @@ class IdleTimer:
             context.call_when_caught_up(idle_ms, on_interval, held_ms)
 
     def reset(self) -> None:
-        """Start counting the intervals again. Called for each change."""
+        """Restart the interval count. Called on every update."""
         self._intervals = -1
 
 
 class CaughtUp(NamedTuple):
-    """How far a task is known to have received its records."""
+    """The point up to which a task is known to have received all of its records."""
 
     wall_ms: int
-    """It has processed all records that were written before this time."""
+    """The task has processed every record written before this time."""
     held_ms: int
-    """The event time at which the first result is due that an earlier task still holds back, or TIME_MAX."""
+    """The event time of the earliest result that an upstream task is still holding back, or TIME_MAX."""
 
 
 @dataclass(slots=True)
@@ -60,14 +60,14 @@ class _Timer:
 class IdleTimers:
     """A task's idle timers, which fire only when the task has caught up with its inputs.
 
-    A timer fires at most once per interval, however long it was delayed. So the time that the task spends
-    waiting for records in flight does not count as idle time.
+    A timer fires at most once per interval, however long it was delayed, so time spent waiting for in-flight
+    records doesn't count as idle time.
     """
 
     def __init__(self) -> None:
         self._timers: list[_Timer] = []
         self.holders: dict[str, list[Callable[[], int]]] = {}
-        """By ordered topic, the `held_ms` of each step that holds back results for it."""
+        """For each ordered topic, the `held_ms` callbacks of the steps that hold back results for it."""
 
     def held_ms(self) -> dict[str, int]:
         """Return the current value for `OffsetMetadata.held_ms`."""
@@ -75,14 +75,14 @@ class IdleTimers:
 
     @property
     def next_ms(self) -> int:
-        """When the next timer is due, by the wall clock."""
+        """The wall-clock time at which the next timer is due."""
         return min((timer.due_ms for timer in self._timers), default=TIME_MAX)
 
     def add(self, now_ms: int, interval_ms: int, function: Callable[[int], None]) -> None:
         self._timers.append(_Timer(now_ms + interval_ms, interval_ms, function))
 
     def run(self, now_ms: int, caught_up: CaughtUp) -> None:
-        """Call the timers that were due at `caught_up.wall_ms`, with the limit of their event time."""
+        """Fire the timers that were due by `caught_up.wall_ms`, passing each its event-time limit."""
         for timer in self._timers:
             if timer.due_ms <= caught_up.wall_ms:
                 timer.due_ms = now_ms + timer.interval_ms

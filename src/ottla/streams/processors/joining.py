@@ -1,4 +1,4 @@
-"""Joins with tables."""
+"""Stream-table and table-table joins."""
 
 from collections.abc import Callable
 from typing import Any
@@ -13,7 +13,7 @@ from ottla.streams.topology.user_function import UserFunction
 def join_global(
     table: Values, select: UserFunction, function: UserFunction, *, is_left: bool
 ) -> ProcessorFactory:
-    """Join each record with the value of the key that `select` returns."""
+    """Join each record with the global table's value for the key that `select` returns."""
     join, takes_key = function
 
     def start(context: ProcessorContext) -> RecordHandler:
@@ -24,6 +24,7 @@ def join_global(
             if value is None:
                 context.drop()
                 return
+
             selected = select.call(key, value) if takes_key else select.call(value)
             found = None if selected is None else get(selected)
             if found is not None or is_left:
@@ -38,10 +39,10 @@ def join_global(
 
 
 def join_stream(table: Values, function: UserFunction, *, is_left: bool) -> ProcessorFactory:
-    """Join each record with the current value of its key. A left join also keeps records without a match.
+    """Join each record with its key's current value. A left join also keeps unmatched records.
 
-    If the table is versioned, use the value at the timestamp of the record. The record is late if the
-    history no longer has this value.
+    If the table is versioned, the value as of the record's timestamp is used. The record is late if that
+    value has already expired from the history.
     """
     join, takes_key = function
 
@@ -55,6 +56,7 @@ def join_stream(table: Values, function: UserFunction, *, is_left: bool) -> Proc
             if value is None or (key is None and not is_left):
                 context.drop()
                 return
+
             found = None if key is None else get(key, timestamp) if is_versioned else get(key)
             if (
                 is_versioned
@@ -62,6 +64,7 @@ def join_stream(table: Values, function: UserFunction, *, is_left: bool) -> Proc
                 and any(history.has_forgotten(timestamp) for history in histories)
             ):
                 context.pass_late(key, value, timestamp)
+
             if found is not None or is_left:
                 other = None if found is None else found.value
                 forward(key, join(key, value, other) if takes_key else join(value, other), timestamp)
@@ -76,7 +79,7 @@ def join_stream(table: Values, function: UserFunction, *, is_left: bool) -> Proc
 def join_after_grace(
     table: Values, function: UserFunction, buffer: str, grace_ms: int, *, is_left: bool
 ) -> ProcessorFactory:
-    """Like `join_stream`, but each record waits `grace_ms` for late values of the table (KIP-923)."""
+    """Like `join_stream`, but each record waits `grace_ms` for late table updates (KIP-923)."""
     start_join = join_stream(table, function, is_left=is_left)
 
     def start(context: ProcessorContext) -> RecordHandler:
@@ -88,6 +91,7 @@ def join_after_grace(
             if key is None or value is None or timestamp < waiting.latest_ms - grace_ms:
                 join(key, value, timestamp)
                 return
+
             headers = context.headers()
             waiting.add(key, value, timestamp, headers)
             for record in waiting.until(waiting.latest_ms - grace_ms):
@@ -102,7 +106,7 @@ def join_after_grace(
 
 
 class JoinedValues:
-    """The values of a join of two tables.
+    """The values of a table-table join.
 
     With `keeps_left`, a left value without a match is joined with None. `keeps_right` does the same for right
     values.
@@ -143,6 +147,7 @@ class JoinedValues:
         if self.store is not None:
             store: KeyValueStore[Any, Any] = context.store(self.store)
             return store.get
+
         get_left = self.left.getter(context)
         get_right = self.right.getter(context)
 
@@ -178,7 +183,7 @@ class JoinedValues:
         *,
         keeps_unmatched: bool,
     ) -> RecordHandler:
-        """Join the changes of one table with the current values of the other."""
+        """Join one table's changes with the other table's current values."""
         forward = context.forward
         get = other.getter(context)
         sends_old = self.sends_old
@@ -198,7 +203,7 @@ class JoinedValues:
         return process
 
     def merge(self, context: ProcessorContext) -> RecordHandler:
-        """Write the join results to the result store, if the join has such a store."""
+        """Write the join results to the result store, if there is one."""
         if self.store is None:
             return context.forward
         forward = context.forward

@@ -1,4 +1,4 @@
-"""Steps without state."""
+"""Stateless steps, such as filters and mappers."""
 
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
@@ -59,7 +59,7 @@ def map_values_async(function: UserFunction) -> ProcessorFactory:
     call, takes_key = function
 
     def attempt(*arguments: Any) -> Any:
-        """Pass copies, because a call can change its arguments, fail, and be retried in place."""
+        """Pass copies, because a call may mutate its arguments, fail, and then be retried in place."""
         return call(*map(copy_of, arguments))
 
     def start(context: ProcessorContext) -> RecordHandler:
@@ -104,7 +104,7 @@ def flat_map_values(function: UserFunction) -> ProcessorFactory:
 
 
 def _forward_yielded(context: ProcessorContext) -> RecordHandler:
-    """Return a `forward` function for results that can share objects, which later steps may change."""
+    """Return a `forward` function that is safe for results that share mutable objects."""
     return context.forward if context.only_writes else with_copies(context.forward)
 
 
@@ -143,7 +143,7 @@ def pass_through(context: ProcessorContext) -> RecordHandler:
 
 
 def skip_null_keys(are_used: Callable[[], bool]) -> ProcessorFactory:
-    """Skip records without a key if no later step uses them."""
+    """Skip records with a null key, unless a later step uses them."""
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
@@ -162,7 +162,7 @@ def skip_null_keys(are_used: Callable[[], bool]) -> ProcessorFactory:
 def split(predicates: Sequence[UserFunction], children: Sequence[str]) -> ProcessorFactory:
     """Pass each record to the first child whose predicate is true.
 
-    The last child gets the records that match no predicate.
+    The last child receives the records that don't match any predicate.
     """
 
     def start(context: ProcessorContext) -> RecordHandler:

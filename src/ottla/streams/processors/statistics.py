@@ -1,8 +1,8 @@
 """Built-in aggregations: sum, mean, minimum and maximum.
 
-Each aggregation has a function that turns one number into a result, and a function that merges two results.
-An empty group has the result None. `of` extracts the number from a value. By default, the value is the
-number.
+Each aggregation consists of one function that turns a single number into a result, and another that merges
+two results. The result for an empty group is None. `of` extracts the number from a value; by default, the
+value itself is used.
 """
 
 import operator
@@ -26,7 +26,7 @@ NUMBER: Final[Serde[Any]] = serde_for(_NUMBER_TYPE)
 """The JSON serde for numbers. It reads integers back as integers, not as floats."""
 _SUM_TYPE: Final[Any] = int | float | Decimal
 SUM: Final[Serde[Any]] = serde_for(_SUM_TYPE)
-"""Like `NUMBER`, but also for decimals. It writes these as strings, which keeps them exact."""
+"""Like `NUMBER`, but also supports decimals, which it writes as strings to keep them exact."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +53,7 @@ class _StoredMean(Struct):
 
 
 class _Mean(float):
-    """A mean that also has its sum and count, so that numbers can be added. Queries use it as a float."""
+    """A float mean that remembers its sum and count, so that more numbers can be added to it."""
 
     __slots__ = ("count", "sum")
     sum: Any
@@ -75,7 +75,7 @@ class MeanSerde:
 
     def serialize(self, data: _Mean) -> bytes | None:
         stored = _StoredMean(float(data), data.sum, data.count)
-        if isfinite(data) and type(data.sum) in (int, float):  # JSON always keeps these numbers
+        if isfinite(data) and type(data.sum) in (int, float):  # JSON always preserves these numbers
             return self._json.serialize_unchecked(stored)
         return self._json.serialize(stored)
 
@@ -94,9 +94,9 @@ def sum_format(values: Format) -> Format:
 
 def summing(of: UserFunction | None, sign: int = 1) -> Aggregation:
     """Return the aggregation that adds numbers, or subtracts them if `sign` is -1."""
-    if of is None:  # the sum has the type of the values
+    if of is None:  # the sum keeps the values' type
         signed = operator.pos if sign > 0 else operator.neg
-        return _merging(of, lambda value: signed(_not_nan(value)), operator.add)
+        return _merging(of, lambda value: signed(_reject_nan(value)), operator.add)
     return _merging(of, lambda number: sign * _addend(number), operator.add)
 
 
@@ -112,22 +112,22 @@ def averaging(of: UserFunction | None, sign: int = 1) -> Aggregation:
 
 def choosing(choose: Callable[[Any, Any], Any], of: UserFunction | None) -> Aggregation:
     """Return the aggregation that keeps the value that `min` or `max` chooses."""
-    return _merging(of, _not_nan, choose)
+    return _merging(of, _reject_nan, choose)
 
 
 def summarizing(of: UserFunction | None) -> Aggregation:
-    """Return the aggregation whose results are a `Summary`."""
+    """Return an aggregation that produces a `Summary`."""
     return _merging(of, _summary_of, _merge_summaries)
 
 
 def summarizing_each(functions: Mapping[str, UserFunction]) -> Aggregation:
-    """Return the aggregation whose results have a `Summary` for each function."""
+    """Return an aggregation that produces one `Summary` per function."""
 
     def summaries_of(*arguments: Any) -> dict[str, Summary]:
         return {label: _summary_of(function.call(*arguments)) for label, function in functions.items()}
 
     def merge(first: dict[str, Summary], second: dict[str, Summary]) -> dict[str, Summary]:
-        # A stored result lacks the labels that a new version of the application has added.
+        # A stored result may lack labels that were added in a newer version of the application.
         both = {label: _merge_summaries(first[label], second[label]) for label in first if label in second}
         return first | second | both
 
@@ -140,12 +140,12 @@ def _addend(number: object) -> Any:
         raise InvalidData(
             f"sum and mean need an int, a float or a Decimal, but got `{type(number).__name__}`."
         )
-    return _not_nan(number)
+    return _reject_nan(number)
 
 
-def _not_nan(value: Any) -> Any:
-    """Refuse NaN: it would stay in a sum forever, and make `min` and `max` depend on the order of values."""
-    if value != value:  # also for a Decimal
+def _reject_nan(value: Any) -> Any:
+    """Reject NaN, which would poison a sum forever and make `min` and `max` depend on ordering."""
+    if value != value:  # also works for Decimal
         raise InvalidData("NaN has no sum, mean, minimum or maximum. Remove such values with `filter` first.")
     return value
 
@@ -156,7 +156,7 @@ def _summary_of(number: float) -> Summary:
             f"summarize needs an int or a float, but got `{type(number).__name__}`. Convert it with `float`. "
             "For an exact sum of decimals, use `sum`."
         )
-    return Summary(count=1, sum=_not_nan(number), mean=number / 1, min=number, max=number)
+    return Summary(count=1, sum=_reject_nan(number), mean=number / 1, min=number, max=number)
 
 
 def _merge_summaries(first: Summary, second: Summary) -> Summary:
@@ -170,7 +170,7 @@ def _merge_summaries(first: Summary, second: Summary) -> Summary:
 def _merging(
     of: UserFunction | None, result_of: Callable[[Any], Any], merge: Callable[[Any, Any], Any]
 ) -> Aggregation:
-    """Return the aggregation that merges the results of single values. It ignores null values."""
+    """Build an aggregation that merges per-value results, ignoring null values."""
 
     def merge_results(first: Any, second: Any) -> Any:
         return second if first is None else merge(first, second)

@@ -1,4 +1,4 @@
-"""Joins of two streams: records with the same key and close timestamps."""
+"""Stream-stream joins, which match records with the same key and nearby timestamps."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -11,7 +11,7 @@ from ottla.streams.topology.user_function import UserFunction
 
 
 def join_and_store(store_name: str) -> ProcessorFactory:
-    """Join each record, and then store it, so that later records of the other stream find it."""
+    """Join each record and then store it, so that later records from the other stream can find it."""
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
@@ -29,10 +29,10 @@ def join_and_store(store_name: str) -> ProcessorFactory:
 
 @dataclass(frozen=True)
 class StreamJoin:
-    """A join of two streams."""
+    """The definition of a stream-stream join, from which both sides are built."""
 
     name: str
-    """The name of the store for the records of the left stream."""
+    """The name of the store that holds the left stream's records."""
     function: UserFunction
     before_ms: int
     """The maximum time by which a matching right record may precede the left record."""
@@ -43,7 +43,7 @@ class StreamJoin:
     """The store for records without a match. Only left and outer joins have one."""
 
     def side(self, others: str, *, is_left: bool, keeps_unmatched: bool) -> ProcessorFactory:
-        """Return the step for one stream. `others` is the store with the records of the other stream.
+        """Return the step for one stream. `others` names the store that holds the other stream's records.
 
         With `keeps_unmatched`, a record without a match is joined with None once its join window has closed.
         """
@@ -51,14 +51,16 @@ class StreamJoin:
         def start(context: ProcessorContext) -> RecordHandler:
             join = _Side(context, self, others, is_left=is_left, keeps_unmatched=keeps_unmatched).process
             after_ms = self.after_ms if is_left else self.before_ms
-            return self._finding_late(context, join, after_ms) if context.wants_late else join
+            return self._with_late_detection(context, join, after_ms) if context.wants_late else join
 
         return start
 
-    def _finding_late(self, context: ProcessorContext, join: RecordHandler, after_ms: int) -> RecordHandler:
+    def _with_late_detection(
+        self, context: ProcessorContext, join: RecordHandler, after_ms: int
+    ) -> RecordHandler:
         """Wrap `join` so that it detects late records.
 
-        A record is late if its window has closed, so that its matches may have expired.
+        A record is late if its window has closed, in which case its matches may have expired.
         """
         latest = context.saved_time(f"{self.name}/latest")
         open_ms = max(after_ms, 0) + self.grace_ms
@@ -73,7 +75,7 @@ class StreamJoin:
 
 
 class _Side:
-    """Joins the records of one stream with those of the other."""
+    """One side of a join, which matches its own stream's records against the other stream's."""
 
     def __init__(
         self,
@@ -94,21 +96,23 @@ class _Side:
         self._context = context
         self._function, self._takes_key = join.function
         self._others: WindowStore[Any, Any] = context.store(others)
+
         self._unmatched: UnmatchedStore[Any] | None = None
         if join.unmatched is not None:
             self._unmatched = context.store(join.unmatched)
             self._latest = context.saved_time(f"{join.unmatched}/latest")
-            """The latest timestamp of both streams."""
+            """The latest timestamp seen on either stream."""
             self._earliest = context.saved_time(f"{join.unmatched}/earliest")
             """The timestamp of the unmatched record that expires next, or TIME_MAX if there is none."""
             if self._earliest.ms == TIME_MAX and any(self._unmatched.items()):
-                self._earliest.ms = -1  # Java has added these records, and does not update this time
+                self._earliest.ms = -1  # Java added these records, and it doesn't maintain this timestamp
             self._release = context.isolate(self._forward_unmatched)
 
     def process(self, key: Any, value: Any, timestamp: int) -> None:
         unmatched = self._unmatched
         if unmatched is not None:
             self._latest.ms = max(self._latest.ms, timestamp)
+
         if value is None:
             self._context.drop()
             return
@@ -118,15 +122,18 @@ class _Side:
             else:
                 self._context.drop()
             return
+
         if unmatched is not None and timestamp == self._latest.ms:
             self._forward_expired(unmatched, timestamp)
+
         last_ms = max(0, timestamp + self._after_ms)
-        found = list(self._others.fetch(key, timestamp - self._before_ms, last_ms))
-        for other_ms, other in found:
+        matches = list(self._others.fetch(key, timestamp - self._before_ms, last_ms))
+        for other_ms, other in matches:
             if unmatched is not None:
                 unmatched.remove(TimestampedKey(other_ms, not self._is_left, key), timestamp)
             self._forward(key, self._combine(key, value, other.value), max(timestamp, other_ms))
-        if found or not self._keeps_unmatched or unmatched is None:
+
+        if matches or not self._keeps_unmatched or unmatched is None:
             return
         if last_ms < self._latest.ms:
             self._forward(key, self._combine(key, value, None), timestamp)
@@ -138,10 +145,11 @@ class _Side:
         """Forward the records of both streams that can no longer find a match."""
         if self._earliest.ms + self._after_ms + self._join.grace_ms >= self._latest.ms:
             return
+
         self._earliest.ms = TIME_MAX
         waiting: set[bool] = set()
         for record, values in unmatched.items():
-            # Like Kafka Streams, stop when both streams have a record that can still find a match.
+            # Like Kafka Streams, stop once both streams have a record that can still find a match.
             self._earliest.ms = record.timestamp
             if len(waiting) == 2:
                 return

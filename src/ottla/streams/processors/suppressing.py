@@ -1,4 +1,4 @@
-"""Steps that pass on only some changes of a table."""
+"""The `suppress` step, which buffers a table's updates and forwards only some of them."""
 
 from collections.abc import Iterable, Iterator
 from typing import Any, Literal, NamedTuple
@@ -34,10 +34,10 @@ class BufferConfig(NamedTuple):
 def suppress(
     store_name: str, wait_ms: int, idle_ms: int | None, buffer: BufferConfig, *, is_final: bool
 ) -> ProcessorFactory:
-    """Hold back the changes of each key for `wait_ms` after the first one, and then pass on the latest.
+    """Buffer each key's updates for `wait_ms` after the first one, and then emit the latest.
 
-    With `is_final`, keys are windows, and the waiting time starts at their end. Time is measured by the
-    timestamps of records. When no record has arrived for `idle_ms`, time advances with the wall clock.
+    With `is_final`, the keys are windows, and the wait starts when the window ends. Time is measured by
+    record timestamps, but advances with the wall clock once no record has arrived for `idle_ms`.
     """
 
     def start(context: ProcessorContext) -> RecordHandler:
@@ -65,14 +65,16 @@ class _Suppression:
         self._buffer = buffer
         if buffer.has_limit:
             self._pending.start_counting()
+
         self._latest = context.saved_time(store_name)
-        """The latest timestamp of all records."""
+        """The latest timestamp of any record."""
         self._idle = IdleTimer(context, idle_ms, self._latest, self._on_idle, self._held_ms)
         self._release = release_changes(context, *self._pending.serdes)
 
     def process(self, key: Any, change: tuple[Any, Any], timestamp: int) -> None:
         self._latest.ms = max(self._latest.ms, timestamp)
         self._idle.reset()
+
         if not self._is_final:
             self._pending.put(key, change, timestamp, timestamp, self._context.headers())
         elif key.end_ms > self._pending.closed_ms:
@@ -80,9 +82,10 @@ class _Suppression:
         else:
             self._context.drop()
             self._context.pass_late(key, change[0], timestamp)
-        self._pass_on(self._pending.until(self._latest.ms - self._wait_ms), timestamp)
+
+        self._emit(self._pending.until(self._latest.ms - self._wait_ms), timestamp)
         if self._buffer.has_limit:
-            self._pass_on(self._excess(), timestamp)
+            self._emit(self._excess(), timestamp)
 
     def _excess(self) -> Iterator[tuple[bytes, PendingChange]]:
         """Yield the oldest change for as long as the buffer is full.
@@ -98,11 +101,11 @@ class _Suppression:
                 )
             yield self._pending.oldest()
 
-    def _pass_on(self, changes: Iterable[tuple[bytes, PendingChange]], now_ms: int) -> None:
+    def _emit(self, changes: Iterable[tuple[bytes, PendingChange]], now_ms: int) -> None:
         """Forward changes, and remove them from the store."""
         headers = self._context.headers()
         for key, change in changes:
-            if change.new is not None or not self._is_final:  # a final result is not a deletion
+            if change.new is not None or not self._is_final:  # never emit a deletion as a final result
                 self._context.set_headers(change.headers)
                 self._release(key, change.new, change.old, change.timestamp)
             self._pending.remove(key, now_ms)
@@ -119,4 +122,4 @@ class _Suppression:
         if any(self._pending.until(until_ms)):
             if self._is_final:
                 self._pending.close_windows(until_ms)
-            self._pass_on(self._pending.until(until_ms), now_ms)
+            self._emit(self._pending.until(until_ms), now_ms)

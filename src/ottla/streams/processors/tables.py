@@ -1,4 +1,4 @@
-"""Steps of tables. They get and forward changes: pairs of new and old value."""
+"""Table steps, which receive and forward changes as (new, old) pairs."""
 
 from collections.abc import Callable
 from typing import Any
@@ -15,11 +15,11 @@ Change = tuple[Any, Any]
 
 
 class LateChange(Change):
-    """A change of a versioned table whose key already has a later value (KIP-914)."""
+    """An out-of-order change to a versioned table, whose key already has a later value (KIP-914)."""
 
 
 def release_changes(context: ProcessorContext, key: Serde[Any], value: Serde[Any]) -> ReleaseHandler:
-    """Return the function that forwards a held-back change. See `ProcessorContext.isolate`."""
+    """Return a function that forwards a buffered change. See `ProcessorContext.isolate`."""
     forward = context.forward
     deserialize = nullable(value).deserialize
 
@@ -32,7 +32,7 @@ def release_changes(context: ProcessorContext, key: Serde[Any], value: Serde[Any
 def forward_expired(store: KeyValueStore[Any, Any], context: ProcessorContext, *, sends_old: bool) -> None:
     """Forward a deletion for each key that expires.
 
-    The record cache requires that either all changes of a table have their old value, or none.
+    The record cache requires that a table's changes either all include the old value, or all omit it.
     """
     if isinstance(store, ExpiringStore):
         release = release_changes(context, *store.formats)
@@ -54,6 +54,7 @@ def read_table(values: SourceValues) -> ProcessorFactory:
             if key is None:
                 context.drop()
                 return
+
             old = None
             if store is not None:
                 found = store.get(key)
@@ -67,7 +68,7 @@ def read_table(values: SourceValues) -> ProcessorFactory:
 
 
 def read_versions(store_name: str) -> ProcessorFactory:
-    """Read a topic as a versioned table. Records without a key, or older than the history, are skipped."""
+    """Read a topic as a versioned table, skipping records that lack a key or predate the history."""
 
     def start(context: ProcessorContext) -> RecordHandler:
         forward = context.forward
@@ -77,6 +78,7 @@ def read_versions(store_name: str) -> ProcessorFactory:
             if key is None:
                 context.drop()
                 return
+
             found = store.get(key)
             change = value, None if found is None else found.value
             is_latest = store.put(key, value, timestamp)
@@ -92,7 +94,7 @@ def read_versions(store_name: str) -> ProcessorFactory:
 
 
 def without_late_changes(values: Values, start: ProcessorFactory) -> ProcessorFactory:
-    """Wrap a step that needs the latest values, so that it does not get late changes."""
+    """Wrap a step that needs the latest values, so that it never receives late changes."""
     if not values.is_versioned:
         return start
 
@@ -113,7 +115,7 @@ def without_late_changes(values: Values, start: ProcessorFactory) -> ProcessorFa
 def replace_values(
     values: Values, function: UserFunction, store_name: str | None, *, skips_empty: bool
 ) -> ProcessorFactory:
-    """Replace each value by the result of `function`. A result of None deletes the key.
+    """Replace each value with the result of `function`. A result of None deletes the key.
 
     With `skips_empty`, a change is not forwarded if its new value and its old value are both None.
     """
@@ -135,6 +137,7 @@ def replace_values(
                 old = None if found is None else found.value
             elif old is not None:
                 old = call(key, old) if takes_key else call(old)
+
             if skips_empty and sends_old and new is None and old is None:
                 return
             if store is not None:
@@ -152,7 +155,8 @@ def group_by(function: UserFunction, serialize: Callable[[Any], object]) -> Proc
 
     If that key changes, the value is removed from its old group.
 
-    Groups are identified by the bytes of their keys. Equal keys, such as 1 and 1.0, can have different bytes.
+    Groups are identified by their serialized keys, and keys that compare equal, such as 1 and 1.0, can
+    serialize differently.
     """
     call, takes_key = function
 
@@ -163,6 +167,7 @@ def group_by(function: UserFunction, serialize: Callable[[Any], object]) -> Proc
             new, old = change
             new_key = None if new is None else call(key, new) if takes_key else call(new)
             old_key = None if old is None else call(key, old) if takes_key else call(old)
+
             if new_key is not None and new_key == old_key and serialize(new_key) == serialize(old_key):
                 forward(new_key, (new, old), timestamp)
                 return
@@ -177,7 +182,7 @@ def group_by(function: UserFunction, serialize: Callable[[Any], object]) -> Proc
 
 
 def new_values(context: ProcessorContext) -> RecordHandler:
-    """Forward the new values of a table, without deletions."""
+    """Forward a table's new values, skipping deletions."""
     forward = context.forward
 
     def process(key: Any, change: Change, timestamp: int) -> None:
@@ -188,7 +193,7 @@ def new_values(context: ProcessorContext) -> RecordHandler:
 
 
 def new_values_and_deletions(context: ProcessorContext) -> RecordHandler:
-    """Forward the new values of a table, and None for deleted ones."""
+    """Forward a table's new values, with None for each deletion."""
     forward = context.forward
 
     def process(key: Any, change: Change, timestamp: int) -> None:

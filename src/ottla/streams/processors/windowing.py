@@ -1,4 +1,4 @@
-"""Aggregations of windows."""
+"""Time-window and session-window aggregations."""
 
 from typing import Any
 
@@ -15,10 +15,10 @@ from ottla.streams.topology.table_values import StoredValues
 def aggregate_windows(
     values: StoredValues, windows: TimeWindows, start_emitter: EmitterFactory, aggregation: Aggregation
 ) -> ProcessorFactory:
-    """Combine the values of each key and window.
+    """Aggregate values by key and window.
 
-    Records without a key, and windows whose grace period is over, are skipped. A record is late if all its
-    windows are skipped.
+    Records without a key are skipped, as are windows whose grace period has ended. A record is late if all of
+    its windows are skipped.
     """
     size_ms = milliseconds(windows.size)
     advance_ms = milliseconds(windows.advance or windows.size)
@@ -35,18 +35,19 @@ def aggregate_windows(
             if key is None:
                 context.drop()
                 return
+
             closed_ms = emitter.advance(timestamp)
             add = aggregation.for_key(key).add if takes_key else add_value
             for start_ms in windows.starts(timestamp):
                 if start_ms + size_ms > closed_ms:
-                    # Takes half the time of `Windowed(…)`.
+                    # This is twice as fast as calling `Windowed(…)`.
                     window = tuple.__new__(Windowed, (key, start_ms, start_ms + size_ms))
                     old = aggregation.old_value(store.get_active(window)) if sends_old else None
-                    new, at = store.update(key, start_ms, add, value, timestamp)
-                    forward(window, (new, old), at)
+                    new, latest_ms = store.update(key, start_ms, add, value, timestamp)
+                    forward(window, (new, old), latest_ms)
                 else:
                     context.drop()
-                    if start_ms + advance_ms > timestamp:  # the last window of the record
+                    if start_ms + advance_ms > timestamp:  # this is the record's last window
                         context.pass_late(key, value, timestamp)
 
         return process
@@ -57,9 +58,9 @@ def aggregate_windows(
 def aggregate_sessions(
     values: StoredValues, windows: SessionWindows, start_emitter: EmitterFactory, aggregation: Aggregation
 ) -> ProcessorFactory:
-    """Combine the values of each key and session.
+    """Aggregate values by key and session.
 
-    A record extends each session within the gap. Several such sessions are merged.
+    A record extends any session that lies within the gap. If there are several, they are merged.
     """
     gap_ms = milliseconds(windows.gap)
     takes_key = aggregation.takes_key
@@ -73,30 +74,34 @@ def aggregate_sessions(
             if key is None:
                 context.drop()
                 return
+
             closed_ms = emitter.advance(timestamp)
-            of_key = aggregation.for_key(key) if takes_key else aggregation
-            total = of_key.initial()
+            keyed = aggregation.for_key(key) if takes_key else aggregation
+            total = keyed.initial()
             start_ms = timestamp
             end_ms = timestamp
             first_end_ms = max(timestamp - gap_ms, closed_ms, store.segments.first_active_ms)
-            near = list(store.find(key, first_end_ms, timestamp + gap_ms))
-            for session, found in near:
-                assert of_key.merge is not None, "aggregations of sessions can merge them"
-                total = of_key.merge(total, found)
+            nearby = list(store.find(key, first_end_ms, timestamp + gap_ms))
+            for session, session_total in nearby:
+                assert keyed.merge is not None, "aggregations of sessions can merge them"
+                total = keyed.merge(total, session_total)
                 start_ms = min(start_ms, session.start_ms)
                 end_ms = max(end_ms, session.end_ms)
+
             if end_ms < closed_ms:
                 context.drop()
                 context.pass_late(key, value, timestamp)
                 return
+
             if start_ms < end_ms:
-                for session, _ in near:
-                    old = store.get(session)  # again, because `merge` may change the objects that it gets
+                for session, _ in nearby:
+                    old = store.get(session)  # read again, as `merge` may mutate its arguments
                     store.put(session, None, timestamp)
                     forward(session, (None, None if old is None else old.value), session.end_ms)
+
             merged = Windowed(key, start_ms, end_ms)
-            old = store.get(merged) if near and start_ms == end_ms else None  # it was not deleted above
-            new = of_key.combine(total, value)
+            old = store.get(merged) if nearby and start_ms == end_ms else None  # it was not deleted above
+            new = keyed.combine(total, value)
             store.put(merged, new, timestamp)
             forward(merged, (new, None if old is None else old.value), end_ms)
 

@@ -1,1 +1,1 @@
-"""An application as a program: its command line, its processes and the reset tool."""
+"""Running an application as a program: its command line, worker processes and reset tool."""

@@ -1,4 +1,4 @@
-"""The command line of an application: `python word_count.py run --processes 4`."""
+"""An application's command-line interface, as in `python word_count.py run --processes 4`."""
 
 import argparse
 import asyncio
@@ -22,52 +22,61 @@ if TYPE_CHECKING:
 
 
 def run_command(app: "App", arguments: Sequence[str] | None) -> None:
-    """Run a command. After a user error, the program exits with a message."""
-    given = _parser(app.topology.application_id).parse_args(arguments)
-    if given.command not in (None, "run"):  # the output of a running application is its own
+    """Run a command, exiting with a short message if the user made a mistake."""
+    options = _build_parser(app.topology.application_id).parse_args(arguments)
+    if options.command not in (None, "run"):  # leave a running application's output alone
         prepare_output()
+
     with errors_as_messages():
-        match given.command:
+        match options.command:
             case "describe":
-                sys.stdout.write(mermaid(app.topology) if given.mermaid else app.topology.describe())
+                sys.stdout.write(mermaid(app.topology) if options.mermaid else app.topology.describe())
             case "query":
-                sys.stdout.write(asyncio.run(_query(app, given)))
+                sys.stdout.write(asyncio.run(_query(app, options)))
             case "reset":
-                asyncio.run(reset(app.topology, app.settings, execute=given.execute))
+                asyncio.run(reset(app.topology, app.settings, execute=options.execute))
             case _:
                 logging.basicConfig(level="INFO", format="%(asctime)s %(levelname)s %(message)s")
-                app.run(processes=given.processes)
+                app.run(processes=options.processes)
 
 
-async def _query(app: "App", given: argparse.Namespace) -> str:
+async def _query(app: "App", options: argparse.Namespace) -> str:
     """Return the value of a key as JSON, or `null`. Raises QueryFailed."""
     tables = table_formats(app.topology)
-    if given.table not in tables:
-        raise QueryFailed(f"Unknown table {given.table}. Available tables: {', '.join(tables) or 'none'}")
-    parameters = {"partition": given.partition, "allow_stale": "true" if given.allow_stale else None}
-    path = write_path(given.table, given.key.encode(), parameters)
+    if options.table not in tables:
+        raise QueryFailed(f"Unknown table {options.table}. Available tables: {', '.join(tables) or 'none'}")
+
+    parameters = {"partition": options.partition, "allow_stale": "true" if options.allow_stale else None}
+    path = write_path(options.table, options.key.encode(), parameters)
     id_ = app.topology.application_id
-    found = await fetch(app.settings, id_, path, JSON, allow_stale=given.allow_stale, waits_for_start=False)
-    return found.decode()
+    response = await fetch(
+        app.settings, id_, path, JSON, allow_stale=options.allow_stale, waits_for_start=False
+    )
+    return response.decode()
 
 
-def _parser(application_id: str) -> argparse.ArgumentParser:
+def _build_parser(application_id: str) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(description=f"Run or manage the application {application_id}.")
     parser.set_defaults(command="run", processes=1)
     commands = parser.add_subparsers(dest="command")
+
     run = commands.add_parser("run", help="process records until Ctrl-C")
     run.add_argument(
         "--processes", type=_positive, default=1, metavar="N", help="run N processes on this machine"
     )
+
     describe = commands.add_parser("describe", help="print the topology")
     describe.add_argument("--mermaid", action="store_true", help="print a flowchart for mermaid.js.org")
+
     query = commands.add_parser("query", help="look up a key in the running application")
     query.add_argument("table", help="the table name, as in count('word-counts')")
     query.add_argument("key")
     query.add_argument("--partition", type=int, metavar="N", help="read only this partition")
     query.add_argument("--allow-stale", action="store_true", help="allow reads from a standby replica")
+
     reset = commands.add_parser("reset", help="delete all state so that every record is reprocessed")
     reset.add_argument("--execute", action="store_true", help="perform the reset instead of previewing it")
+
     return parser
 
 

@@ -1,4 +1,4 @@
-"""Turns errors into short exit messages, so that users see no traceback of Ottla's own code."""
+"""Turns errors into short exit messages, sparing users a traceback through Ottla's own code."""
 
 import signal
 import sys
@@ -25,10 +25,10 @@ _INTERRUPTED = 128 + signal.SIGINT
 
 @contextmanager
 def errors_as_messages() -> Iterator[None]:
-    """Exit with a message after an expected error, or an error in a function of the application.
+    """Exit with a message on an expected error, or on an error in the application's own code.
 
-    An error in an application function is shown with a traceback that starts at this function. Other errors
-    are raised.
+    Errors in application code are shown with a traceback that starts at the failing function. All other
+    errors propagate.
     """
     try:
         yield
@@ -43,7 +43,7 @@ def errors_as_messages() -> Iterator[None]:
     except KeyboardInterrupt:
         sys.exit(_INTERRUPTED)
     except Exception as error:
-        frames = _frames_of_application(error.__traceback__)
+        frames = _application_frames(error.__traceback__)
         if frames is None:
             raise
         sys.exit(
@@ -52,8 +52,8 @@ def errors_as_messages() -> Iterator[None]:
         )
 
 
-def _frames_of_application(frames: TracebackType | None) -> TracebackType | None:
-    """Return the traceback without the frames of Ottla and asyncio that called the application."""
+def _application_frames(frames: TracebackType | None) -> TracebackType | None:
+    """Return the traceback without the Ottla and asyncio frames that called the application."""
     while frames is not None and _package(frames) in ("ottla", "asyncio"):
         frames = frames.tb_next
     return frames

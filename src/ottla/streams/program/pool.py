@@ -1,4 +1,4 @@
-"""Several processes that run one application on this machine."""
+"""A pool of worker processes that run one application on this machine."""
 
 import logging
 import multiprocessing
@@ -14,31 +14,31 @@ from ottla.host.ports import Entropy
 from ottla.net.backoff import Backoff
 
 _SIGNAL_CHECK_S = 0.1
-"""The longest time until the pool reacts to a signal."""
+"""The longest that the pool takes to react to a signal."""
 _BACKOFF = Backoff(initial_ms=100, max_ms=30_000)
 _HEALTHY_S = 60.0
-"""After a process has run this long, its next restart has the shortest delay again."""
+"""Once a process has run for this long, its restart backoff is reset."""
 _log = logging.getLogger("ottla.streams")
 
 
 class WorkerFailed(Exception):
-    """A process of the pool has exited with an error, which it has printed."""
+    """A worker process exited with an error, which it has already printed."""
 
 
 class ProcessStart(NamedTuple):
-    """When a process has started or will start next, and how often it has exited early."""
+    """When a process last started or will next start, and how many times it has exited early."""
 
     at_s: float
     failures: int = 0
 
     def restart(self, now_s: float, entropy: Entropy) -> "ProcessStart":
-        """Return when to restart a process that exited at `now_s`, and its new count of failures."""
+        """Schedule the restart of a process that exited at `now_s`, and update its failure count."""
         failures = 1 if now_s - self.at_s >= _HEALTHY_S else self.failures + 1
         return ProcessStart(now_s + _BACKOFF.delay_s(failures, entropy), failures)
 
 
 class Pool:
-    """Starts processes, and restarts those that are killed.
+    """Starts worker processes, and restarts any that are killed.
 
     SIGTTIN adds a process, and SIGTTOU removes a process.
     """
@@ -51,14 +51,18 @@ class Pool:
         self._count = processes
         self._starts: dict[int, ProcessStart] = {}
         self._terminated: set[int] = set()
-        """Processes that got SIGTERM and are finishing their transaction. A second SIGTERM kills them."""
+        """Processes that were sent SIGTERM and are finishing their transaction. A second SIGTERM kills
+        them."""
 
     def run(self) -> None:
-        """Return when all processes have exited after SIGINT or SIGTERM. Raises WorkerFailed."""
-        earlier = {number: signal.signal(number, self._stop) for number in (signal.SIGINT, signal.SIGTERM)}
-        earlier |= {
+        """Run until all processes have exited after SIGINT or SIGTERM. Raises WorkerFailed."""
+        previous_handlers = {
+            number: signal.signal(number, self._stop) for number in (signal.SIGINT, signal.SIGTERM)
+        }
+        previous_handlers |= {
             number: signal.signal(number, self._resize) for number in (signal.SIGTTIN, signal.SIGTTOU)
         }
+
         failed = False
         try:
             while self._running or not self._is_stopping:
@@ -74,13 +78,14 @@ class Pool:
                         self._back_off(number, "was killed" if process.exitcode else "has stopped")
                     self._terminated.discard(number)
         finally:
-            for number, handler in earlier.items():
+            for number, handler in previous_handlers.items():
                 signal.signal(number, handler)
+
         if failed:
             raise WorkerFailed("A process failed. See the error above.")
 
     def _back_off(self, number: int, reason: str) -> None:
-        """Delay the next start, so that a process that crashes at once does not cause constant rebalances."""
+        """Delay the restart, so that a process that crashes immediately can't cause constant rebalances."""
         now_s = time.monotonic()
         self._starts[number] = self._starts[number].restart(now_s, current_ports().entropy)
         delay_s = round(self._starts[number].at_s - now_s, 3)
@@ -94,9 +99,11 @@ class Pool:
         wanted = set() if self._is_stopping else set(range(1, self._count + 1))
         now_s = time.monotonic()
         self._starts = {number: self._starts.get(number, ProcessStart(now_s)) for number in wanted}
+
         for number in sorted(wanted - self._running.keys()):
             if self._starts[number].at_s <= now_s:
                 self._start(number)
+
         for number in self._running.keys() - wanted - self._terminated:
             self._terminated.add(number)
             self._running[number].terminate()
@@ -108,7 +115,7 @@ class Pool:
 
     def _run_worker(self, number: int) -> None:
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
-        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent passes it on
+        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent forwards it
         signal.signal(signal.SIGTTIN, signal.SIG_DFL)
         signal.signal(signal.SIGTTOU, signal.SIG_DFL)
         self._work(number)

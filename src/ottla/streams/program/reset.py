@@ -1,4 +1,4 @@
-"""Deletes the state of an application, so that it processes all records again."""
+"""Deletes an application's state, so that it reprocesses all of its input."""
 
 import sys
 from dataclasses import replace
@@ -16,30 +16,37 @@ from ottla.streams.topology.reset_advice import RESET_WARNING
 
 
 async def reset(topology: Topology, settings: StreamsSettings, *, execute: bool) -> None:
-    """Delete the group with its offsets, the internal topics of all versions and the state directory.
+    """Delete the group and its offsets, every version's internal topics, and the state directory.
 
-    Without `execute`, only print what would be deleted. Raises ApiError, for example if the application runs.
+    Without `execute`, only print what would be deleted. Raises ApiError, for example if the application is
+    still running.
     """
     application_id = topology.application_id
     directories = existing_state_directories(settings, application_id)
+
     async with Admin(**settings.client_settings) as admin:
         committed = await cluster_of(admin).call(fetch_offsets(application_id, None))
         topics = topology.internal_topics() | former_internal_topics(topology, committed)
         existing = [listed.name for listed in await admin.list_topics() if listed.name in topics]
-        found = [f"group {group.id}" for group in await admin.list_groups() if group.id == application_id]
-        found += [f"topic {name}" for name in sorted(existing)]
-        found += [f"directory {directory}" for directory in directories]
+        resources = [f"group {group.id}" for group in await admin.list_groups() if group.id == application_id]
+        resources += [f"topic {name}" for name in sorted(existing)]
+        resources += [f"directory {directory}" for directory in directories]
+
         if execute:
             await _delete_group(admin, application_id)
             if existing:
                 await admin.delete_topics(existing)
             for directory in directories:
-                own = replace(settings, state_dir=str(directory.parent))
-                delete_under_lock(directory, locked_state_directory(own, application_id))
-    if not found:
+                directory_settings = replace(settings, state_dir=str(directory.parent))
+                delete_under_lock(directory, locked_state_directory(directory_settings, application_id))
+
+    if not resources:
         sys.stdout.write(f"{application_id} has no stored state.\n")
         return
-    sys.stdout.writelines(f"{'Deleted' if execute else 'Would delete'} {resource}\n" for resource in found)
+
+    sys.stdout.writelines(
+        f"{'Deleted' if execute else 'Would delete'} {resource}\n" for resource in resources
+    )
     if not execute:
         sys.stdout.write(f"{RESET_WARNING}\n")
         sys.stdout.write("Add --execute to delete them. Results in other topics are kept.\n")

@@ -21,18 +21,18 @@ from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.subjects import changelog_of
 from ottla.web.http_client import PeerUnreachable
 
-_REFUSALS: Final = (
+_REJECTION_STATUSES: Final = (
     HTTPStatus.BAD_REQUEST,
     HTTPStatus.UNAUTHORIZED,
     HTTPStatus.FORBIDDEN,
     HTTPStatus.NOT_FOUND,
 )
 _ROUTED_STALE_TIMEOUT_MS: Final = 3_000
-"""Timeout for an `allow_stale` query if the receiving process may have to forward the query."""
+"""The timeout for an `allow_stale` query that the receiving process may have to forward."""
 
 
 class QueryClient:
-    """The HTTP connections of one query."""
+    """Holds the HTTP connections that a single query uses."""
 
     def __init__(self, access: QueryAccess, content_type: str, timeout_ms: int) -> None:
         """`timeout_ms` applies to each request."""
@@ -45,7 +45,8 @@ class QueryClient:
     async def ask_any(self, endpoints: Sequence[HostInfo], path: str) -> bytes:
         """Try the processes in order until one responds. Previously unreachable processes come last.
 
-        Raises Unavailable if no process has the result, and QueryFailed if a process refuses the query.
+        Raises Unavailable if no process can supply the result, and QueryFailed if a process rejects the
+        query.
         """
         reasons = []
         for endpoint in sorted(endpoints, key=self._unreachable.__contains__):
@@ -66,15 +67,16 @@ class QueryClient:
         except PeerUnreachable as error:
             self._unreachable.add(endpoint)
             raise Unavailable(str(error)) from None
+
         if response.status == HTTPStatus.OK or response.body == NO_VALUE:
             return response.body
-        raise (QueryFailed if response.status in _REFUSALS else Unavailable)(response.error_message)
+        raise (QueryFailed if response.status in _REJECTION_STATUSES else Unavailable)(response.error_message)
 
 
 async def ask_application(topology: Topology, settings: StreamsSettings, query: KeyQuery) -> Result:
-    """Return the result of a query for an application that runs elsewhere. Raises QueryFailed."""
+    """Query an application that is running elsewhere. Raises QueryFailed."""
     changelog = changelog_of(topology.application_id, topology.stores[query.store])
-    await Topic(changelog.name, key=changelog.key).register()  # keys can contain the id of their schema
+    await Topic(changelog.name, key=changelog.key).register()  # keys may embed their schema id
     key_format, value_format = query.checked_formats(topology)
     path = path_of(query, key_format)
     data = await fetch(settings, topology.application_id, path, BYTES, allow_stale=query.allow_stale)
@@ -92,9 +94,8 @@ async def fetch(
 ) -> bytes:
     """Send a query to any process, which forwards it if needed, and return the response.
 
+    If no process is running, retry until the timeout, or fail immediately if `waits_for_start` is false.
     Raises QueryFailed.
-
-    If no process runs, retry until the timeout. Without `waits_for_start`, fail at once instead.
     """
     cluster = Cluster(settings.addresses, settings)
     client = QueryClient(
@@ -108,6 +109,7 @@ async def fetch(
             members = (await cluster.call(describe_streams_group(application_id))).members
         except GroupNotFound:  # the application has never run, or was reset
             members = []
+
         endpoints = [HostInfo(*member.endpoint) for member in members if member.endpoint is not None]
         if not members and not waits_for_start:
             raise QueryFailed(f"{application_id} is not running. Start it and try again.")

@@ -1,4 +1,4 @@
-"""The errors of queries."""
+"""The exceptions that queries raise."""
 
 
 class QueryFailed(Exception):
@@ -9,4 +9,4 @@ class QueryFailed(Exception):
 
 
 class Unavailable(QueryFailed):
-    """A process can't answer now. Retry later, or ask another process."""
+    """A process can't serve the query right now. Retry later, or ask another process."""

@@ -1,4 +1,4 @@
-"""A query for one key. A replica of the key's partition answers it."""
+"""Single-key queries, which are served by a replica of the key's partition."""
 
 from collections.abc import Sequence
 from typing import Any, Literal, NamedTuple
@@ -20,12 +20,12 @@ class Result(NamedTuple):
     """The result of a query."""
 
     value: Any
-    """The key's value, or None if the key is missing. Window and version queries have a list here."""
+    """The key's value, or None if the key is missing. For window and version queries, this is a list."""
     position: Position
 
 
 class KeyQuery(NamedTuple):
-    """A query for the value of a key, or for its windows or versions in a period."""
+    """A query for a key's value, or for its windows or versions in a time range."""
 
     store: str
     key: Any
@@ -49,7 +49,7 @@ class KeyQuery(NamedTuple):
         return self.key.key if isinstance(self.key, Windowed) and not has_window else self.key
 
     def checked_formats(self, topology: Topology) -> tuple[Serde[Any], Serde[Any]]:
-        """Return the serdes of the store.
+        """Validate the query, and return the store's serdes.
 
         Raises ValueError or TypeError if the query is not valid for this kind of store.
         """

@@ -1,4 +1,4 @@
-"""Finds the partitions of a table, and the processes that have them."""
+"""Locates a table's partitions and the processes that host them."""
 
 from ottla.client.connecting.cluster import Cluster
 from ottla.protocol.ids import TopicPartition
@@ -9,7 +9,7 @@ from ottla.streams.topology.graph import Topology
 
 
 class Locator:
-    """A lookup from partitions to process endpoints, based on the coordinator's heartbeat responses."""
+    """Maps partitions to process endpoints, based on the coordinator's heartbeat responses."""
 
     def __init__(self, topology: Topology, cluster: Cluster, membership: Membership) -> None:
         self._cluster = cluster
@@ -21,7 +21,7 @@ class Locator:
         }
 
     async def count_partitions(self, store: str) -> int:
-        """Return the number of tasks that have a part of a store. Raises Unavailable."""
+        """Return the number of tasks that a store is split across. Raises Unavailable."""
         topics = self._topics[store]
         view = self._cluster.view
         if not all(view.partitions_of(topic) for topic in topics):
@@ -32,13 +32,13 @@ class Locator:
         return max(counts)
 
     def endpoints(self, store: str, partition: int, *, allow_stale: bool) -> list[HostInfo]:
-        """Return the endpoint of a partition's owner, and with `allow_stale` also the standby endpoints."""
+        """Return the partition owner's endpoint, followed by the standby endpoints if `allow_stale`."""
         inputs = [TopicPartition(topic, partition) for topic in self._topics[store]]
         owners = self._membership.endpoints
         standbys = self._membership.standby_endpoints
-        found = [owners[topic_partition] for topic_partition in inputs if topic_partition in owners]
+        endpoints = [owners[topic_partition] for topic_partition in inputs if topic_partition in owners]
         if allow_stale:
-            found += [
+            endpoints += [
                 endpoint for topic_partition in inputs for endpoint in standbys.get(topic_partition, ())
             ]
-        return list(dict.fromkeys(found))
+        return list(dict.fromkeys(endpoints))

@@ -1,4 +1,4 @@
-"""The metrics of a process for Prometheus, with names such as `kafka_streams_GROUP_NAME`."""
+"""Exports a process's metrics to Prometheus, under names of the form `kafka_streams_GROUP_NAME`."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
@@ -21,6 +21,6 @@ def families(application_id: str, values: Mapping[MetricName, float]) -> Iterato
         labels = {"application_id": application_id, "task_id": task_id}
         labels[_SUBJECT_LABELS.get(group, "subject")] = subject
         samples[group, name].append(({key: text for key, text in labels.items() if text is not None}, value))
-    for (group, name), found in sorted(samples.items()):
+    for (group, name), series in sorted(samples.items()):
         family = counter if name.endswith("-total") and name != _DECREASING_TOTAL else gauge
-        yield family(f"kafka_streams_{group}_{name}".replace("-", "_"), f"{name} of {group}.", found)
+        yield family(f"kafka_streams_{group}_{name}".replace("-", "_"), f"{name} of {group}.", series)

@@ -1,4 +1,4 @@
-"""The options that all queries for one key have."""
+"""The options shared by all single-key queries."""
 
 from typing import Any, TypedDict
 
@@ -34,7 +34,7 @@ def key_query(
     partition: int | None = None,
     allow_stale: bool = False,
 ) -> KeyQuery:
-    """Return the query for the value of a key. Raises TypeError, ValueError."""
+    """Build a query for a key's value. Raises TypeError or ValueError for invalid arguments."""
     check_is_table(table)
     records = bound_records(table.step.topology, table.store, after)
     return KeyQuery(table.store, key, after=records, partition=partition, allow_stale=allow_stale)

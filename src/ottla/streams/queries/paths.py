@@ -1,4 +1,4 @@
-"""Queries as the paths of URLs, such as `/word-counts/hello` or `/means/ana?start=0&end=60000`."""
+"""Converts queries to and from URL paths, such as `/word-counts/hello` or `/means/ana?start=0&end=60000`."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -16,7 +16,7 @@ _NUMBERS: Final = ("partition", "from_ms", "to_ms", "as_of_ms", "start", "end")
 
 
 def path_of(query: KeyQuery, format_: Serde[Any], *, local: bool = False) -> str:
-    """Return the path of a query. With `local`, the receiving process does not forward the query."""
+    """Return a query's URL path. With `local`, the receiving process won't forward the query."""
     key = query.key_in(format_)
     parameters: dict[str, object] = {
         "as_of_ms": query.as_of_ms,
@@ -31,6 +31,7 @@ def path_of(query: KeyQuery, format_: Serde[Any], *, local: bool = False) -> str
     if query.kind != "value":
         parameters["from_ms"] = query.from_ms
         parameters["to_ms"] = query.to_ms
+
     data = format_.serialize(key) or b""
     base = base_serde(format_)
     if data and isinstance(base, Long | Integer):  # integers are decimal in URLs, so people can type them
@@ -39,13 +40,13 @@ def path_of(query: KeyQuery, format_: Serde[Any], *, local: bool = False) -> str
 
 
 def write_path(store: str, key: bytes, parameters: Mapping[str, object]) -> str:
-    """Return a path with the parameters that are not None."""
+    """Build a URL path, omitting parameters whose value is None."""
     given = {name: value for name, value in parameters.items() if value is not None}
     return f"/{quote(store)}/{quote(key, safe='')}?{urlencode(given)}".removesuffix("?")
 
 
 def read_key(format_: Serde[Any], path: str) -> Any:
-    """Return the key at the end of a path. Raises ValueError, TypeError."""
+    """Parse the key at the end of a path. Raises ValueError or TypeError if it is invalid."""
     data = unquote_to_bytes(path.rpartition("/")[2])
     base = base_serde(format_)
     if isinstance(base, Long | Integer):
@@ -54,11 +55,12 @@ def read_key(format_: Serde[Any], path: str) -> Any:
 
 
 def read_query(topology: Topology, store: str, key: Any, parameters: Mapping[str, str]) -> KeyQuery:
-    """Return the query with the parameters of a URL. Raises ValueError."""
+    """Build a query from URL parameters. Raises ValueError if they are invalid."""
     has_windows = topology.stores[store].retention_ms is not None
-    known = (*_COMMON, "start", "end") if has_windows else (*_COMMON, "as_of_ms")
-    if unknown := sorted(set(parameters).difference(known)):
-        raise ValueError(f"{store} has no parameter {unknown[0]}. Valid parameters: {', '.join(known)}")
+    allowed = (*_COMMON, "start", "end") if has_windows else (*_COMMON, "as_of_ms")
+    if unknown := sorted(set(parameters).difference(allowed)):
+        raise ValueError(f"{store} has no parameter {unknown[0]}. Valid parameters: {', '.join(allowed)}")
+
     numbers = {name: _read_number(name, parameters[name]) for name in _NUMBERS if name in parameters}
     query = KeyQuery(
         store,
@@ -67,6 +69,7 @@ def read_query(topology: Topology, store: str, key: Any, parameters: Mapping[str
         partition=numbers.pop("partition", None),
         allow_stale=read_flag(parameters, "allow_stale"),
     )
+
     if numbers.keys() == {"start", "end"}:
         return query._replace(key=Windowed(key, numbers["start"], numbers["end"]))
     if not has_windows and numbers.keys() <= {"as_of_ms"}:
@@ -74,6 +77,7 @@ def read_query(topology: Topology, store: str, key: Any, parameters: Mapping[str
     if not numbers.keys() <= {"from_ms", "to_ms"}:
         single = "start and end of one window" if has_windows else "as_of_ms"
         raise ValueError(f"Pass either {single}, or a time range with from_ms and to_ms.")
+
     from_ms = numbers.get("from_ms", 0)
     to_ms = numbers.get("to_ms", TIME_MAX)
     return query._replace(kind="windows" if has_windows else "versions", from_ms=from_ms, to_ms=to_ms)

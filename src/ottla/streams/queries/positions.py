@@ -1,4 +1,4 @@
-"""Positions: which records a table has processed, and which ones a query waits for (KIP-796)."""
+"""Positions, which say how far a table has processed and what a query must wait for (KIP-796)."""
 
 from collections.abc import Iterable, Sequence
 
@@ -8,31 +8,32 @@ from ottla.streams.topology.graph import Topology
 Position = list[RecordMetadata]
 """The last record that a table has processed in each partition.
 
-Partitions without a processed record are left out.
+Partitions in which no record has been processed are omitted.
 """
 Bound = RecordMetadata | Sequence[RecordMetadata] | None
 """The records that a table must have processed before it answers a query."""
 
 
 def input_topics(topology: Topology, store: str) -> set[str]:
-    """Return the topics whose records reach a store without a repartition."""
+    """Return the topics whose records reach a store without being repartitioned."""
     steps = [node.name for node in topology.nodes.values() if store in node.stores]
     return {topology.topic(topic) for step in steps for topic in topology.inputs(step)}
 
 
 def bound_records(topology: Topology, store: str, bound: Bound) -> Position:
-    """Return the records of a position bound.
+    """Normalize a position bound to a list of records.
 
-    Raises TypeError or ValueError if the bound has a record that the table can't wait for.
+    Raises TypeError or ValueError if the bound includes a record that the table can't wait for.
     """
     if bound is None:
         return []
+
     is_single = isinstance(bound, RecordMetadata | str) or not isinstance(bound, Sequence)
     records: Iterable[object] = [bound] if is_single else bound
-    return [_checked(record, store, input_topics(topology, store)) for record in records]
+    return [_check_record(record, store, input_topics(topology, store)) for record in records]
 
 
-def _checked(record: object, store: str, topics: set[str]) -> RecordMetadata:
+def _check_record(record: object, store: str, topics: set[str]) -> RecordMetadata:
     if not isinstance(record, RecordMetadata):
         raise TypeError(f"{record!r} is not a RecordMetadata. Pass the result of `await producer.send(…)`.")
     if record.partition < 0 or record.offset < 0:
@@ -45,12 +46,12 @@ def _checked(record: object, store: str, topics: set[str]) -> RecordMetadata:
 
 
 def write_position(position: Iterable[RecordMetadata]) -> str:
-    """Return a position as a string, such as `beats:0:17,beats:1:4`."""
+    """Format a position as a string, such as `beats:0:17,beats:1:4`."""
     return ",".join(f"{topic}:{partition}:{offset}" for topic, partition, offset in position)
 
 
 def read_position(text: str) -> Position:
-    """Parse a string that `write_position` has returned. Raises ValueError."""
+    """Parse a string produced by `write_position`. Raises ValueError if it is malformed."""
     records = [entry.split(":") for entry in text.split(",") if entry]
     try:
         return [RecordMetadata(topic, int(partition), int(offset)) for topic, partition, offset in records]

@@ -10,13 +10,13 @@ from ottla.streams.tasks.task import StreamTask
 
 
 class Replica(NamedTuple):
-    """A store that queries can read: that of an active task, or its standby replica."""
+    """A store that queries can read, belonging to either an active task or a standby replica."""
 
     store: Any
     partition: int | None
-    """The partition of the store, or None for a global table, which holds all partitions."""
+    """The store's partition, or None for a global table, which holds all partitions."""
     offsets: Mapping[TopicPartition, int]
-    """The next offset to process, for the partitions where it is known."""
+    """The next offset to process in each partition, where known."""
 
     @classmethod
     def of_task(cls, task: StreamTask, store: str) -> "Replica":
@@ -29,7 +29,7 @@ class Replica(NamedTuple):
         return self.offsets.get(TopicPartition(record.topic, record.partition), 0) > record.offset
 
     def position(self, topics: Container[str]) -> Position:
-        """Return the position in the `topics` that the table reads. Its task may read other topics too."""
+        """Return the position in the table's own `topics`, ignoring any others that its task reads."""
         return [
             RecordMetadata(topic, partition, offset - 1)
             for (topic, partition), offset in self.offsets.items()

@@ -1,4 +1,4 @@
-"""Results in HTTP responses: MessagePack for Ottla's own queries, and JSON for all other clients."""
+"""Encodes query results, as MessagePack for Ottla's own clients and as JSON for all others."""
 
 from functools import partial
 from typing import Any, Final
@@ -20,53 +20,53 @@ JSON: Final = "application/json"
 
 
 def encode_result(query: KeyQuery, result: Result, format_: Serde[Any]) -> bytes:
-    """Return the bytes for `decode_result`. `format_` is the serde of the values."""
-    found: object
+    """Encode a result for `decode_result`, using `format_` to serialize the values."""
+    payload: object
     match query.kind:
         case "value":
-            found = None if result.value is None else format_.serialize(result.value)
+            payload = None if result.value is None else format_.serialize(result.value)
         case "windows":
-            found = [(format_.serialize(value), start, end) for (_, start, end), value in result.value]
+            payload = [(format_.serialize(value), start, end) for (_, start, end), value in result.value]
         case "versions":
-            found = [(format_.serialize(value), start, end) for value, start, end in result.value]
-    return msgpack.encode((found, result.position))
+            payload = [(format_.serialize(value), start, end) for value, start, end in result.value]
+    return msgpack.encode((payload, result.position))
 
 
 def decode_result(query: KeyQuery, data: bytes, format_: Serde[Any]) -> Result:
-    found, position = msgpack.decode(data)
+    payload, position = msgpack.decode(data)
     decode = format_.deserialize
     match query.kind:
         case "value":
-            found = None if found is None else decode(found)
+            payload = None if payload is None else decode(payload)
         case "windows":
-            found = [(Windowed(query.key, start, end), decode(value)) for value, start, end in found]
+            payload = [(Windowed(query.key, start, end), decode(value)) for value, start, end in payload]
         case "versions":
-            found = [Version(decode(value), start, end) for value, start, end in found]
-    return Result(found, [RecordMetadata(*record) for record in position])
+            payload = [Version(decode(value), start, end) for value, start, end in payload]
+    return Result(payload, [RecordMetadata(*record) for record in position])
 
 
 def result_as_json(query: KeyQuery, result: Result, format_: Serde[Any], *, with_position: bool) -> bytes:
-    """Return the body of a response. `format_` is the serde of the values."""
-    found = result.value
+    """Return a JSON response body. `format_` is the value serde."""
+    payload = result.value
     as_json = partial(_as_json, format_)
     match query.kind:
         case "value":
-            found = None if found is None else as_json(found)
+            payload = None if payload is None else as_json(payload)
         case "windows":
-            found = [
+            payload = [
                 {"start_ms": start, "end_ms": end, "value": as_json(value)}
-                for (_, start, end), value in found
+                for (_, start, end), value in payload
             ]
         case "versions":
-            found = [version._asdict() | {"value": as_json(version.value)} for version in found]
+            payload = [version._asdict() | {"value": as_json(version.value)} for version in payload]
     if with_position:
-        found = {"value": found, "position": write_position(result.position)}
-    return json.encode(found) + b"\n"
+        payload = {"value": payload, "position": write_position(result.position)}
+    return json.encode(payload) + b"\n"
 
 
 def _as_json(format_: Serde[Any], value: Any) -> Raw:
-    """Return a value as JSON. Stored JSON is unchanged, and a value that JSON can't express is Base64."""
-    if isinstance(value, float):  # the result of `mean` has a subclass
+    """Convert a value to JSON. Stored JSON passes through, and non-JSON values become Base64."""
+    if isinstance(value, float):  # `mean` produces a float subclass
         return Raw(json.encode(float(value)))
     if format_name(format_) == "JSON":
         return Raw(format_.serialize(value) or b"null")

@@ -1,4 +1,4 @@
-"""Retries a query while tasks move, restore their state, or have not reached the requested position."""
+"""Retries a query while tasks are moving, restoring, or catching up to the requested position."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -15,13 +15,14 @@ T = TypeVar("T")
 async def retry(attempt: Callable[[], Awaitable[T]], timeout_ms: int, retry_ms: int | None = None) -> T:
     """Call `attempt` until it no longer raises Unavailable. Raises QueryFailed after `timeout_ms`.
 
-    Once `retry_ms` has passed, a failed attempt is not retried, and its error is raised. Queries poll so that
-    tasks need not notify them.
+    Once `retry_ms` has passed, a failed attempt raises its error instead of being retried. Queries poll so
+    that tasks don't have to notify them.
     """
     now_s = asyncio.get_running_loop().time
     reason = "No process responded."
-    began_s = now_s()
+    started_s = now_s()
     failures = 0
+
     try:
         async with asyncio.timeout(timeout_ms / 1000):
             while True:
@@ -29,7 +30,7 @@ async def retry(attempt: Callable[[], Awaitable[T]], timeout_ms: int, retry_ms: 
                     return await attempt()
                 except Unavailable as error:
                     reason = str(error)
-                    if retry_ms is not None and now_s() - began_s >= retry_ms / 1000:
+                    if retry_ms is not None and now_s() - started_s >= retry_ms / 1000:
                         raise
                 failures += 1
                 await asyncio.sleep(_BACKOFF.delay_s(failures, current_ports().entropy))

@@ -1,4 +1,4 @@
-"""Answers a query from the replicas of this process and of others."""
+"""Routes a query to a local replica or to another process."""
 
 from collections.abc import Callable, Sequence
 from contextlib import aclosing
@@ -19,13 +19,13 @@ from ottla.streams.settings import StreamsSettings
 from ottla.streams.topology.graph import Topology
 
 _STALE_TIMEOUT_MS: Final = 1_000
-"""How long a query with `allow_stale` waits for a process before it asks the next one."""
+"""How long an `allow_stale` query waits for one process before trying the next."""
 
 
 class Router:
     """Looks for a key in the partition that it hashes to, and then in all other partitions.
 
-    The hash is only a guess: each producer of an input topic can have its own partitioner.
+    The hash is only a first guess, because any producer of an input topic may use a custom partitioner.
     """
 
     def __init__(
@@ -36,7 +36,7 @@ class Router:
         endpoint: HostInfo | None,
         find_replicas: Callable[[str, bool], Sequence[Replica]],
     ) -> None:
-        """`endpoint` is the address of this process. `find_replicas` is `Runner.replicas`."""
+        """`endpoint` is this process's address. `find_replicas` is `Runner.replicas`."""
         self._topology = topology
         self._settings = settings
         self._locator = locator
@@ -47,12 +47,14 @@ class Router:
     async def answer(self, query: KeyQuery) -> Result:
         """Return the result of a query.
 
-        Raises Unavailable, and ValueError or TypeError for an invalid query.
+        Raises Unavailable if a partition can't be read right now, and ValueError or TypeError if the query is
+        invalid.
         """
         key_format, value_format = query.checked_formats(self._topology)
         key = key_format.serialize(query.key_in(key_format)) or b""
         serde = schema_serde(key_format)
         partitions = await self._partitions(query, key if serde is None else key[serde.header_size(key) :])
+
         timeout_ms = _STALE_TIMEOUT_MS if query.allow_stale else self._settings.request_timeout_ms
         position = set()
         async with aclosing(QueryClient(self._access, BYTES, timeout_ms)) as client:
@@ -61,8 +63,8 @@ class Router:
                 try:
                     result = self.answer_here(part)
                 except Unavailable:
-                    found = self._locator.endpoints(query.store, partition, allow_stale=query.allow_stale)
-                    others = [endpoint for endpoint in found if endpoint != self._endpoint]
+                    endpoints = self._locator.endpoints(query.store, partition, allow_stale=query.allow_stale)
+                    others = [endpoint for endpoint in endpoints if endpoint != self._endpoint]
                     if not others:
                         raise
                     data = await client.ask_any(others, path_of(part, key_format, local=True))
@@ -70,6 +72,7 @@ class Router:
                 position.update(result.position)
                 if query.has_key(result):
                     break
+
         return Result(result.value, sorted(position))
 
     def answer_here(self, query: KeyQuery) -> Result:
@@ -86,7 +89,7 @@ class Router:
         )
 
     async def _partitions(self, query: KeyQuery, key: bytes) -> list[int]:
-        """Return the partitions in the order in which to read them."""
+        """Return the partitions to read, in the order that they should be tried."""
         count = await self._locator.count_partitions(query.store)
         if query.partition is None:
             first = partition_for_key(bytes(key), count)  # a serde may return a bytearray

@@ -1,7 +1,7 @@
 """Secures queries in the same way as the cluster secures the tables' topics.
 
-The group reports only the host and port of each process, not whether the process uses TLS. So the query
-client and the query server must derive this from their settings by the same rule.
+The group reports only each process's host and port, not whether it uses TLS. The query client and server must
+therefore derive this from their settings, using the same rule.
 """
 
 import asyncio
@@ -27,7 +27,7 @@ from ottla.web.service import Service
 _URL_BYTES_MAX: Final = 2**18
 """The URL size limit. It leaves room for a position with thousands of partitions."""
 _TOKEN_S: Final = 10
-"""How long the queries of a process share an access token."""
+"""How long a process reuses an access token across queries."""
 
 
 def query_service(settings: StreamsSettings, endpoint: HostInfo) -> Service:
@@ -41,11 +41,13 @@ def query_service(settings: StreamsSettings, endpoint: HostInfo) -> Service:
             "application_server_keystore_location. If a proxy protects them, set "
             "application_server_behind_proxy."
         )
+
     if has_http_credentials(settings):
         authenticator = ClusterAuthenticator(settings)
     elif _needs_certificates(settings):
         tls = tls._replace(client_auth="required")
-        authenticator = CertificateAuthenticator(_subjects(settings))
+        authenticator = CertificateAuthenticator(_allowed_subjects(settings))
+
     return Service(
         name="The query service",
         listeners=[listener],
@@ -53,7 +55,8 @@ def query_service(settings: StreamsSettings, endpoint: HostInfo) -> Service:
         authenticator=authenticator,
         is_behind_proxy=settings.application_server_behind_proxy,
         line_bytes_max=_URL_BYTES_MAX,
-        timeout_s=settings.default_api_timeout_ms / 1000 + 1,  # the query times out first, and says why
+        # Let the query time out first, as it reports why.
+        timeout_s=settings.default_api_timeout_ms / 1000 + 1,
     )
 
 
@@ -101,7 +104,8 @@ def _needs_certificates(settings: StreamsSettings) -> bool:
 def _tls(settings: StreamsSettings) -> TlsSettings:
     """Return the TLS settings for queries.
 
-    The trust store is that of the Kafka clients. So is the key store, unless queries have their own.
+    The trust store is shared with the Kafka clients. So is the key store, unless one is configured for
+    queries.
     """
     if settings.application_server_keystore_location is None:
         return tls_settings_of(settings)
@@ -114,8 +118,8 @@ def _tls(settings: StreamsSettings) -> TlsSettings:
     )
 
 
-def _subjects(settings: StreamsSettings) -> set[str]:
-    """Return the certificate subjects that may query.
+def _allowed_subjects(settings: StreamsSettings) -> set[str]:
+    """Return the certificate subjects that are allowed to run queries.
 
     An explicit list is needed, because this process can't check ACLs on behalf of another client's
     certificate.

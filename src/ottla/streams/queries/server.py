@@ -1,4 +1,4 @@
-"""Answers queries over HTTP: `GET /word-counts/hello` returns the value of a key as JSON."""
+"""Serves queries over HTTP. For example, `GET /word-counts/hello` returns a key's value as JSON."""
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -34,19 +34,20 @@ from ottla.web.metrics import metrics_response
 from ottla.web.routes import Route
 
 _RETRY_MS: Final = 1_000
-"""How long a request waits for a task or a position. The client then retries, maybe at another process."""
+"""How long a request waits for a task or a position. After that the client retries, possibly against another
+process."""
 _QUERIED = (KeyValueStore, VersionedStore, WindowStore, SessionStore)
 
 
 def table_formats(topology: Topology) -> dict[str, tuple[Serde[Any], Serde[Any]]]:
-    """Return the serdes for keys and values of each table that can be queried, by name."""
-    # The formats are attributes of the stores, so create empty ones.
+    """Return the key and value serdes of each queryable table, by name."""
+    # The serdes are attributes of the stores, so create empty stores to read them from.
     empty = {name: store.create(MemoryStorage(), log_nothing) for name, store in topology.stores.items()}
     return {name: store.formats for name, store in empty.items() if isinstance(store, _QUERIED)}
 
 
 class QueryServer:
-    """Serves queries for all keys. The router forwards queries for keys that other processes have."""
+    """Serves queries for any key, relying on the router to reach keys that other processes own."""
 
     def __init__(
         self,
@@ -67,7 +68,7 @@ class QueryServer:
 
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
-        """Listen at the endpoint. Raises UnusableSetting."""
+        """Listen on the endpoint for the duration of the block. Raises UnusableSetting."""
         from ottla.web.server import serving  # imports aiohttp
 
         service = query_service(self._settings, self._endpoint)
@@ -77,6 +78,7 @@ class QueryServer:
             Route("GET", "/ready", self._get_ready, is_public=True),
             Route("GET", "/health", self._get_health, is_public=True),
         ]
+
         async with AsyncExitStack() as stack:
             try:
                 await stack.enter_async_context(serving(service, routes))
@@ -102,13 +104,15 @@ class QueryServer:
         parameters = dict(request.parameters)
         if name not in self._formats:
             raise HttpError(HTTPStatus.NOT_FOUND, f"There is no table {name}.")
-        # The topic has the same data.
+
+        # Require read access to the changelog topic, since it holds the same data.
         await request.user.require(Operation.READ, self._topology.changelog(name))
         key_format, value_format = self._formats[name]
         try:
             key = read_key(key_format, request.raw_path.split("/")[2])
         except (TypeError, ValueError) as error:
             raise HttpError(HTTPStatus.BAD_REQUEST, f"This is not a valid key for {name}: {error}") from None
+
         try:
             query = read_query(self._topology, name, key, parameters)
             with_position = read_flag(parameters, "with_position")
@@ -117,6 +121,7 @@ class QueryServer:
             raise HttpError(HTTPStatus.BAD_REQUEST, str(error)) from None
         except QueryFailed as error:
             raise unavailable(str(error)) from None
+
         if request.headers.get("Accept") == BYTES:
             return Response(HTTPStatus.OK, encode_result(query, result, value_format), BYTES)
         if result.value is None and not with_position:
@@ -136,4 +141,5 @@ class QueryServer:
 
 def _probe_response(health: Health, *, is_good: bool) -> Response:
     status = HTTPStatus.OK if is_good else HTTPStatus.SERVICE_UNAVAILABLE
-    return Response(status, f"{health.status}\n".encode(), "text/plain")  # the reason can name a topic
+    # Omit the reason, which may name a topic.
+    return Response(status, f"{health.status}\n".encode(), "text/plain")

@@ -1,4 +1,4 @@
-"""Finds the store that a query reads, in the same way for applications and test drivers."""
+"""Resolves which store a query reads, for both applications and test drivers."""
 
 from typing import Any
 
@@ -13,8 +13,8 @@ def store_name(
     """Return the name of a table's store or of a processor's store.
 
     Raises:
-        TypeError: `table` is neither a table nor a store.
-        ValueError: No processor in the topology uses the store.
+        TypeError: If `table` is neither a table nor a store.
+        ValueError: If no processor in the topology uses the store.
     """
     if not isinstance(table, ProcessorStore):
         check_is_table(table)

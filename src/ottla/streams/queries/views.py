@@ -1,4 +1,4 @@
-"""Reads the state of a table."""
+"""Read-only views of a table's state."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from heapq import merge
@@ -25,7 +25,7 @@ Inner = TypeVar("Inner")
 
 
 class ReadableStore(Protocol[K, V]):
-    """What all kinds of stores have in common."""
+    """The read methods that every kind of store provides."""
 
     def get(self, key: K, /) -> Timestamped[V] | None: ...
 
@@ -53,19 +53,20 @@ class StoreView(Mapping[K, V]):
     ) -> None:
         """`find_replicas` returns a replica of each partition, or raises an error if one is unavailable.
 
-        `as_of_ms` selects the values at an earlier time.
-
-        Raises ValueError if the table has no history.
+        `as_of_ms` selects the values as of an earlier time, and raises ValueError if the table has no
+        history.
         """
         if as_of_ms is not None:
             check_time(as_of_ms, "as_of_ms")
+
         self._find_replicas = find_replicas
         self._as_of_ms = as_of_ms
         self._topology = topology
         self._store = store
+
         for part in self._find_parts():
             if as_of_ms is not None:
-                _with_history(part)
+                _as_versioned(part)
 
     @property
     def position(self) -> Position:
@@ -74,7 +75,7 @@ class StoreView(Mapping[K, V]):
         return sorted(record for replica in self._find_replicas() for record in replica.position(topics))
 
     def __repr__(self) -> str:
-        """Show the first entries, because there can be many."""
+        """Show only the first few entries, since there may be many."""
         entries = [f"{key!r}: {value!r}" for key, value in islice(self.items(), _SHOWN_MAX + 1)]
         if len(entries) > _SHOWN_MAX:
             entries[-1] = "…"
@@ -90,7 +91,7 @@ class StoreView(Mapping[K, V]):
     def __iter__(self) -> Iterator[K]:
         for part in self._find_parts():
             for key, _ in self._scan(part):
-                if self._get(part, key) is not None:  # the key can be deleted while the caller awaits
+                if self._get(part, key) is not None:  # the key may be deleted while the caller awaits
                     yield key
 
     def __len__(self) -> int:
@@ -109,11 +110,13 @@ class StoreView(Mapping[K, V]):
             return iter(())
         if not isinstance(parts[0], KeyValueStore | VersionedStore):
             raise ValueError("This table is windowed. Use `windows` instead of `range`.")
+
         serialize = parts[0].formats[0].serialize
         start = b"" if first is None else serialize(first) or b""
         end = None if last is None else key_after(serialize(last) or b"")
         if end is not None and end <= start:
             raise ValueError(f"{first!r} comes after {last!r} in byte order.")
+
         scans = [self._scan(part, start, end, descending) for part in parts]
         return iter(merge(*scans, key=lambda entry: serialize(entry[0]) or b"", reverse=descending))
 
@@ -124,26 +127,26 @@ class StoreView(Mapping[K, V]):
         from_ms: int = 0,
         to_ms: int = TIME_MAX,
     ) -> list[tuple[Windowed[Inner], V]]:
-        """Return the windows that start in a period, or the sessions that overlap it (KIP-806).
+        """Return the windows that start in a time range, or the sessions that overlap it (KIP-806).
 
-        Both ends of the period are inclusive. The result is sorted by start time. Without `key`, the result
-        covers all keys.
+        Both ends of the range are inclusive. The result is sorted by start time, and covers all keys unless
+        you pass `key`.
         """
         _check_period(from_ms, to_ms)
-        found: list[tuple[Windowed[Inner], V]] = []
+        entries: list[tuple[Windowed[Inner], V]] = []
         for part in self._find_parts():
             if not isinstance(part, WindowStore | SessionStore):
                 raise ValueError("This table is not windowed. Query an aggregation after `windowed_by`.")
-            found += part.items(from_ms, to_ms) if key is None else part.find(key, from_ms, to_ms)
-        return sorted(found, key=lambda entry: entry[0].start_ms)
+            entries += part.items(from_ms, to_ms) if key is None else part.find(key, from_ms, to_ms)
+        return sorted(entries, key=lambda entry: entry[0].start_ms)
 
     def versions(self, key: K, *, from_ms: int = 0, to_ms: int = TIME_MAX) -> list[Version[V]]:
-        """Return the values of a key that were valid at any time in a period, the oldest first (KIP-968).
+        """Return the values that a key held at any point in a time range, oldest first (KIP-968).
 
-        Both ends of the period are inclusive. Raises ValueError if the table has no history.
+        Both ends of the range are inclusive. Raises ValueError if the table has no history.
         """
         _check_period(from_ms, to_ms)
-        parts = map(_with_history, self._find_parts())
+        parts = map(_as_versioned, self._find_parts())
         return [version for part in parts for version in part.versions(key, from_ms, to_ms)]
 
     def _find_parts(self) -> list[ReadableStore[K, V]]:
@@ -154,7 +157,7 @@ class StoreView(Mapping[K, V]):
             check_has_window(key)
         if isinstance(part, WindowStore) and part.keeps_duplicates:
             raise ValueError("A window in this store can hold several values. Use `windows` to read them.")
-        return part.get(key) if self._as_of_ms is None else _with_history(part).get(key, self._as_of_ms)
+        return part.get(key) if self._as_of_ms is None else _as_versioned(part).get(key, self._as_of_ms)
 
     def _entries(
         self,
@@ -164,7 +167,7 @@ class StoreView(Mapping[K, V]):
         descending: bool = False,
     ) -> Iterator[tuple[K, V]]:
         if self._as_of_ms is not None:
-            return _with_history(part).items(start, end, self._as_of_ms, descending=descending)
+            return _as_versioned(part).items(start, end, self._as_of_ms, descending=descending)
         if isinstance(part, KeyValueStore | VersionedStore):
             return part.items(start, end, descending=descending)
         return part.items()
@@ -195,8 +198,8 @@ def _check_period(from_ms: int, to_ms: int) -> None:
         )
 
 
-def _with_history(store: object) -> VersionedStore[Any, Any]:
-    """Return a store as a versioned one. Raises ValueError if it has only the latest values."""
+def _as_versioned(store: object) -> VersionedStore[Any, Any]:
+    """Return `store` as a versioned store, or raise ValueError if it keeps only the latest values."""
     if not isinstance(store, VersionedStore):
         raise ValueError(
             "This table does not keep earlier values. Pass a history to the step that creates it."

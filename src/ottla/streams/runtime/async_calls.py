@@ -1,4 +1,4 @@
-"""Runs the calls of asynchronous steps."""
+"""Runs the calls made by asynchronous steps."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
@@ -15,16 +15,19 @@ from ottla.streams.topology.failures import Failure
 
 _CHECK_INTERVAL_MS: Final = 100
 _STOPPING_MS: Final = 20_000
-"""How long a stop waits for the calls of a stage. Kubernetes kills a process 30 seconds after SIGTERM."""
+"""How long shutdown waits for a stage's calls. Kubernetes kills a process 30 seconds after SIGTERM."""
 _UNSUPERVISED_TIMEOUT_MS: Final = 86_400_000
 
 
 class CallsAbandoned(Exception):
-    """The application stops, and its calls have not ended in time. This is no failure of their records."""
+    """The application is shutting down, and its calls didn't finish in time.
+
+    This doesn't count as a record failure.
+    """
 
 
 class Supervision(NamedTuple):
-    """What a running application needs in order to watch its calls. Test drivers have none."""
+    """The hooks that a running application uses to monitor its calls. Test drivers omit them."""
 
     timeout_ms: int
     progress: Progress
@@ -33,10 +36,11 @@ class Supervision(NamedTuple):
 
 
 async def finish_calls(task: StreamTask, supervision: Supervision | None = None) -> float:
-    """Run the calls and later stages of a task, until all started records are processed.
+    """Run a task's pending calls and later stages until every started record has been processed.
 
-    Returns the latency of one record in seconds: the sum of the longest call of each stage. Raises like
-    `StreamTask.process`, and CallsAbandoned. If the pipeline is then halted, a further call continues it.
+    Returns the per-record latency in seconds, which is the sum of each stage's longest call. Raises the same
+    errors as `StreamTask.process`, as well as CallsAbandoned. If an error leaves the pipeline halted, calling
+    this again resumes it.
     """
     latency_s = 0.0
     while task.pipeline.queue:
@@ -49,10 +53,10 @@ async def finish_calls(task: StreamTask, supervision: Supervision | None = None)
 
 
 class _StageCalls:
-    """The calls of one stage. They run concurrently, but in order for each key.
+    """Runs one stage's calls concurrently, while keeping calls for the same key in order.
 
-    A failed call whose record can't be skipped halts the stage: the calls of later records are cancelled.
-    The results of the calls that have ended stay, so that the next attempt makes only the missing calls.
+    If a call fails and its record can't be skipped, the stage halts and the calls for later records are
+    cancelled. Results from finished calls are kept, so that the next attempt repeats only the missing ones.
     """
 
     def __init__(self, task: StreamTask, calls: Sequence[Call], supervision: Supervision | None) -> None:
@@ -65,89 +69,96 @@ class _StageCalls:
         self._started: list[asyncio.Task[Any]] = []
         self._halted_at = len(calls)
         self._failure: Failure | None = None
-        """That of the call at `_halted_at`."""
+        """The failure that halted the stage."""
         self._running: dict[int, tuple[float, TimedCall[Any]]] = {}
-        """By the index of the call, its start time and the call."""
+        """The start time and `TimedCall` of each running call, by index."""
         self._cancelled: list[TimedCall[Any]] = []
-        """The calls that were given up before their end."""
+        """The calls that were abandoned before they finished."""
         self._timeouts = Timeouts(_UNSUPERVISED_TIMEOUT_MS if supervision is None else supervision.timeout_ms)
         self._checks_since_stop = 0
 
     async def run(self) -> float:
-        """Return the duration of the longest call in seconds, or raise the error that halts the stage."""
+        """Run the calls and return the longest duration in seconds, or raise the error that halted them."""
         last_of_key: dict[str, asyncio.Task[Any]] = {}
-        for at, call in enumerate(self._calls):
-            key = repr(call.key)  # not all keys have a hash
+        for index, call in enumerate(self._calls):
+            key = repr(call.key)  # keys aren't always hashable
             previous = None if call.key is None else last_of_key.get(key)
-            last_of_key[key] = started = asyncio.create_task(self._call(at, previous))
+            last_of_key[key] = started = asyncio.create_task(self._call(index, previous))
             self._started.append(started)
+
         try:
-            while awaited := self._awaited():
+            while awaited := self._pending_calls():
                 if (await asyncio.wait(awaited, timeout=_CHECK_INTERVAL_MS / 1000))[1]:
                     self._check()
         finally:
             self._timeouts.close()
             await self._cancel_the_rest()
+
         pipeline = self._task.pipeline
         has_progressed = pipeline.is_halted and any(call.has_ended for call in self._calls)
         pipeline.is_halted = self._failure is not None
         pipeline.has_progressed = has_progressed and pipeline.is_halted
+
         if self._failure is not None:
             self._task.runner.fail(*self._failure)
         return self._longest_s
 
-    def _awaited(self) -> list[asyncio.Task[Any]]:
+    def _pending_calls(self) -> list[asyncio.Task[Any]]:
         return [call for call in self._started[: self._halted_at] if not call.done()]
 
-    async def _call(self, at: int, previous: asyncio.Task[Any] | None) -> None:
-        call = self._calls[at]
+    async def _call(self, index: int, previous: asyncio.Task[Any] | None) -> None:
+        call = self._calls[index]
         if previous is not None:
             await asyncio.wait([previous])
+
         async with self._slots[call.step]:
-            began_s = self._now_s()
+            started_s = self._now_s()
             if self._supervision is not None and not self._running:
                 self._supervision.progress.enter_step(self._task, call.work)
-            timed = TimedCall(lambda: _awaitable(call.function()), self._timeouts, self._overdue)
-            self._running[at] = began_s, timed
+            timed = TimedCall(lambda: _awaitable(call.function()), self._timeouts, self._timeout_error)
+            self._running[index] = started_s, timed
+
             try:
                 call.result = await timed.result()
                 call.has_ended = True
             except Exception as error:  # noqa: BLE001  # raised by `run` or by the call's `outcome`
-                self._fail(at, error)
+                self._fail(index, error)
             finally:
-                del self._running[at]
+                del self._running[index]
                 if not timed.has_ended:
                     self._cancelled.append(timed)
-                self._longest_s = max(self._longest_s, self._now_s() - began_s)
+                self._longest_s = max(self._longest_s, self._now_s() - started_s)
 
-    def _overdue(self) -> HandlerTimedOut:
+    def _timeout_error(self) -> HandlerTimedOut:
         return HandlerTimedOut(
             f"A call did not finish within handler_timeout_ms={self._timeouts.timeout_ms}."
         )
 
-    def _fail(self, at: int, error: Exception) -> None:
-        call = self._calls[at]
+    def _fail(self, index: int, error: Exception) -> None:
+        call = self._calls[index]
         if self._task.runner.give_up(failure := Failure(call.work, error)):
             call.error = error
             call.has_ended = True
-        elif at < self._halted_at:
-            self._halted_at = at
+        elif index < self._halted_at:
+            self._halted_at = index
             self._failure = failure
-            for later in self._started[at + 1 :]:
+            for later in self._started[index + 1 :]:
                 later.cancel()
 
     def _check(self) -> None:
-        """Report the call that has run longest. Cancel the calls that were skipped."""
+        """Report the longest-running call, and cancel any calls whose records were skipped."""
         if self._supervision is None:
             return
+
         _, progress, keep_membership, stopped = self._supervision
         self._checks_since_stop += stopped.is_set()
         if self._checks_since_stop * _CHECK_INTERVAL_MS > _STOPPING_MS:
             raise CallsAbandoned(f"Calls in task {self._task.id} did not finish within {_STOPPING_MS} ms.")
+
         keep_membership()
-        for at, (began_s, timed) in reversed(self._running.items()):
-            work = self._calls[at].work
-            progress.enter_step(self._task, work, self._now_s() - began_s)
+        for index, (started_s, timed) in reversed(self._running.items()):
+            work = self._calls[index].work
+            progress.enter_step(self._task, work, self._now_s() - started_s)
             if self._task.runner.given_up(work) is not None:
                 timed.give_up(SkippedByOperator())
 
@@ -157,6 +168,7 @@ class _StageCalls:
                 if not call.cancelling():
                     call.cancel()
             await asyncio.wait(unfinished)
+
         for timed in self._cancelled:
             if not await timed.ends_soon() and self._supervision is not None:
                 self._supervision.progress.hung_calls[timed.task] = self._task.id
@@ -173,7 +185,7 @@ def _awaitable(result: object) -> Awaitable[Any]:
 
 
 def has_running_loop() -> bool:
-    """Return whether an event loop runs in this thread."""
+    """Return whether an event loop is running in this thread."""
     try:
         asyncio.get_running_loop()
     except RuntimeError:

@@ -1,4 +1,4 @@
-"""Buffers the changes of stores until the end of a transaction, so that each key is written only once."""
+"""Buffers store changes until a transaction ends, so that each key is written only once."""
 
 from collections import defaultdict
 from collections.abc import Iterable
@@ -13,13 +13,13 @@ from ottla.streams.topology.results import ChangelogEntry
 
 
 class ChangelogBuffer:
-    """The changelog records of the current transaction, and the outcome of writing them."""
+    """Collects the current transaction's changelog records, and tracks their delivery."""
 
     def __init__(self, producer: Producer) -> None:
         self._producer = producer
         self._changes: defaultdict[TopicPartition, dict[bytes | int, ChangelogEntry]] = defaultdict(dict)
         self.versioned: set[TopicPartition] = set()
-        """The changelogs that get every change. All others get only the last change of each key."""
+        """The changelogs that receive every change. The others receive only the last change to each key."""
         self.end_offsets: dict[TopicPartition, int] = {}
         """The offset after the last acknowledged change, by changelog."""
         self.failure: ApiError | None = None

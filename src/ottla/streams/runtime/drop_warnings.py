@@ -1,4 +1,4 @@
-"""Warns of the records that a task drops, without a line in the log for each."""
+"""Warns about dropped records without logging a line for each one."""
 
 import logging
 from math import inf
@@ -15,7 +15,7 @@ _log = logging.getLogger("ottla.streams")
 
 
 class DropWarnings:
-    """The warnings of one task."""
+    """Rate-limits one task's warnings about dropped records."""
 
     def __init__(self, task: StreamTask) -> None:
         self._task = task
@@ -23,7 +23,7 @@ class DropWarnings:
         self._next_cause_s = -inf
 
     def log_if_due(self, now_s: float) -> None:
-        """Log at 1, 10, 100 and so on dropped records, and each minute while a fast clock is a cause."""
+        """Log after 1, 10, 100... dropped records, and once a minute while a fast clock is to blame."""
         runner = self._task.runner
         if runner.dropped_records >= self._next_count:
             self._next_count = 10 ** len(str(runner.dropped_records))

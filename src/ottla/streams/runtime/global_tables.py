@@ -1,4 +1,4 @@
-"""Keeps the global tables of a process up to date."""
+"""Keeps a process's global tables up to date."""
 
 import logging
 from collections.abc import Mapping
@@ -30,12 +30,12 @@ _log = logging.getLogger("ottla.streams")
 
 
 class GlobalTables:
-    """The global tables of a process. It reads all partitions of their topics."""
+    """A process's global tables, each of which is loaded from every partition of its topic."""
 
     def __init__(
         self, topology: Topology, skipper: Skipper | None, create_state: StateFactory, worker: int
     ) -> None:
-        """`worker` distinguishes processes with the same state directory.
+        """`worker` distinguishes processes that share a state directory.
 
         Each process has its own copy of the global tables.
         """
@@ -50,12 +50,12 @@ class GlobalTables:
         self._topic_ids: dict[str, bytes] = {}
         """The ids of the topics that the tables were read from, by name."""
         self._offset_ranges: Mapping[TopicPartition, OffsetRange] = {}
-        """The offset ranges of all partitions at the last `_seek`."""
+        """Each partition's offset range as of the last `_seek`."""
         self.registry = RegistryWait()
-        """While a table waits for the registry, joins must wait too, or they miss rows."""
+        """While a table is waiting for the schema registry, joins must wait too, or they would miss rows."""
 
     async def restore(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
-        """Read the topics to their current end. Raises TopologyError if one does not exist."""
+        """Read the topics to their current end. Raises TopologyError if a topic doesn't exist."""
         by_topic = {
             subtopology.topics[0]: subtopology
             for subtopology in self._topology.subtopologies()
@@ -65,15 +65,18 @@ class GlobalTables:
         missing = sorted(topic for topic in by_topic if not view.partitions_of(topic))
         if missing:
             raise TopologyError(f"Topics that do not exist: [{', '.join(missing)}]. Create them first.")
+
         for topic, subtopology in by_topic.items():
             self._by_topic[topic] = await self._open(subtopology, changelog_ids(view, [view.topic_id(topic)]))
             self._topic_ids[topic] = view.topic_id(topic)
+
         await retry_during_outages(partial(self._seek, consumer))
         while any(
             (consumer.position(partition) or 0) < offset_range.end
             for partition, offset_range in self._offset_ranges.items()
         ):
             await self._update(consumer, timeout_ms=20)
+
         self.stores |= {name: store for task in self.tasks for name, store in task.stores.items()}
 
     @property
@@ -81,7 +84,7 @@ class GlobalTables:
         return list(self._by_topic)
 
     async def run(self, consumer: Consumer[bytes | None, bytes | None], view: ClusterView) -> None:
-        """Apply changes until cancelled. Also read new partitions, when they appear in `view`."""
+        """Apply updates until cancelled, picking up new partitions as they appear in `view`."""
         while self.tasks:
             await self._update(consumer, timeout_ms=_POLL_MS)
             if sum(len(view.partitions_of(topic)) for topic in self._by_topic) > len(self._offset_ranges):
@@ -93,12 +96,13 @@ class GlobalTables:
             self.tasks.pop().state.close()
 
     async def _open(self, subtopology: Subtopology, ids: str) -> StreamTask:
-        """Add the task of one table. Its stored state is deleted if it has other changelog `ids`."""
+        """Create the task for one table, discarding stored state whose changelog `ids` don't match."""
         state = self._create_state(TaskId(subtopology.id, self._worker), subtopology)
         if state.changelog_ids != ids:
             if any(state.offsets.values()):
                 _log.warning(_STALE, subtopology.topics[0])
             state.clear(ids)
+
         create_task = partial(
             StreamTask,
             self._topology,
@@ -109,11 +113,12 @@ class GlobalTables:
             state=state,
             skipper=self._skipper,
         )
-        try:  # the task decodes the first stored values
+        try:  # creating the task decodes the first stored values
             task = await self.registry.outlast(create_task, f"The global table for {subtopology.topics[0]}")
         except BaseException:
             state.close()
             raise
+
         task.offsets.update(state.offsets)
         self.tasks.append(task)
         return task
@@ -123,12 +128,14 @@ class GlobalTables:
         consumer.assign([])
         partitions = await self._wait_for_partitions(cluster_of(consumer))
         self._offset_ranges = await find_offset_ranges(cluster_of(consumer), partitions, read_committed=True)
+
         for partition, (topic_id, _, end) in self._offset_ranges.items():
             task = self._by_topic[partition.topic]
             if topic_id != self._topic_ids[partition.topic] or task.offsets.get(partition, 0) > end:
                 _log.warning(_STALE, partition.topic)
                 self._topic_ids[partition.topic] = topic_id
                 _delete_all_keys(task)
+
         consumer.assign(partitions)
         for partition, (topic_id, start, _) in self._offset_ranges.items():
             offsets = self._by_topic[partition.topic].offsets
@@ -146,7 +153,9 @@ class GlobalTables:
             view = await cluster.refresh(self._by_topic)
             if all(map(view.partitions_of, self._by_topic)):
                 return [
-                    TopicPartition(name, at) for name in self._by_topic for at in view.partitions_of(name)
+                    TopicPartition(name, index)
+                    for name in self._by_topic
+                    for index in view.partitions_of(name)
                 ]
             failures += 1
             await cluster.back_off(failures)
@@ -157,11 +166,13 @@ class GlobalTables:
         except POSITION_LOST:
             await retry_during_outages(partial(self._seek, consumer))
             return
+
         for record in records:
             task = self._by_topic[record.topic]
             process = partial(task.process, (record,), now_ms=0)  # it has no timers and writes no records
             await self.registry.outlast(process, f"The global table for {record.topic}")
             task.offsets[TopicPartition(record.topic, record.partition)] = record.offset + 1
+
         for task in self.tasks:
             if task.offsets != task.state.offsets:
                 task.state.commit(task.offsets)

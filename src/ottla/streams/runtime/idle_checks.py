@@ -1,8 +1,9 @@
 """Distinguishes an idle task from a task whose input records are still in flight.
 
-A record is in flight if it is not fetched yet, in an open transaction, or in the input of an upstream task
-that lags or whose process was killed. A check follows the path of the records: it looks up the end offsets of
-the first topics, waits until the application has committed these offsets, and repeats this downstream.
+A record is in flight if it hasn't been fetched yet, is part of an open transaction, or is waiting in the
+input of an upstream task that is lagging or whose process was killed. A check follows the records' path: it
+looks up the end offsets of the first topics, waits until the application has committed those offsets, and
+then repeats this downstream.
 """
 
 import asyncio
@@ -21,13 +22,13 @@ from ottla.streams.topology.ordering import ordered_writers, topics_before
 
 class _Check(NamedTuple):
     began_ms: int
-    """By the wall clock."""
+    """The wall-clock time at which the check started."""
     upstream: Upstream
     work: asyncio.Task[None]
 
 
 class IdleChecks:
-    """The idle checks of one process. A task has a check while one of its idle timers is due."""
+    """Runs a process's idle checks, one for each task that has an idle timer due."""
 
     def __init__(self, topology: Topology, cluster: Cluster, background: Background) -> None:
         self._topology = topology
@@ -47,9 +48,10 @@ class IdleChecks:
         return any(check.work.done() for check in self._checks.values())
 
     def update(self, tasks: Collection[StreamTask], now_ms: int) -> None:
-        """Start the checks that are due, and cancel those of tasks that have stopped."""
+        """Start the checks that are due, and cancel the checks for tasks that have stopped."""
         for task in [task for task in self._checks if task not in tasks]:
             self._checks.pop(task).work.cancel()
+
         for task in tasks:
             if task.clock.idle_timers.next_ms <= now_ms and task not in self._checks:
                 upstream = Upstream(self._topology, self._cluster, self._topics[task.subtopology.id])
@@ -70,7 +72,7 @@ class IdleChecks:
         await upstream.wait_until_committed(task.inputs())
 
     def _may_wait_for(self, writer: Subtopology, task: StreamTask) -> bool:
-        """Return whether `writer` closes a loop, in which it may wait for a result that `task` holds back."""
+        """Return whether `writer` is part of a cycle, and so may be waiting for `task`'s own results."""
         return bool(
             task.clock.idle_timers.holders
             and ordered_writers(self._topology, writer)
@@ -79,7 +81,7 @@ class IdleChecks:
         )
 
     def _writers_of(self, reader: Subtopology, visited: set[int]) -> Iterator[Subtopology]:
-        """Yield the sub-topologies whose results can reach `reader`, the most upstream first."""
+        """Yield the sub-topologies whose results can reach `reader`, furthest upstream first."""
         for writer in self._subtopologies:
             if writer.id not in visited and any(
                 isinstance(node, ChoosingSink) or (isinstance(node, Sink) and node.topic in reader.sources)

@@ -1,4 +1,4 @@
-"""Passes polled records to the lanes of the tasks, and moves the consumer to where the lanes have room."""
+"""Distributes polled records to the tasks' lanes, and steers the consumer to the lanes with room."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
@@ -14,20 +14,21 @@ from ottla.streams.tasks.waiting_records import partition_of
 
 
 class InputReader:
-    """The consumer of the inputs, as the tasks of a process use it."""
+    """Drives the input consumer on behalf of a process's tasks."""
 
     def __init__(self, consumer: Consumer[bytes | None, bytes | None]) -> None:
         self._consumer = consumer
 
     def distribute(self, records: Sequence[RawRecord], tasks: Iterable[StreamTask]) -> list[StreamTask]:
-        """Queue the records of a poll. Returns the tasks whose offsets have moved without processing.
+        """Queue polled records, and return the tasks whose offsets advanced without any processing.
 
-        Offsets move past the markers and aborted records of transactions, as in Kafka Streams. Otherwise, the
-        committed offsets would never reach the ends for which checks wait.
+        As in Kafka Streams, offsets advance past transaction markers and aborted records. Otherwise, the
+        committed offsets would never reach the end offsets that the idle and order checks wait for.
         """
         by_partition = defaultdict[tuple[str, int], list[RawRecord]](list)
         for name, run in groupby(records, partition_of):
             by_partition[name] += run
+
         positions = positions_of(self._consumer)
         moved = []
         for task in tasks:
@@ -41,7 +42,7 @@ class InputReader:
         return moved
 
     def unfetched(self, task: StreamTask, inputs: Iterable[TopicPartition]) -> list[TopicPartition]:
-        """Return those inputs of a task that have no queued records, and are not known to be at their end."""
+        """Return the inputs that have no queued records and aren't known to be fully fetched."""
         return [
             partition
             for partition in inputs
@@ -49,7 +50,7 @@ class InputReader:
         ]
 
     def after_batch(self, task: StreamTask) -> None:
-        """Fetch for the lanes that have room again."""
+        """Resume fetching for the lanes that have room again."""
         for partition, lanes in task.lanes.items():
             self._steer(partition, lanes)
 
@@ -58,10 +59,11 @@ class InputReader:
         if (position is None) != lanes.is_paused:
             lanes.is_paused = position is None
             (self._consumer.pause if lanes.is_paused else self._consumer.resume)([partition])
+
         if position is not None and position != lanes.position:
             lanes.position = position
             self._consumer.seek(partition, position)
 
     def known_end(self, partition: TopicPartition) -> int:
-        """Return the end of a partition at the last fetch."""
+        """Return a partition's end offset as of the last fetch."""
         return (self._consumer.position(partition) or 0) + (self._consumer.current_lag(partition) or 0)

@@ -1,4 +1,4 @@
-"""Metrics of one process, with the names of Kafka Streams (KIP-444). They are updated once per batch."""
+"""A process's metrics, which use the Kafka Streams names (KIP-444) and are updated once per batch."""
 
 import asyncio
 from collections import Counter, defaultdict
@@ -33,12 +33,12 @@ _LATE_RECORDS_LOST: Final = MetricName("late-records-lost", "stream-metrics")
 _SAMPLES_MAX: Final = 16
 """The number of records per batch that are sampled for end-to-end latency.
 
-The last record is sampled in addition. Each sample costs 0.2 µs.
+The last record is always sampled as well. Each sample costs 0.2 µs.
 """
 
 
 class StreamsMetrics:
-    """Measurements of a process, and of each task while it is assigned to the process."""
+    """Collects metrics for a process, and for each task while it is assigned to that process."""
 
     def __init__(self, topology: Topology, waiting_records: Callable[[], Sequence[WaitingRecord]]) -> None:
         self._waiting_records = waiting_records
@@ -46,41 +46,45 @@ class StreamsMetrics:
         """The client-level and thread-level metrics since the last push to the brokers (KIP-1076)."""
         self._now_s = asyncio.get_running_loop().time
         self._wall_s = current_ports().wall_s
+
         self._process_sensors = Sensors(self._now_s())
         for operation in ("process", "poll", "commit", "punctuate"):
             self._process_sensors.totals[MetricName(operation, _THREAD)] = 0
         self._process_sensors.totals[_LATE_RECORDS_LOST] = 0
+
         self._by_task = defaultdict[str, Sensors](lambda: Sensors(self._now_s()))
         self._counted_drops: dict[StreamTask, tuple[int, int]] = {}
-        """For each running task, the `dropped_records` and `lost_records` that the metrics already have."""
+        """For each running task, the `dropped_records` and `lost_records` that have already been counted."""
         self._stores = {topology.changelog(name): name for name in topology.stores}
         self._sources = {
             topology.topic(topic): source.name
             for subtopology in topology.subtopologies()
             for topic, source in subtopology.sources.items()
         }
+
         self.set_state(is_rebalancing=True)
         self.update(NO_TASKS, is_paused=False)
 
     def values(self) -> dict[MetricName, float]:
-        """Return all metrics. Other threads may call this, so it copies each dictionary before a loop."""
+        """Return all metrics. Dictionaries are copied first, because other threads may call this."""
         gauges = self.pushed.gauges.copy().items()
-        found = {MetricName(name.replace(".", "-"), "stream-metrics"): value for name, value in gauges}
+        metrics = {MetricName(name.replace(".", "-"), "stream-metrics"): value for name, value in gauges}
         stalled = sum(record.stalls_partition for record in self._waiting_records())
-        found[MetricName("processing-stalled", "stream-metrics")] = stalled
+        metrics[MetricName("processing-stalled", "stream-metrics")] = stalled
         for sensors in (self._process_sensors, *self._by_task.values()):
-            found |= sensors.values(self._now_s())
-        return found
+            metrics |= sensors.values(self._now_s())
+        return metrics
 
     def set_state(self, *, is_rebalancing: bool = False, has_ended: bool = False) -> None:
         state = _NOT_RUNNING if has_ended else _REBALANCING if is_rebalancing else _RUNNING
         self.pushed.gauges |= {"client.state": state, "alive.stream.threads": int(not has_ended)}
 
     def set_tasks(self, tasks: Collection[StreamTask]) -> None:
-        """Count the tasks that have started or stopped, and measure the timers of new ones."""
+        """Count the tasks that have started or stopped, and instrument the new tasks' timers."""
         created = [task for task in tasks if task not in self._counted_drops]
         self._count("task-created", len(created))
         self._count("task-closed", sum(task not in tasks for task in self._counted_drops))
+
         self._counted_drops = {task: self._counted_drops.get(task, (0, 0)) for task in tasks}
         for task in created:
             self._count_drops(task)
@@ -88,13 +92,14 @@ class StreamsMetrics:
                 timers.call = partial(self._punctuate, task)
 
     def update(self, assigned: Tasks, *, is_paused: bool) -> None:
-        """Count tasks by their state, and remove old measurements. Called between transactions."""
+        """Count tasks by state and discard old measurements. Called between transactions."""
         running = len(self._counted_drops)
         self._process_sensors.gauges = {
             MetricName("active-restoring-tasks", _UPDATER): len(assigned.active) - running,
             MetricName("standby-updating-tasks", _UPDATER): len(assigned.copied),
             MetricName("active-paused-tasks", _UPDATER): running if is_paused else 0,
         }
+
         for id_ in self._by_task.keys() - map(str, assigned.active | assigned.copied):
             del self._by_task[id_]
         for sensors in (self._process_sensors, *self._by_task.values()):
@@ -119,14 +124,17 @@ class StreamsMetrics:
         totals = self._by_task[task.id].totals
         inputs = task.inputs()
         totals[MetricName("process", _TASK, task.id)] += len(records)
+
         consumed = {inputs[0].topic: len(records)} if len(inputs) == 1 else _count_by_first(records)
         for topic, count in consumed.items():
             totals[MetricName("process", _NODE, task.id, self._sources[topic])] += count
             totals[MetricName("records-consumed", _TOPIC, task.id, topic)] += count
+
         for topic, count in _count_by_first(outputs).items():
             totals[MetricName("records-produced", _TOPIC, task.id, topic)] += count
         for (topic, _), count in _count_by_first(changes).items():
             totals[MetricName("put", "stream-state-metrics", task.id, self._stores[topic])] += count
+
         self._count_drops(task)
         self._measure_e2e_latency(task, records)
 
@@ -141,21 +149,22 @@ class StreamsMetrics:
         self._by_task[str(progress.task)].gauges[name] = progress.total - progress.restored
 
     def _measure_e2e_latency(self, task: StreamTask, records: Sequence[RawRecord]) -> None:
-        """Estimate the end-to-end latency of each source, from evenly spaced records and the last one."""
+        """Estimate each source's end-to-end latency from evenly spaced records plus the last one."""
         now_ms = self._wall_s() * 1000
         step = len(records) // _SAMPLES_MAX + 1
         by_topic = defaultdict[str, list[float]](list)
         for record in (*records[:-1:step], *records[-1:]):
             by_topic[record.topic].append(now_ms - record.timestamp)
+
         for topic, ages_ms in by_topic.items():
             name = MetricName("record-e2e-latency", _NODE, task.id, self._sources[topic])
             latency = Latency(len(ages_ms) * step, sum(ages_ms) * step, min(ages_ms), max(ages_ms))
             self._by_task[task.id].measure(name, latency)
 
     def _punctuate(self, task: StreamTask, function: TimerCallback, now_ms: int) -> None:
-        began_s = self._now_s()
+        started_s = self._now_s()
         function(now_ms)
-        self.measure("punctuate", self._now_s() - began_s)
+        self.measure("punctuate", self._now_s() - started_s)
         self._count_drops(task)
 
     def _count_drops(self, task: StreamTask) -> None:
@@ -172,6 +181,6 @@ class StreamsMetrics:
 
 
 def _count_by_first(rows: Sequence[tuple[Any, ...]]) -> Mapping[Any, int]:
-    """Count rows by their first field. Usually this field is the same in all rows, which is fast to check."""
+    """Count rows by their first field, with a fast path for the usual case where it never varies."""
     firsts = list(map(itemgetter(0), rows))
     return {firsts[0]: len(firsts)} if firsts and firsts.count(firsts[0]) == len(firsts) else Counter(firsts)

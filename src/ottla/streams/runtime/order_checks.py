@@ -3,7 +3,7 @@
 A task merges its writers' records by timestamp (see `lanes.py`). An empty lane is ambiguous: its writer may
 have nothing to send, or may just be behind. A check tells these apart in three steps:
 
-1. Note the known end offsets of the task's inputs. The check *covers* the records before them.
+1. Note the known end offsets of the task's inputs. The check *covers* the records before those offsets.
 2. Wait until each upstream sub-topology has committed all of its current input.
 3. Look up the end offsets of the task's ordered partitions.
 
@@ -20,8 +20,9 @@ Invariants:
 For example, writer A has sent a record stamped 10:05, while B is still retrying one stamped 10:01. Step 2
 waits for B, step 3 includes its result, and the task processes 10:01 first.
 
-Running step 3 before or alongside step 2 would miss B's result, whose window could then close without it. So
-would a timeout, which can't distinguish an idle writer from one that is lagging, retrying or restarting.
+Running step 3 before or alongside step 2 would miss B's result, whose window could then close without it. A
+timeout has the same flaw, because it can't distinguish an idle writer from one that is lagging, retrying or
+restarting.
 """
 
 import asyncio
@@ -51,7 +52,7 @@ _HELD_BACK: Final = (
 
 
 class OrderChecks:
-    """The checks of one process. The tasks of a sub-topology share one check at a time."""
+    """Runs a process's order checks. A sub-topology's tasks share one check at a time."""
 
     def __init__(
         self,
@@ -60,7 +61,7 @@ class OrderChecks:
         background: Background,
         known_end: Callable[[TopicPartition], int],
     ) -> None:
-        """`known_end` returns the end of an input at the last fetch."""
+        """`known_end` returns an input's end offset as of the last fetch."""
         self._topology = topology
         self._cluster = cluster
         self._background = background
@@ -70,17 +71,19 @@ class OrderChecks:
         self._earlier = {reader.id: ordered_writers(topology, reader) for reader in topology.subtopologies()}
         self._topics = {reader.id: topics_before(topology, reader) for reader in topology.subtopologies()}
         self._checks: dict[int, tuple[Upstream, asyncio.Task[None]]] = {}
-        """By the id of the sub-topology."""
+        """The running checks, by sub-topology id."""
 
     def update(self, feeders: Collection[TaskFeeder]) -> None:
-        """Start the checks that tasks wait for, and cancel those that no task needs any more."""
+        """Start the checks that tasks are waiting for, and cancel any that are no longer needed."""
         needing = defaultdict[int, list[TaskFeeder]](list)
         for feeder in feeders:
             if feeder.waiting.needs_check:
                 needing[feeder.task.subtopology.id].append(feeder)
+
         for id_, (_, check) in list(self._checks.items()):
             if check.done() or id_ not in needing:
                 self._checks.pop(id_)[1].cancel()
+
         for id_ in needing.keys() - self._checks.keys():
             oldest_ms = min(feeder.waiting.uncovered_ms or 0 for feeder in needing[id_])
             upstream = Upstream(self._topology, self._cluster, self._topics[id_], oldest_ms)
@@ -97,9 +100,11 @@ class OrderChecks:
         self, upstream: Upstream, feeders: Sequence[TaskFeeder], covered: dict[TopicPartition, int]
     ) -> None:
         await upstream.wait_for(self._earlier[feeders[0].task.subtopology.id])
+
         ordered = [partition for partition in covered if partition.topic in self._writers]
         # Look these up only after the wait, so that they include everything the writers sent during it.
         ranges = await find_offset_ranges(self._cluster, ordered)
+
         for feeder in feeders:
             inputs = feeder.waiting.lanes
             for partition in inputs.keys() & ranges.keys():
@@ -108,9 +113,14 @@ class OrderChecks:
             feeder.waiting.cover({partition: covered[partition] for partition in inputs}, upstream.held_ms)
 
     def obstacle(self, stall_timeout_ms: int) -> str:
-        """Name the record that has held up a check for this time. Empty if there is none. For any thread."""
+        """Describe the record that has blocked a check for `stall_timeout_ms`, or return "".
+
+        Safe to call from any thread.
+        """
         for upstream, _ in self._checks.copy().values():
-            if (found := upstream.standstill) and self._now_s() - found.since_s >= stall_timeout_ms / 1000:
-                reason = _HELD_BACK if found.offset is None else _UNPROCESSED
-                return reason.format(offset=found.offset, partition=found.partition)
+            if (
+                standstill := upstream.standstill
+            ) and self._now_s() - standstill.since_s >= stall_timeout_ms / 1000:
+                reason = _HELD_BACK if standstill.offset is None else _UNPROCESSED
+                return reason.format(offset=standstill.offset, partition=standstill.partition)
         return ""

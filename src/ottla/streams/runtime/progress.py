@@ -1,4 +1,4 @@
-"""Tracks the records that the tasks have begun and not committed, for the health of a process."""
+"""Tracks records that tasks have started but not committed, for use in health checks."""
 
 import asyncio
 from collections.abc import Collection, Container, Iterable
@@ -26,21 +26,21 @@ from ottla.streams.topology.work import (
 )
 
 _EXPIRY_MS: Final = 60_000
-"""A failed replay or timer that does not come again for this time no longer waits.
+"""A failed replay or timer stops counting as waiting if it doesn't recur within this time.
 
-An operator has discarded the replay, or the task has started again without the timer.
+That happens when an operator discards the replay, or the task restarts without the timer.
 """
 
 
 class _Step(NamedTuple):
-    """The code of the application that runs now."""
+    """The application code that is currently running."""
 
     task: StreamTask
     call_work: Work | None
-    """The work of an asynchronous call. The task itself knows the work of a plain step."""
+    """The work that an asynchronous call is doing. For a plain step, the task tracks this itself."""
     began_ms: int
     responded_ms: int
-    """When the event loop was last known to run."""
+    """When the event loop was last known to be responsive."""
 
     @property
     def work(self) -> Work:
@@ -54,10 +54,10 @@ class _Failed(NamedTuple):
 
 
 class Progress:
-    """Where the tasks of a process wait. Any thread may read `health` and `waiting_records`.
+    """Tracks where tasks are blocked. Any thread may read `health` and `waiting_records`.
 
-    To cost nothing per record, it watches only failed records, the running step, and the first record of each
-    task in the open transaction.
+    To avoid any per-record cost, it watches only failed records, the running step, and each task's first
+    record in the open transaction.
     """
 
     def __init__(self, settings: StreamsSettings) -> None:
@@ -67,20 +67,21 @@ class Progress:
         self._now_s = asyncio.get_running_loop().time
         self._wall_s = current_ports().wall_s
         self._first: dict[str, Position] = {}
-        """By task id, the first record that is not committed."""
+        """The first uncommitted record, by task id."""
         self._failed: dict[Position, _Failed] = {}
         self._step: _Step | None = None
         self.hung_calls: dict[asyncio.Task[Any], str] = {}
-        """The calls that have not ended after their cancellation, with the ids of their tasks."""
+        """The calls that are still running despite being cancelled, with their task ids."""
 
     def health(self) -> Health:
-        """Return the health of a started process that has its connections."""
+        """Return the process's health, assuming that it has started and is connected."""
         waiting = self.waiting_records()
         step = self._step
         if step is not None and self._now_ms() - step.responded_ms > self._hung_after_ms:
             return Health(
                 "hung", f"A step is blocking the event loop at {describe_work(step.work)}.", waiting
             )
+
         if task_ids := list(self.hung_calls.values()):
             return Health("hung", f"A call in task {task_ids[0]} can't be cancelled.", waiting)
         return Health.of_reader(waiting)
@@ -88,11 +89,12 @@ class Progress:
     def waiting_records(self) -> tuple[WaitingRecord, ...]:
         now_ms = self._now_ms()
         wall_ms = int(self._wall_s() * 1000)
-        found = self._watch.waiting_records(now_ms, wall_ms)
+        waiting = self._watch.waiting_records(now_ms, wall_ms)
         if (step := self._step) is None:
-            return found
-        # The other records of the open transaction only wait for this step.
-        failed = {record.partition: record for record in found if record.error_class}
+            return waiting
+
+        # The other records in the open transaction are only waiting for this step.
+        failed = {record.partition: record for record in waiting if record.error_class}
         partition, offset = position_of(step.work)
         is_known = partition in failed and failed[partition].offset == offset
         if not is_known and (running_ms := now_ms - step.began_ms) >= self._stall_timeout_ms:
@@ -102,9 +104,10 @@ class Progress:
         return tuple(failed.values())
 
     def identify(self, position: Position) -> tuple[str | None, Identity]:
-        """Return what waits at a position, and the id of its task if that has failed."""
+        """Identify the work that is waiting at a position, along with its task id if it has failed."""
         failed = self._failed.get(position)
         step = self._step
+
         task_id = None if failed is None else failed.task_id
         if step is not None and position_of(step.work) == position:
             is_slow = self._now_ms() - step.began_ms >= self._stall_timeout_ms
@@ -113,7 +116,7 @@ class Progress:
         return task_id, (position, None, None) if failed is None else identity_of(failed.work)
 
     def begin_again(self, position: Position) -> None:
-        """Start a new wait at a position, to which earlier requests of operators do not apply."""
+        """Start a new wait at a position, so that earlier operator requests no longer apply to it."""
         self._watch.finish(*position, self._now_ms())
         self._watch.begin(*position, self._now_ms())
 
@@ -121,7 +124,7 @@ class Progress:
         return self._watch.is_unfinished(*position)
 
     def enter_step(self, task: StreamTask, call_work: Work | None = None, running_s: float = 0) -> None:
-        """Called before the steps of a task run, and regularly while a call has run for `running_s`."""
+        """Called before a task's steps run, and periodically during a call that is `running_s` old."""
         now_ms = self._now_ms()
         self._step = _Step(task, call_work, now_ms - int(running_s * 1000), now_ms)
 
@@ -129,35 +132,36 @@ class Progress:
         self._step = None
 
     def begin(self, task: StreamTask, record: RawRecord) -> None:
-        """Called with the next record of a task."""
+        """Called with the record that a task is about to process."""
         if task.id not in self._first:
             self._first[task.id] = position_of(record)
             self._watch.begin(*position_of(record), self._now_ms())
 
     def hold(self, task: StreamTask) -> None:
-        """Called if a task has nothing to commit, and its next record waits for another task."""
+        """Called when a task has nothing to commit and its next record is waiting for another task."""
         if self._first.pop(task.id, None):
             self._forget_others()
 
     def fail(self, task: StreamTask, failure: Failure) -> None:
-        """Called while a step runs, if it has failed and its task must start again."""
+        """Called from within a step that has failed, when its task must restart."""
         self._first.pop(task.id, None)
         work, error = failure
         position = position_of(work)
         now_ms = self._now_ms()
         expires_ms = now_ms + _EXPIRY_MS if is_replay(work) or isinstance(work, TimerCall) else None
         self._failed[position] = _Failed(task.id, work, expires_ms)
+
         self._forget_others()
         self._watch.begin(*position, now_ms if self._step is None else self._step.began_ms)
         self._watch.fail(*position, error)
 
     def abort(self, error: Exception) -> None:
-        """Called when a transaction has failed, although no step has."""
+        """Called when a transaction fails even though none of its steps did."""
         for position in self._first.values():
             self._watch.fail(*position, error)
 
     def commit(self, task: StreamTask, replayed: Iterable[RawRecord]) -> None:
-        """Called when a transaction with work of `task` is committed."""
+        """Called when a transaction that includes work from `task` commits."""
         first = self._first.pop(task.id, None)
         if first is not None and first not in self._failed:
             self._finish(first)
@@ -165,24 +169,32 @@ class Progress:
             self._finish(position)
 
     def update(self, tasks: Collection[StreamTask], assigned: Container[str], held: Container[str]) -> None:
-        """Forget the records that are committed, or whose task has moved. Called between transactions.
+        """Forget records that have been committed or whose task has moved. Called between transactions.
 
-        `tasks` are running. `assigned` has the ids of all active tasks, and `held` those that back off.
+        `tasks` are the running tasks. `assigned` holds the ids of all active tasks, and `held` the ids of
+        those that are backing off.
         """
         offsets = {partition: offset for task in tasks for partition, offset in task.offsets.items()}
         for task_id, position in list(self._first.items()):
             if task_id not in assigned or _is_before(position, offsets):
                 del self._first[task_id]
+
         for position, (task_id, _, expires_ms) in list(self._failed.items()):
             has_expired = task_id not in held and self._now_ms() > (expires_ms or inf)
             if task_id not in assigned or has_expired:
                 del self._failed[position]
             elif expires_ms is None and _is_before(position, offsets):
                 self._finish(position)
+
         self._forget_others()
+
         assert self._step is None, "no step runs between transactions"
-        assert all(self.is_unfinished(position) for position in self._failed), "health knows each failure"
-        assert all(failed.task_id in assigned for failed in self._failed.values()), "only own tasks wait"
+        assert all(self.is_unfinished(position) for position in self._failed), (
+            "every failure is visible to the health check"
+        )
+        assert all(failed.task_id in assigned for failed in self._failed.values()), (
+            "only assigned tasks can be waiting"
+        )
 
     def _finish(self, position: Position) -> None:
         self._failed.pop(position, None)

@@ -1,4 +1,4 @@
-"""Deletes the records of repartition topics that the application has processed.
+"""Purges processed records from repartition topics.
 
 Brokers retain these topics indefinitely, so that no record is deleted too early.
 """
@@ -18,14 +18,14 @@ from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.offset_metadata import decode_metadata, short_id
 
 _INTERVAL_S: Final = 30
-"""The default of `repartition.purge.interval.ms` in Kafka Streams."""
+"""Matches the default `repartition.purge.interval.ms` in Kafka Streams."""
 _log = logging.getLogger("ottla.streams")
 
 
 async def purge_repartition_topics(
     cluster: Cluster, topology: Topology, tasks: Callable[[], Iterable[StreamTask]]
 ) -> None:
-    """Delete the records before the committed offsets of `tasks` every 30 seconds, until cancelled."""
+    """Every 30 seconds until cancelled, delete the records that `tasks` have committed."""
     topics = set(map(topology.topic, topology.repartition_topics))
     while True:
         inputs = [
@@ -48,15 +48,17 @@ async def purge_repartition_topics(
 
 
 async def _delete_processed(cluster: Cluster, group_id: str, inputs: list[TopicPartition]) -> None:
-    """Delete the records before the committed offsets. Raises ApiError, CallTimedOut."""
+    """Delete the records before the committed offsets. Raises ApiError or CallTimedOut."""
     if not inputs:
         return
+
     committed = await cluster.call(fetch_offsets(group_id, inputs))
     view = await cluster.refresh({partition.topic for partition in committed})
-    offsets = {  # an offset of a deleted topic would delete unprocessed records of its successor
+    offsets = {  # if a topic was recreated, its old offset would delete unprocessed records
         partition: commit.offset
         for partition, commit in committed.items()
         if decode_metadata([commit.metadata]).topic_ids.get(partition.topic)
         in (None, short_id(view.topic_id(partition.topic)))
     }
+
     (await delete_before(cluster, offsets)).complete()

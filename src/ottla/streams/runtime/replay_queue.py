@@ -1,4 +1,4 @@
-"""Passes the requests of operators to the tasks: replays, and skips of records that wait."""
+"""Delivers operator requests to the tasks: replaying dead letters, and skipping blocked records."""
 
 import asyncio
 from collections.abc import Iterable, Sequence
@@ -17,7 +17,10 @@ from ottla.streams.tasks.task import StreamTask
 
 
 class DeadLetterReplays(ReplayTarget):
-    """The replays for one process. Those that a failure discards have no receipt, so they come again."""
+    """Queues a process's replays.
+
+    If a failure discards a replay, no receipt is written for it, so it is delivered again.
+    """
 
     def __init__(self, progress: Progress, retries: Retries) -> None:
         self._progress = progress
@@ -33,7 +36,7 @@ class DeadLetterReplays(ReplayTarget):
         return bool(self._waiting)
 
     async def owned(self, origins: set[TopicPartition]) -> set[TopicPartition]:
-        """Leave out the tasks that back off, so that their replays do not hold those of other tasks."""
+        """Exclude tasks that are backing off, so that their replays don't block other tasks' replays."""
         return origins & self._free_partitions()
 
     def _free_partitions(self) -> set[TopicPartition]:
@@ -65,7 +68,7 @@ class DeadLetterReplays(ReplayTarget):
             await self._is_committed.wait()
 
     def set_tasks(self, tasks: Iterable[StreamTask]) -> None:
-        """Called between transactions. Drops the waiting replays, because their owners may have changed."""
+        """Called between transactions. Drops pending replays, because their owners may have changed."""
         self._tasks = {partition: task for task in tasks for partition in task.inputs()}
         self._waiting.clear()
         self.started.clear()
@@ -77,9 +80,10 @@ class DeadLetterReplays(ReplayTarget):
             del self._waiting[0]
         if not self._waiting or self._tasks[self._waiting[0].letter.origin] is not task:
             return []
+
         replay = self._waiting.pop(0)
         self.started.setdefault(task, []).append(replay)
-        return [without_writer(replay.record)]  # a letter without content is read from its origin
+        return [without_writer(replay.record)]  # an empty dead letter is read from its origin
 
     async def write_receipts(self, producer: Producer) -> None:
         for replays in self.started.values():
@@ -88,7 +92,7 @@ class DeadLetterReplays(ReplayTarget):
                 await producer.enqueue(topic, value, key=key, partition=0)
 
     def after_commit(self) -> None:
-        """Drops the replays of tasks that have begun to back off. They come again."""
+        """Drop the replays for tasks that have started backing off. They will be delivered again."""
         self.started.clear()
         self._waiting = self._of_free_tasks(self._waiting)
         if not self._waiting:

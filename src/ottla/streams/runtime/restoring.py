@@ -1,4 +1,4 @@
-"""Restores state from changelogs: for active tasks that start here, and for standby and warm-up tasks."""
+"""Restores state from changelogs, for starting active tasks and for standby and warm-up tasks."""
 
 import asyncio
 import logging
@@ -67,7 +67,7 @@ class StateCopy:
             TopicPartition(topology.topic(topic), id_.partition) for topic in subtopology.topics
         ]
         self.absent: frozenset[TopicPartition] = frozenset()
-        """The partitions of `all_inputs` that do not exist. See `partition_counts.py`."""
+        """The partitions in `all_inputs` that don't exist. See `partition_counts.py`."""
         self._store_names = subtopology.stores
         self.stores = self._create_stores()
         """The stores by changelog partition."""
@@ -75,7 +75,7 @@ class StateCopy:
         self.start: TaskStart | None = None
         """The start offsets, if the task will run in this process.
 
-        The task starts once all changelogs are read up to `limits`.
+        The task starts once all changelogs have been read up to `limits`.
         """
         self.lookup: asyncio.Task[None] | None = None
         """The background task that looks up the offsets from which to read."""
@@ -87,11 +87,11 @@ class StateCopy:
         self.has_records = False
         """Whether any changelog had records. Input topics that serve as changelogs do not count."""
         self.becomes_active = False
-        """Whether the task starts in this process when its state is restored."""
+        """Whether the task will start in this process once its state has been restored."""
         self.offsets_to_restore = 0
         """The number of offsets that remained to be restored when `start` was set."""
         self.first_ends: Mapping[TopicPartition, int] | None = None
-        """The ends of the changelogs when the copy began to read them."""
+        """The changelogs' end offsets at the time when the copy started reading them."""
 
     @property
     def inputs(self) -> list[TopicPartition]:
@@ -125,7 +125,7 @@ class StateCopy:
         return self.topology.stores[next(names)].changelog_retention_ms is None
 
     def clear(self, changelog_ids: str) -> None:
-        """Delete the state, to restore it from the topics with these ids."""
+        """Delete the state, so that it can be restored from the topics with these ids."""
         self.state.clear(changelog_ids)
         self.stores = self._create_stores()
         self.has_records = False
@@ -141,7 +141,7 @@ class StateCopy:
 
 
 class Restorer:
-    """Keeps copies of state up to date while `run` is running."""
+    """Keeps state copies up to date for as long as `run` is running."""
 
     def __init__(
         self,
@@ -163,27 +163,29 @@ class Restorer:
         self._listener = listener
         self.copies: dict[TaskId, StateCopy] = {}
         self._by_changelog: dict[TopicPartition, StateCopy] = {}
-        """The copies whose changelogs are read now."""
+        """The copies whose changelogs are currently being read."""
         self.progress: Mapping[TaskId, ChangelogProgress] = {}
-        """How far each copy is restored, if known. Replaced as a whole, so that other threads can read it."""
+        """Each copy's restore progress, where known. It is replaced rather than mutated, so that other
+        threads can read it."""
         self._failure: Exception | None = None
         self._background = Background(self._on_error)
         self._changed = asyncio.Event()
 
     def add(self, copy: StateCopy, *, becomes_active: bool) -> None:
-        """Read the changelogs of a copy.
+        """Start reading a copy's changelogs.
 
         With `becomes_active`, `take_restored` returns the copy once it is fully restored.
         """
         is_known = self.copies.get(copy.id) is copy
         if is_known and copy.becomes_active == becomes_active:
             return
+
         self.copies[copy.id] = copy
         copy.becomes_active = becomes_active
         self._look_up(copy)
 
     def remove(self, id_: TaskId) -> StateCopy:
-        """Stop reading the changelogs of a task, and return its state."""
+        """Stop reading a task's changelogs, and return its state."""
         copy = self.copies.pop(id_)
         if copy.lookup is not None:
             copy.lookup.cancel()
@@ -207,7 +209,7 @@ class Restorer:
         return [self.remove(copy.id) for copy in complete]
 
     async def run(self) -> None:
-        """Read changelogs until cancelled. Raises TopologyError, ApiError."""
+        """Read changelogs until cancelled. Raises TopologyError or ApiError on a fatal error."""
         self._background.start(retry_during_outages(self._follow_committed_offsets))
         try:
             while True:
@@ -237,6 +239,7 @@ class Restorer:
         if (absent := await find_absent(self._cluster, copy.topology, copy.all_inputs)) != copy.absent:
             self._unassign(copy)
             copy.set_absent(absent)
+
         if copy.becomes_active:
             start = await self._start_offsets.find(copy.id, copy.inputs, list(copy.stores))
             _set_limits(copy, start.committed, start.metadata)
@@ -245,6 +248,7 @@ class Restorer:
             start = None
             await self._update_limits([copy])
             offset_ranges = await find_offset_ranges(self._cluster, copy.stores)
+
         limits = {
             partition: min(offset_range.end, copy.limits.get(partition, offset_range.end))
             for partition, offset_range in offset_ranges.items()
@@ -252,6 +256,7 @@ class Restorer:
         self._clear_if_stale(copy, offset_ranges, limits)
         copy.first_ends = copy.first_ends or limits
         self._assign(copy, offset_ranges, limits)
+
         if start is not None:
             copy.limits = limits
             copy.start = start
@@ -265,13 +270,18 @@ class Restorer:
         offset_ranges: Mapping[TopicPartition, OffsetRange],
         limits: Mapping[TopicPartition, int],
     ) -> None:
-        """Delete state from deleted topics or another cluster, or ahead of its changelog or limit."""
+        """Delete the state if it can't be trusted.
+
+        That is the case if it comes from deleted topics or from another cluster, or if it is ahead of its
+        changelog or limit.
+        """
         ids = changelog_ids(self._cluster.view, (found.topic_id for found in offset_ranges.values()))
         is_ahead = any(
             copy.state.offsets.get(partition, 0)
             > (limits[partition] if copy.becomes_active else offset_range.end)
             for partition, offset_range in offset_ranges.items()
         )
+
         if ids != copy.state.changelog_ids or is_ahead:
             if any(copy.state.offsets.values()):
                 _log.warning(_STALE, copy.id)
@@ -284,24 +294,25 @@ class Restorer:
         offset_ranges: Mapping[TopicPartition, OffsetRange],
         limits: Mapping[TopicPartition, int],
     ) -> None:
-        """Let the consumer read the changelogs of a copy, from the offsets that its state has reached."""
+        """Assign a copy's changelogs to the consumer, starting at the offsets that its state reached."""
         new = [partition for partition in copy.stores if partition not in self._by_changelog]
         self._by_changelog |= dict.fromkeys(copy.stores, copy)
         self._consumer.assign(self._by_changelog)
+
         for partition in new:
-            known = copy.state.offsets.get(partition, 0)
+            restored_offset = copy.state.offsets.get(partition, 0)
             (topic_id, start, _) = offset_ranges[partition]
-            copy.has_records |= known > 0 and partition not in copy.inputs
+            copy.has_records |= restored_offset > 0 and partition not in copy.inputs
             if copy.keeps_all_keys(partition):
-                warn_if_incomplete(partition, known, min(start, limits[partition]))
-            seek_in_topic(self._consumer, partition, max(start, known), topic_id)
+                warn_if_incomplete(partition, restored_offset, min(start, limits[partition]))
+            seek_in_topic(self._consumer, partition, max(start, restored_offset), topic_id)
         self._consumer.resume(copy.stores)
 
     def _missing_offsets(self, copy: StateCopy) -> int:
         return sum(max(0, limit - self._position(partition)) for partition, limit in copy.limits.items())
 
     def _report_progress(self, copy: StateCopy) -> None:
-        """Log the progress and call the listener, if the task waits for its state."""
+        """Log the progress and call the listener, if the task is waiting for its state."""
         total = copy.offsets_to_restore
         if copy.start and total:
             progress = RestoreProgress(copy.id, total - self._missing_offsets(copy), total)
@@ -311,10 +322,10 @@ class Restorer:
                 self._listener(progress)
 
     async def _follow_committed_offsets(self) -> None:
-        """Report progress and update the limits of copies every second.
+        """Report progress and update the copies' limits once per second.
 
-        The changelog of a table can be an input topic. Its copy must not contain records that the task has
-        not processed yet, so it is only read up to the committed offset.
+        A table's changelog may be an input topic. In that case, the copy must not contain records that the
+        task hasn't processed yet, so the topic is read only up to the committed offset.
         """
         while True:
             await asyncio.sleep(_LIMITS_INTERVAL_S)
@@ -328,13 +339,19 @@ class Restorer:
         copies = [copy for copy in copies if copy.stores]
         if not copies:
             return
+
         inputs = [partition for copy in copies for partition in copy.inputs]
-        found = await self._cluster.call(fetch_offsets(copies[0].topology.application_id, inputs))
+        committed = await self._cluster.call(fetch_offsets(copies[0].topology.application_id, inputs))
+
         for copy in copies:
             if not copy.becomes_active:
-                own = {partition: found[partition] for partition in copy.inputs if partition in found}
-                metadata = decode_metadata(commit.metadata for commit in own.values())
-                _set_limits(copy, {partition: commit.offset for partition, commit in own.items()}, metadata)
+                commits = {
+                    partition: committed[partition] for partition in copy.inputs if partition in committed
+                }
+                metadata = decode_metadata(commit.metadata for commit in commits.values())
+                _set_limits(
+                    copy, {partition: commit.offset for partition, commit in commits.items()}, metadata
+                )
 
     def _update_progress(self) -> None:
         progress = {}
@@ -355,7 +372,7 @@ class Restorer:
         return self._consumer.position(changelog) or 0
 
     def _is_restored(self, copy: StateCopy) -> bool:
-        """Return whether all records were applied. The consumer's position alone does not show this."""
+        """Return whether all records have been applied, which the consumer's position can't show."""
         return all(
             copy.state.offsets.get(partition, 0) >= copy.limits[partition] for partition in copy.stores
         )
@@ -370,6 +387,7 @@ class Restorer:
                 self._unassign(copy)
                 self._look_up(copy)
             return
+
         by_changelog = defaultdict[TopicPartition, list[RawRecord]](list)
         for partition, records in groupby(polled, partition_of):
             by_changelog[TopicPartition(*partition)] += records
@@ -378,6 +396,7 @@ class Restorer:
                 self._apply(
                     self._by_changelog[topic_partition], topic_partition, by_changelog[topic_partition]
                 )
+
         for copy in dict.fromkeys(self._by_changelog.values()):
             # The consumer skips transaction markers, so its position can be beyond the limit.
             offsets = {
@@ -393,13 +412,15 @@ class Restorer:
                     if offset > copy.state.offsets.get(topic_partition, -1)
                 }
             )
+
         self._update_progress()
 
     def _apply(self, copy: StateCopy, changelog: TopicPartition, records: list[RawRecord]) -> None:
-        """Apply records up to their changelog's limit, or a registry outage. The rest is read again later."""
+        """Apply records until the changelog's limit or a registry outage. The rest are reread later."""
         count = bisect_left(records, copy.limits.get(changelog, maxsize), key=attrgetter("offset"))
         store = copy.stores[changelog]
         decoded = copy.decoded_tables.get(changelog.topic)
+
         for index, record in enumerate(records[:count]):
             try:
                 if decoded is not None:
@@ -412,9 +433,11 @@ class Restorer:
                 _log.warning("The table of %s waits for the schema registry. %s", changelog.topic, error)
                 count = index
                 break
+
         if count < len(records):
             self._consumer.pause([changelog])  # `_follow_committed_offsets` resumes it
             self._consumer.seek(changelog, records[count].offset)
+
         copy.has_records |= count > 0 and changelog not in copy.inputs
         self._metrics.count_restored(copy.id, count, becomes_active=copy.becomes_active)
 
@@ -428,7 +451,7 @@ def _set_limits(copy: StateCopy, committed: Mapping[TopicPartition, int], metada
 
     Raises TopologyError if the store formats in `metadata` are incompatible with the topology.
     """
-    check_formats(copy.topology, metadata)  # processes with other steps may have committed meanwhile
+    check_formats(copy.topology, metadata)  # another version of the application may have committed since
     copy.limits = {
         partition: committed.get(partition, 0) for partition in copy.inputs if partition in copy.stores
     }

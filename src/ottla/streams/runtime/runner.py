@@ -1,12 +1,12 @@
-"""Runs the tasks of this process.
+"""The main loop, which runs this process's tasks.
 
 A runner passes through four phases:
 
 1. Connect (`_connect`): check the topology against the last commits, and restore the global tables.
 2. Join (`run`): start the heartbeats, the restorer and the other background work.
-3. Process (`_try_process`): apply the assignment and run a transaction, in turns. After an abort, this phase
-   begins again with a new producer and a new `TaskExecutor`.
-4. End (`has_ended`): close the stores, and only then stop the heartbeats, so that the next owner of a task
+3. Process (`_try_process`): alternate between applying the assignment and running a transaction. After an
+   abort, this phase restarts with a new producer and a new `TaskExecutor`.
+4. Shut down (`has_ended`): close the stores, and only then stop the heartbeats, so that a task's next owner
    can open its state.
 
 An assigned task is in one of these states:
@@ -16,9 +16,9 @@ An assigned task is in one of these states:
     restoring    `Restorer.copies`         running, when its stores have caught up with their changelogs
     running      `TaskManager.tasks`       restoring, when its work is discarded or aborted; or standby
 
-A task changes its state only between transactions. After a failed step, it also backs off (`Retries.held`):
-it is restored meanwhile if necessary, but processes nothing. `task_executor.py` has the states of a running
-task within a transaction.
+A task changes state only between transactions. After a step fails, the task also backs off (`Retries.held`),
+during which it is restored if necessary but doesn't process anything. `task_executor.py` describes the states
+that a running task passes through within a transaction.
 """
 
 import asyncio
@@ -91,9 +91,9 @@ from ottla.streams.topology.stored_formats import check_formats
 from ottla.streams.topology.subjects import register_schemas
 
 _POLL_MS: Final = 100
-"""The poll timeout. It bounds the time until the runner notices `stopped` or a new assignment."""
+"""The poll timeout, which bounds how long the runner takes to notice `stopped` or a new assignment."""
 _RESTORING_POLL_MS: Final = 10
-"""The poll timeout while a task waits for its state."""
+"""The poll timeout while a task is waiting for its state."""
 _FENCED: Final = (ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.PRODUCER_FENCED)
 _ABORTED: Final = frozenset(
     {
@@ -106,9 +106,9 @@ _ABORTED: Final = frozenset(
         ErrorCode.UNKNOWN_PRODUCER_ID,
         ErrorCode.INVALID_TXN_STATE,
         ErrorCode.TRANSACTION_ABORTABLE,
-        ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,  # a topic that was created again has no sequence numbers
-        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,  # if it is not created again, the coordinator reports it
-        ErrorCode.NETWORK_EXCEPTION,  # the next producer could not connect, because no broker was reachable
+        ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,  # a recreated topic has lost its sequence numbers
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,  # the coordinator reports it if it isn't recreated
+        ErrorCode.NETWORK_EXCEPTION,  # the new producer couldn't reach any broker
     }
 )
 """Errors after which the same records can be processed again, by this process or another one."""
@@ -148,9 +148,9 @@ class Runner:
         create_state: StateFactory | None = None,
         run_heartbeats: Callable[[Work], Work] = run_in_background_thread,
     ) -> None:
-        """`worker` is a number that distinguishes processes with the same state directory and id.
+        """`worker` is a number that distinguishes processes that share a state directory and id.
 
-        `run_heartbeats` runs a coroutine that continues while a step blocks the event loop.
+        `run_heartbeats` runs a coroutine in such a way that it continues while a step blocks the event loop.
         """
         self._run_heartbeats = run_heartbeats
         self._create_state = create_state or open_state(settings, topology, directory.path)
@@ -159,20 +159,25 @@ class Runner:
         self._path = directory.path
         self._process_id = directory.process_id
         self._worker = worker
+
         self.endpoint: HostInfo | None = None
         """Where this process serves interactive queries."""
         if settings.endpoint is not None:
             host, port = settings.endpoint
             self.endpoint = HostInfo(host, port + worker - 1)
+
         self.router: Router | None = None
         """The router for queries. None until this process is a member of the group."""
+
         self._retries = Retries(settings.failure_policy, can_skip=settings.can_skip_records)
-        """Outlives tasks and executors, as `_progress` does, so that an abort resets no count of attempts."""
+        """Like `_progress`, this outlives tasks and executors, so that an abort doesn't reset attempt
+        counts."""
         self._registry = RegistryWait()
         self._outputs = OutputTopics(topology, settings.dead_letter_topic)
         self._progress = Progress(settings)
         self.replays = DeadLetterReplays(self._progress, self._retries)
-        """The target for the requests of operators."""
+        """Receives operators' replay and skip requests."""
+
         self._consumer: RawConsumer | None = None
         self._membership: Membership | None = None
         """Set once, in phase 2, after `_consumer`, `_restorer` and `_manager`. All four outlive aborts."""
@@ -180,20 +185,24 @@ class Runner:
         self.global_tables = GlobalTables(topology, self._skipper, self._create_state, worker)
         self.metrics = StreamsMetrics(topology, self._progress.waiting_records)
         self._manager: TaskManager | None = None
-        """Has the running tasks. After they change, the executor needs `set_tasks` before its next poll."""
+        """Owns the running tasks. Whenever they change, call the executor's `set_tasks` before its next
+        poll."""
         self._restorer: Restorer | None = None
         self._executor: TaskExecutor | None = None
-        """The executor of the latest producer. None before phase 3."""
+        """The executor for the current producer, or None before phase 3."""
+
         self.failure: Exception | None = None
-        """The error with which the application has failed. Background work sets it, and phase 3 raises it."""
+        """The error that stopped the application. Background work sets it, and phase 3 raises it."""
         self.has_ended = False
         """Whether the stores are closed or about to be closed."""
         self.thread_id = get_ident()
         """The only thread that may use the stores, because an LMDB transaction belongs to one thread."""
         self.is_paused: Callable[[], bool] = lambda: False
-        """While it returns True, tasks process no records and call no timers (KIP-834)."""
+        """While this returns True, tasks don't process records or fire timers (KIP-834)."""
+
         self._transaction_began_s = -inf
-        """When the last transaction began. It tells a timeout from fencing by another process."""
+        """When the last transaction started, which distinguishes a timeout from being fenced by another
+        process."""
         self._removed_repartitions: set[str] = set()
         """Removed repartition topics, to be checked for unprocessed records.
 
@@ -201,13 +210,15 @@ class Runner:
         by then.
         """
         self._can_take_over = False
-        """Whether `check_takeover` has passed. It runs only while another version has the tasks."""
+        """Whether `check_takeover` has passed. The check runs only while another version owns the tasks."""
         self._leaves_group: bool | None = None
-        """The argument of `stop`."""
+        """The `leave_group` argument that was passed to `stop`."""
+
         self.running = asyncio.Event()
-        """Set when the first tasks have restored their state and are running, or run in an older version."""
+        """Set once the first tasks have restored their state and are running, or are still being run by an
+        older version."""
         self.stopped = asyncio.Event()
-        """Set it to finish the current transaction and end `run`."""
+        """Set this to make `run` finish the current transaction and return."""
 
     @property
     def _member_id(self) -> str:
@@ -215,12 +226,12 @@ class Runner:
 
     @property
     def tasks(self) -> list[StreamTask]:
-        """The tasks that process records here."""
+        """The tasks that are processing records in this process."""
         return [] if self._manager is None else list(self._manager.tasks.values())
 
     @property
     def is_idle(self) -> bool:
-        """Whether this process has started, has committed all its results, and waits for records."""
+        """Whether this process has started, has committed all its results, and is waiting for records."""
         return self.running.is_set() and self._executor is not None and self._executor.is_idle
 
     @property
@@ -232,16 +243,19 @@ class Runner:
             return Health("stopped")
         if self._membership is None or self._consumer is None or self._manager is None:
             return Health("starting", self._registry.reason or self.global_tables.registry.reason)
+
         health = self._progress.health()
         if not health.is_alive:
             return health
         if outage := self._outage(self._membership, self._manager):
             return Health("waiting", outage, health.waiting_records)
+
         if self._membership.awaits_old_version:
             obstacle = self._outputs.obstacle if self._can_take_over else _CHECKING
             return Health("starting", obstacle) if obstacle else Health("running", _OLD_VERSION)
         if not health:
             return health
+
         obstacle = self._obstacle(self._membership, self._manager)
         if obstacle or not self.running.is_set():
             return Health(
@@ -264,10 +278,10 @@ class Runner:
     def replicas(self, store: str, allow_stale: bool = False) -> list[Replica]:
         """Return this process's partitions of a store. With `allow_stale`, include standby replicas."""
         tasks = self.global_tables.tasks if store in self.global_tables.stores else self.tasks
-        found = [Replica.of_task(task, store) for task in tasks if store in task.stores]
+        replicas = [Replica.of_task(task, store) for task in tasks if store in task.stores]
         if allow_stale and self._restorer is not None and not self.has_ended:
-            found += filter(None, (copy.replica(store) for copy in self._restorer.copies.values()))
-        return found
+            replicas += filter(None, (copy.replica(store) for copy in self._restorer.copies.values()))
+        return replicas
 
     def stop(self, *, leave_group: bool | None) -> None:
         """Set `stopped`, and choose whether to leave the group, as in `App.stop`."""
@@ -282,6 +296,7 @@ class Runner:
             )
         if not self._topology.waits_for_inputs:
             _log.warning(_NOT_WAITING)
+
         description = self._describe_member()
         async with AsyncExitStack() as stack:
             stack.push(self._on_end)
@@ -289,6 +304,7 @@ class Runner:
             if connected is None:
                 return
             (consumer, changelog_consumer, global_consumer), committed = connected
+
             self._consumer = consumer
             offsets_cluster = Cluster(self._settings.addresses, self._settings)
             stack.push_async_callback(offsets_cluster.close)
@@ -297,27 +313,31 @@ class Runner:
             cluster = Cluster(self._settings.addresses, self._settings)
             self._membership = membership = Membership(cluster, description, manager.progress)
             await self._serve_queries(stack, Locator(self._topology, cluster_of(consumer), membership))
+
             heartbeats = Background(self._on_error)
             background = Background(self._on_error)
-            stack.push_async_callback(heartbeats.stop)  # other processes may then open the state
+            stack.push_async_callback(heartbeats.stop)  # runs last, so that others can then open the state
             stack.callback(manager.close)
             stack.push_async_callback(background.stop)
+
             heartbeats.start(self._run_heartbeats(membership.run(lambda: self._leaves_group)))
             background.start(restorer.run())
             background.start(self._outputs.find(offsets_cluster))
             background.start(self.global_tables.run(global_consumer, offsets_cluster.view))
             background.start(refresh_regularly(offsets_cluster, self._topics_that_can_grow))
             self._start_maintenance(background, cluster_of(consumer), manager)
+
             if topic := self._settings.dead_letter_topic:
                 reader = reader_name("streams", self._topology.application_id)
                 background.start(follow_requests(self._settings, topic, reader, self.replays))
                 events = (self.replays.requests.first_reads[topic], self.stopped)
                 waits = [background.start(_until_set(event)) for event in events]
                 await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
-            stack.push(self._on_end)  # also before the stores are closed
+
+            stack.push(self._on_end)  # pushed again so that it also runs before the stores close
             while not self.stopped.is_set():
                 await self._try_process(consumer, membership, offsets_cluster)
-                if self.failure is not None:  # a background task has ended, which no retry can undo
+                if self.failure is not None:  # a background task died, which retrying can't fix
                     raise self.failure
 
     def _describe_member(self) -> MemberDescription:
@@ -326,7 +346,7 @@ class Runner:
         if instance_id is not None:
             instance_id = f"{instance_id}-{self._worker}"
             if self._settings.state_store == "memory":
-                process_id = instance_id  # a new one would cause a rebalance
+                process_id = instance_id  # a new id would trigger a rebalance
         return MemberDescription(
             self._topology.application_id,
             self._member_id,
@@ -371,7 +391,7 @@ class Runner:
             await stack.enter_async_context(server.running())
 
     def _start_maintenance(self, background: Background, cluster: Cluster, manager: TaskManager) -> None:
-        """Refresh the limits of topics, purge repartition topics and delete unused state regularly."""
+        """Start the periodic jobs that refresh topic limits, purge repartitions and delete unused state."""
         if self._skipper is not None:
             background.start(refresh_limits(cluster, self._skipper, self._settings.metadata_max_age_ms))
         background.start(self._purge(cluster, manager))
@@ -390,20 +410,23 @@ class Runner:
         telemetry = Telemetry(cluster_of(consumers[0]), "stream", metrics=self.metrics.pushed)
         telemetry.start()
         stack.push_async_callback(telemetry.close)
+
         committed = await cluster_of(consumers[0]).call(fetch_offsets(self._topology.application_id, None))
         metadata = decode_metadata(commit.metadata for commit in committed.values())
         check_formats(self._topology, metadata)
-        check_table_aggregations(self._topology, committed)  # first: rewinding a table would count twice
+        check_table_aggregations(self._topology, committed)  # first, as rewinding a table would double-count
         check_tables_are_complete(self._topology, committed, cluster_of(consumers[0]).address)
         await retry_during_outages(
             partial(check_tasks, cluster_of(consumers[0]), self._topology, self._settings, committed)
         )
         await extend_changelogs(cluster_of(consumers[0]), self._topology, metadata)
         self._removed_repartitions = removed_repartitions(self._topology, committed)
+
         if self._path is not None and self._settings.state_cleanup_dir_max_age_ms is not None:
             await delete_unused_state(self._path, self._settings.state_cleanup_dir_max_age_ms)
         if topic := self._settings.dead_letter_topic:
             await create_dead_letter_topic(cluster_of(consumers[0]), topic)
+
         stack.callback(self.global_tables.close)
         await self.global_tables.restore(consumers[-1])
         return consumers, committed
@@ -427,7 +450,7 @@ class Runner:
         await purge_repartition_topics(cluster, self._topology, manager.tasks.values)
 
     async def _unless_stopped(self, work: Coroutine[Any, Any, Result]) -> Result | None:
-        """Return the result of `work`. If `stopped` is set earlier, cancel `work` and return None."""
+        """Return the result of `work`, or cancel it and return None if `stopped` is set first."""
         working = asyncio.create_task(work)
         stopping = asyncio.create_task(self.stopped.wait())
         try:
@@ -441,17 +464,19 @@ class Runner:
     async def _try_process(
         self, consumer: RawConsumer, membership: Membership, offsets_cluster: Cluster
     ) -> None:
-        """Process records until `stopped` is set. After an aborted transaction, restore the state.
+        """Process records until `stopped` is set, restoring the state if a transaction aborts.
 
-        New partitions of the inputs appear in the view of `offsets_cluster`.
+        New input partitions are discovered through the view of `offsets_cluster`.
         """
         assert self._manager is not None, "set before"
+
         transactional_id = f"{self._topology.application_id}-{self._member_id}"
         producer = Producer(
             **self._settings.producer_settings,
             transactional_id=transactional_id if self._settings.is_exactly_once else None,
         )
         cluster_of(producer).never_created = self._topology.internal_topics()
+
         background = Background(self._on_error)
         try:
             async with producer:
@@ -496,7 +521,7 @@ class Runner:
             await background.stop()
 
     async def _can_repeat(self, error: ApiError, consumer: RawConsumer, producer: Producer) -> bool:
-        """Return whether to process the records again after this error, perhaps to skip one of them."""
+        """Return whether to reprocess the records after this error, possibly skipping one of them."""
         view = cluster_of(producer).view
         skipper = self._skipper
         if error.code in REFUSED_RECORD:
@@ -514,7 +539,7 @@ class Runner:
     def _change_id_unless_timed_out(self, membership: Membership) -> None:
         """Change this process's id after its producer was fenced, unless the transaction had timed out.
 
-        Without a timeout, fencing means that another process uses the same id.
+        If there was no timeout, the fencing means that another process is using the same id.
         """
         open_s = asyncio.get_running_loop().time() - self._transaction_began_s
         if open_s < self._settings.transaction_timeout_ms / 1000:
@@ -531,28 +556,33 @@ class Runner:
                 raise self.failure
             if membership.awaits_old_version and not self._can_take_over:
                 await self._unless_stopped(self._check_takeover(cluster))
+
             assigned = membership.assigned or manager.assigned
             if assigned.active and self._removed_repartitions:
                 await self._unless_stopped(self._check_removed_repartitions())
                 continue
+
             if any(exists(cluster.view, partition) for partition in manager.absent_inputs):
                 manager.restart()
             if assigned != manager.assigned:
                 manager.assign(assigned)
                 executor.set_tasks(manager.tasks.values())
+
             assert manager.tasks.keys() <= assigned.active, "a task stops before its revocation is confirmed"
             membership.confirm(assigned)
             if manager.start_restored():
                 executor.set_tasks(manager.tasks.values())
+
             self.metrics.update(assigned, is_paused=self.is_paused())
             self._set_state(membership, manager)
             self._forget_finished({str(id_) for id_ in assigned.active})
             await self._run_tasks(membership, manager, executor)
 
     async def _run_tasks(self, membership: Membership, manager: TaskManager, executor: TaskExecutor) -> None:
-        """Run one transaction, or wait briefly. Even a paused process renews its offsets."""
+        """Run one transaction, or wait briefly. Offsets are renewed even while the process is paused."""
         wait_ms = _RESTORING_POLL_MS if manager.is_restoring else _POLL_MS
         is_stable = membership.is_connected and not (membership.obstacle or manager.is_restoring)
+
         if is_stable and executor.is_renewal_due:
             self._transaction_began_s = asyncio.get_running_loop().time()
             await executor.renew_offsets(membership)
@@ -567,7 +597,7 @@ class Runner:
     def _set_state(self, membership: Membership, manager: TaskManager) -> None:
         is_rebalancing = membership.is_waiting or manager.is_restoring
         self.metrics.set_state(is_rebalancing=is_rebalancing)
-        # In a rolling upgrade, the old version is only stopped when this process is ready.
+        # In a rolling upgrade, the old version isn't stopped until this process reports that it is ready.
         if not is_rebalancing or (membership.awaits_old_version and self._can_take_over):
             self.running.set()
 

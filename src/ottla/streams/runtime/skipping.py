@@ -1,4 +1,4 @@
-"""Decides which failed records are skipped, and logs them or makes dead letters of them (KIP-1034)."""
+"""Decides which failed records to skip, and logs them or turns them into dead letters (KIP-1034)."""
 
 import logging
 from collections.abc import Iterable
@@ -35,7 +35,7 @@ _log = logging.getLogger("ottla.streams")
 
 
 class Skipper:
-    """The error handler and the dead-letter topic of an application. All tasks of a process share it."""
+    """Applies the error handler and writes dead letters. Shared by all of a process's tasks."""
 
     def __init__(self, topology: Topology, settings: StreamsSettings, retries: Retries | None = None) -> None:
         """Read the error policy. Raises TopologyError if the application reads its dead-letter topic."""
@@ -45,22 +45,25 @@ class Skipper:
         self._handler = settings.error_handler or log_and_continue
         self.topic = settings.dead_letter_topic
         self._reader = reader_name("streams", topology.application_id)
+
         if any(self.topic in subtopology.sources for subtopology in topology.subtopologies()):
             raise TopologyError(
                 f"The application reads its own dead-letter topic {self.topic}, so a record could fail in "
                 "an endless loop. Choose another dead_letter_topic."
             )
+
         self.max_request_size = settings.max_request_size
         self._default_limits = Limits(settings.max_request_size)
         self.limits: dict[str, Limits] = {}
-        """The limits by topic. The runner fetches them after a broker has refused a result."""
+        """The limits by topic. The runner fetches them after a broker rejects a result."""
         self._fatal_error: Exception | None = None
-        """The last error that was not skipped. Outer steps catch it too, but do not ask the handler again."""
+        """The last error that wasn't skipped. Outer steps catch it too, and must not consult the handler
+        again."""
 
     def check_results(
         self, outputs: Iterable[EncodedRecord], changes: Iterable[ChangelogEntry], now_ms: int
     ) -> None:
-        """Raise InvalidResult if a topic would refuse one of these records."""
+        """Raise InvalidResult if a topic would reject any of these records."""
         for topic, _, key, value, timestamp, headers in outputs:
             if violation := self._limits_of(topic).violation(key, value, timestamp, headers, now_ms):
                 raise InvalidResult(f"A result for the topic {topic} {violation}")
@@ -69,7 +72,7 @@ class Skipper:
                 raise InvalidResult(f"A value for {topic} {violation}")
 
     def give_up(self, failure: Failure) -> bool:
-        """Return whether a record has no attempt left, and is the cause of its error."""
+        """Return whether a record caused its own error and has run out of attempts."""
         if isinstance(failure.error, RegistryError) or is_fatal(failure.error):
             return False
         return self._retries.give_up(failure)
@@ -77,12 +80,13 @@ class Skipper:
     def should_skip(self, failure: Failure) -> bool:
         """Return whether to skip a record.
 
-        Raises the handler's error, or TypeError for an invalid response.
+        Propagates any error from the handler, and raises TypeError if its response is invalid.
         """
         if failure.error is self._fatal_error or not self.give_up(failure):
             return False
         if isinstance(failure.error, SkippedByOperator):
             return True
+
         try:
             response = self._handler(failure)
             if response not in ("continue", "fail"):
@@ -90,6 +94,7 @@ class Skipper:
         except Exception as error:
             self._fatal_error = error
             raise
+
         self._fatal_error = failure.error if response == "fail" else None
         return response == "continue"
 
@@ -98,13 +103,14 @@ class Skipper:
     ) -> list[Output]:
         """Log a skipped record, and return its dead letter, if any.
 
-        Global tables have no dead letters, because every process would write the same dead letter (KIP-1270).
+        Global tables don't produce dead letters, because every process would write the same one (KIP-1270).
         """
         work, error = failure
         record = _as_record(work, now_ms)
         if self.topic is None or is_global:
             _log.warning("Skipped %s: %s", describe_work(work), loggable_traceback(error))
             return []
+
         _log.warning(
             "Skipped %s, because of %s. See the topic %s.%s",
             describe_work(work),
@@ -122,6 +128,7 @@ class Skipper:
             timestamp_ms=record.timestamp,
             obstacle=obstacle,
         )
+
         limits = self._limits_of(self.topic)
         no_key = describe_work(work).encode() if limits.needs_key else None
         key = no_key if record.key is None else record.key
@@ -135,7 +142,7 @@ class Skipper:
 
 
 def _as_record(work: Work, now_ms: int) -> RawRecord:
-    """Return what the dead letter has of some work. A step takes the place of the topic."""
+    """Convert failed work to the record for its dead letter, using the step name as the topic."""
     if isinstance(work, HeldResult):
         return ConsumerRecord(
             work.step, work.partition, NO_OFFSET, now_ms, work.key, work.value, work.headers

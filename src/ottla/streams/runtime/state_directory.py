@@ -1,4 +1,4 @@
-"""The directory with the state of an application, which only one program uses at a time."""
+"""An application's state directory, which only one program may use at a time."""
 
 import logging
 import os
@@ -20,12 +20,13 @@ _log = logging.getLogger("ottla.streams")
 
 
 class StateDirectory(NamedTuple):
-    """The state directory of this program."""
+    """This program's state directory and the process id stored in it."""
 
     path: Path | None
-    """The path of the directory, or None if the state is in memory."""
+    """The directory's path, or None if state is kept in memory."""
     process_id: str
-    """The program's id in the group. It is stored, so that a killed program gets its tasks back at once."""
+    """The program's id in the group. It is persisted so that a killed program regains its tasks
+    immediately."""
 
 
 @contextmanager
@@ -38,12 +39,13 @@ def locked_state_directory(settings: StreamsSettings, application_id: str) -> It
     if settings.state_store == "memory":
         yield StateDirectory(None, new_id)
         return
+
     root = Path(settings.state_dir or _default_root())
     for number in count(1):
         path = (root if settings.state_dir else root / str(number)) / application_id
         with _open_id_file(path) as file:
             if try_lock(file):
-                yield StateDirectory(path, _own_id(file, path, new_id))
+                yield StateDirectory(path, _load_or_store_id(file, path, new_id))
                 return
         if settings.state_dir:
             raise UnusableSetting(f"Another program is using {path}. Choose another state_dir.")
@@ -57,38 +59,40 @@ def existing_state_directories(settings: StreamsSettings, application_id: str) -
     return [parent / application_id for parent in parents if (parent / application_id).exists()]
 
 
-def _own_id(file: BinaryIO, directory: Path, new_id: str) -> str:
+def _load_or_store_id(file: BinaryIO, directory: Path, new_id: str) -> str:
     """Return the stored id, or store `new_id`. Raises UnusableSetting.
 
-    Two programs must not have the same id. So a stored id is tied to its file and to the running machine. A
-    copy of the directory or a clone of the machine gets a new id.
+    Two programs must never share an id, so a stored id is tied to its file and to the running machine. A
+    copied directory or a cloned machine gets a new id.
     """
-    place = f"{socket.gethostname()} {boot_id()} {os.fstat(file.fileno()).st_ino}"
+    fingerprint = f"{socket.gethostname()} {boot_id()} {os.fstat(file.fileno()).st_ino}"
     try:
         file.seek(0)
-        known_id, _, known_place = file.read().decode(errors="replace").partition("\n")
-        if known_place == place:
-            return known_id
+        stored_id, _, stored_fingerprint = file.read().decode(errors="replace").partition("\n")
+        if stored_fingerprint == fingerprint:
+            return stored_id
         file.truncate(0)
-        file.write(f"{new_id}\n{place}".encode())
+        file.write(f"{new_id}\n{fingerprint}".encode())
     except OSError as error:
         raise _unwritable(directory, error) from None
     return new_id
 
 
 def _default_root() -> Path:
-    """Return the directory for the state of this user's applications. Raises UnusableSetting."""
+    """Return the root directory for this user's application state. Raises UnusableSetting."""
     if chosen := os.environ.get("OTTLA_STATE_DIR"):
         try:
             Path(chosen).mkdir(mode=0o700, parents=True, exist_ok=True)
         except OSError as error:
             raise _unwritable(Path(chosen), error) from None
         return Path(chosen)
-    with suppress(OSError, RuntimeError):  # in a container, the user may have no home, or a read-only one
+
+    with suppress(OSError, RuntimeError):  # in a container, home may be missing or read-only
         root = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local/state", "ottla/streams")
         root.mkdir(mode=0o700, parents=True, exist_ok=True)
         if os.access(root, os.W_OK):
             return root
+
     root = _temporary_root()
     _log.warning(
         "The home directory can't be written, so the state is in %s. If this state is lost, the next start "
@@ -108,6 +112,7 @@ def _temporary_root() -> Path:
             "The state can't be stored, because neither the home directory nor a temporary directory is "
             "writable. Set state_dir to a writable directory, or state_store to 'memory'."
         ) from None
+
     if not is_private(root.lstat()):
         raise UnusableSetting(f"Other users can access {root}. Delete it, or set state_dir.")
     return root

@@ -1,4 +1,4 @@
-"""Looks up the ends of the tables whose streams have new records. `table_waits.py` explains why."""
+"""Looks up a table's end offset when its stream has new records. `table_waits.py` explains why."""
 
 import asyncio
 import logging
@@ -19,13 +19,14 @@ from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.ordering import joined_tables
 
 _LOOKUP_WAIT_S: Final = 0.1
-"""How long all tasks wait for the ends of tables. After that, only the tasks of these tables wait."""
+"""How long all tasks wait for the tables' end offsets. After that, only the tasks that read those tables keep
+waiting."""
 _RETRY_S: Final = 1
 _log = logging.getLogger("ottla.streams")
 
 
 class TableEnds:
-    """Runs the lookups of all tasks, one request for each leader."""
+    """Looks up table end offsets for all tasks, with one request per leader."""
 
     def __init__(
         self,
@@ -34,7 +35,7 @@ class TableEnds:
         background: Background,
         known_end: Callable[[TopicPartition], int],
     ) -> None:
-        """No fetch may wait on the connections of `cluster`."""
+        """`cluster` needs its own connections, so that lookups don't queue behind a fetch."""
         self._tables = joined_tables(topology) if topology.waits_for_inputs else {}
         self._cluster = cluster
         self._background = background
@@ -42,7 +43,7 @@ class TableEnds:
         self._now_s = asyncio.get_running_loop().time
 
     def add_waits(self, waiting: WaitingRecords) -> None:
-        """Give a new task a wait for each table. Ordered topics have their own (`order_checks.py`)."""
+        """Add a wait for each of a new task's tables. `order_checks.py` handles ordered topics instead."""
         for table, rows in waiting.lanes.items():
             streams = {
                 stream: lanes
@@ -53,7 +54,7 @@ class TableEnds:
                 waiting.table_waits[table] = TableWait(rows, streams)
 
     async def after_poll(self, feeders: Iterable[TaskFeeder]) -> None:
-        """End the waits that are over, and begin the next lookups."""
+        """Finish the waits that are over, and start the next lookups."""
         by_leader: defaultdict[int, dict[TopicPartition, TableWait]] = defaultdict(dict)
         for feeder in feeders:
             for table, wait in feeder.waiting.table_waits.items():
@@ -61,6 +62,7 @@ class TableEnds:
                 if wait.needs_lookup:
                     wait.begin_lookup(self._known_end)
                     by_leader[self._cluster.view.leader(table)][table] = wait
+
         if by_leader:
             lookups = [self._background.start(self._look_up(waits)) for waits in by_leader.values()]
             await asyncio.wait(lookups, timeout=_LOOKUP_WAIT_S)
@@ -68,12 +70,14 @@ class TableEnds:
     async def _look_up(self, waits: Mapping[TopicPartition, TableWait]) -> None:
         while True:
             try:
-                # If one transaction has the row and the record, the marker of the row can be written later.
+                # If one transaction wrote both the row and the record, the row's commit marker may arrive
+                # later.
                 found = await find_offsets(self._cluster, dict.fromkeys(waits, LATEST), read_committed=False)
                 ends = found.complete()
                 break
             except KafkaError as error:
                 _log.warning("Can't find the ends of %s. Trying again: %s", ", ".join(map(str, waits)), error)
                 await asyncio.sleep(_RETRY_S)
+
         for table, wait in waits.items():
             wait.set_end(ends[table].offset, self._now_s())

@@ -4,10 +4,11 @@ All tasks of a process share one producer, and so one transaction. Between two c
 these states:
 
 1. Unchanged: it has nothing to commit.
-2. Changed (`_changed_tasks`): it has new offsets, changes of stores or results, all still in this process.
-3. Writing (also in `_writing_tasks`): its results, if any, went to the producer. Only an abort undoes them.
+2. Changed (`_changed_tasks`): it has new offsets, store changes or results, none of which have left this
+   process.
+3. Writing (also in `_writing_tasks`): any results have gone to the producer, so only an abort can undo them.
 
-If a step fails and gets another attempt, the transaction ends early, in the cheapest way that is correct:
+If a step fails and will be retried, the transaction ends early, in the cheapest way that is still correct:
 
 - The task waits in place, if an asynchronous call has failed and the task has nothing else to commit. Its
   pipeline is halted, and it stays out of all commits until the call succeeds.
@@ -15,7 +16,7 @@ If a step fails and gets another attempt, the transaction ends early, in the che
   tasks commit, and the runner restores this task from its last commit.
 - Otherwise `MustAbort` aborts the transaction, and the runner restores all tasks.
 
-`Retries` decides when the task continues. An executor is not used again after it has raised an error.
+`Retries` decides when the task resumes. An executor is never reused after it has raised an error.
 """
 
 import asyncio
@@ -58,18 +59,19 @@ from ottla.streams.topology.graph import Topology
 from ottla.streams.topology.work import CacheFlush, TimerCall, describe_work, position_of
 
 _WAITING_POLL_MS: Final = 10
-"""Poll timeout while records wait for other partitions, or while idle checks run."""
+"""The poll timeout while records are waiting for other partitions, or while idle checks are running."""
 _SHORT_WAIT_S: Final = 1
-"""Records and idle checks that have waited longer need no short poll timeout any more."""
+"""Once records or idle checks have waited this long, the short poll timeout no longer applies."""
 _BACKLOG_POLL_S: Final = 1
-"""The poll interval while one task has a backlog, so that the other tasks still get records."""
+"""The poll interval while one task has a backlog, so that the other tasks still receive records."""
 _DEFERRING_TRANSACTIONS: Final = 100
 """How many transactions after an abort or a failed step defer their writes until just before the commit.
 
-The timeout of a transaction starts with its first write. Without deferring, a record that takes longer than
-the timeout could abort every retry. And a task that has not written yet can fail without an abort.
+A transaction's timeout starts with its first write, so without deferring, a record that takes longer than the
+timeout could abort every retry. In addition, a task that hasn't written anything yet can fail without forcing
+an abort.
 
-These transactions also bypass the record cache, so that a step that fails again fails for its input record.
+These transactions also bypass the record cache, so that a repeated failure is attributed to its input record.
 """
 _TOO_MANY_STORES: Final = (
     "Task %s has too many stores to commit their formats with its offsets. A new version that does not fit "
@@ -84,11 +86,11 @@ _log = logging.getLogger("ottla.streams")
 
 
 class MustAbort(Exception):
-    """A task has failed after it had written results. All tasks must continue from their last commit."""
+    """A task failed after writing results, so all tasks must resume from their last commit."""
 
 
 class TaskExecutor:
-    """Passes records to the tasks of this process, and writes their results."""
+    """Feeds records to this process's tasks, and writes their results."""
 
     def __init__(
         self,
@@ -105,9 +107,9 @@ class TaskExecutor:
         background: Background,
         follows_abort: bool,
     ) -> None:
-        """No fetch may wait on the connections of `offsets_cluster`.
+        """`offsets_cluster` needs its own connections, so that lookups don't queue behind a fetch.
 
-        `follows_abort` says that the previous transaction of this process was aborted.
+        `follows_abort` means that this process's previous transaction was aborted.
         """
         self._consumer = consumer
         self._producer = producer
@@ -120,6 +122,7 @@ class TaskExecutor:
         self._supervision = supervision
         self._progress = supervision.progress
         self._polled_s = self._now_s()
+
         self._ends = InputEnds(consumer, background)
         self._is_at_end = self._ends.is_at_end if topology.waits_for_inputs else lambda _: True
         self._reader = InputReader(consumer)
@@ -127,37 +130,42 @@ class TaskExecutor:
         self._idle_checks = IdleChecks(topology, offsets_cluster, background)
         self.order_checks = OrderChecks(topology, offsets_cluster, background, self._reader.known_end)
         self._partitioners = PartitionerCheck(topology, cluster_of(consumer).view)
+
         self._feeders: dict[StreamTask, TaskFeeder] = {}
         """The running tasks, each with its fetched records. The tasks change only between transactions.
 
-        A restored task is a new `StreamTask` with the same id, so it inherits no records.
+        A restored task is a new `StreamTask` with the same id, so it doesn't inherit any records.
         """
         self._turns: deque[TaskFeeder] = deque()
-        """Each feeder once, in round-robin order. The order outlasts a commit, so that no task starves."""
+        """The feeders in round-robin order. The order persists across commits, so that no task is starved."""
+
         self._outputs: dict[StreamTask, list[EncodedRecord]] = {}
-        """The results that the producer does not have yet, so `_discard` can drop them. Empty at a commit."""
+        """Results not yet handed to the producer, which `_discard` can still drop. Empty at commit time."""
         self._writing_tasks: set[StreamTask] = set()
-        """The tasks whose `_outputs` the producer has got. Empty between transactions."""
+        """The tasks whose `_outputs` have been handed to the producer. Empty between transactions."""
         self._failed_tasks: list[StreamTask] = []
-        """The tasks whose work in this transaction is discarded. None of them is in `_changed_tasks`."""
+        """The tasks whose work in this transaction was discarded. They are never in `_changed_tasks`."""
         self._has_failure = False
-        """Whether a task has failed in this transaction, also if it waits in place."""
+        """Whether any task has failed in this transaction, even one that is waiting in place."""
         self._deferring_transactions = _DEFERRING_TRANSACTIONS if follows_abort else 0
         """How many more transactions defer their writes."""
         self._changed_tasks: dict[StreamTask, None] = {}
-        """The tasks whose offsets and state the next commit includes, as an ordered set. All have feeders.
+        """An ordered set of the tasks whose offsets and state the next commit will include. Each has a
+        feeder.
 
-        A task can also get here between transactions, for example when a poll moves its offsets.
+        A task can also be added between transactions, for example when a poll advances its offsets.
         """
         self._changelogs = ChangelogBuffer(producer)
-        """The changes of stores. They are written just before the commit, so `_discard` can drop them."""
+        """Buffered store changes. They are written just before the commit, so that `_discard` can drop
+        them."""
         self._is_in_transaction = False
         self._warned_subtopologies: set[int] = set()
         """The sub-topologies whose incomplete offset metadata has already caused a warning."""
 
     def set_tasks(self, tasks: Iterable[StreamTask]) -> None:
-        """Replace the running tasks. A task that stays keeps its fetched records."""
+        """Replace the running tasks. Tasks that remain keep their fetched records."""
         assert not self._is_in_transaction, "tasks start and stop only between transactions"
+
         before = self._feeders
         self._feeders = {task: before.get(task) or self._create_feeder(task) for task in tasks}
         self._turns = deque(self._feeders.values())
@@ -165,6 +173,7 @@ class TaskExecutor:
         self._changed_tasks |= {
             task: None for task in self._feeders if task.must_commit and task not in before
         }
+
         self._changelogs.versioned = {
             topic_partition for task in self._feeders for topic_partition in task.versioned_changelogs()
         }
@@ -177,25 +186,29 @@ class TaskExecutor:
         return feeder
 
     async def poll(self, timeout_ms: int) -> bool:
-        """Wait for records or a timer, at most `timeout_ms`. Returns whether `run_transaction` has work."""
+        """Wait up to `timeout_ms` for records or a timer. Return whether `run_transaction` has work."""
         self._retries.end_back_offs(self._may_start, self._now_s())
         feeders = self._free_feeders()
         self._idle_checks.update([feeder.task for feeder in feeders], self._now_ms())
         self.order_checks.update(feeders)
+
         if self._ends.has_news or self._replays or any(feeder.task.pipeline.is_halted for feeder in feeders):
             return True
         if any(feeder.has_backlog for feeder in feeders):
             if all(feeder.waiting for feeder in feeders) or self._now_s() < self._polled_s + _BACKLOG_POLL_S:
-                return True  # more records would only need memory
+                return True  # fetching more records would only use up memory
             timeout_ms = 0
+
         is_waiting = any(feeder.waiting and feeder.held_s < _SHORT_WAIT_S for feeder in feeders)
         if is_waiting or self._idle_checks.has_check_since(self._now_ms() - 1000 * _SHORT_WAIT_S):
             timeout_ms = min(timeout_ms, _WAITING_POLL_MS)
+
         began_s = self._polled_s = self._now_s()
         records = await self._consumer.poll(
             max_records=self._settings.max_poll_records, timeout_ms=min(timeout_ms, self._next_timer_ms())
         )
         self._metrics.measure("poll", self._now_s() - began_s)
+
         self._ends.after_poll(self._feeders)
         self._partitioners.check(records)
         moved = self._reader.distribute(records, self._feeders)
@@ -215,28 +228,30 @@ class TaskExecutor:
         return [feeder for feeder in self._free_feeders() if not feeder.task.pipeline.is_halted]
 
     async def renew_offsets(self, membership: Membership) -> None:
-        """Commit the offsets of all tasks that do not back off, so that they do not expire. Runs no step."""
+        """Commit offsets to keep them from expiring, without running steps. Skips backing-off tasks."""
         assert not self._is_in_transaction, "an executor is not used again after an error"
+
         self._is_in_transaction = True
         async with self._committing(membership):
             for feeder in self._renewable_feeders():
                 feeder.renewal_due_s = self._now_s() + RENEWAL_INTERVAL_S
                 self._changed_tasks[feeder.task] = None
+
         self._changed_tasks.clear()
         self._is_in_transaction = False
 
     def _may_start(self, task_id: str) -> bool:
-        """Return whether a task that has failed is restored, and all its calls have ended."""
+        """Return whether a failed task has been restored and all of its calls have finished."""
         is_restored = any(task.id == task_id for task in self._feeders)
         return is_restored and task_id not in self._progress.hung_calls.values()
 
     def _free_feeders(self) -> list[TaskFeeder]:
-        """Return the feeders of the tasks that do not back off."""
+        """Return the feeders for the tasks that aren't backing off."""
         return [feeder for feeder in self._turns if feeder.task.id not in self._retries.held]
 
     @property
     def is_idle(self) -> bool:
-        """Whether all results are committed, no records wait, and no timer is due."""
+        """Whether all results are committed, no records are waiting, and no timer is due."""
         has_due_timer = any(
             min(task.clock.idle_timers.next_ms, task.clock.wall_timers.next_ms) <= self._now_ms()
             for task in self._feeders
@@ -259,48 +274,54 @@ class TaskExecutor:
     async def run_transaction(
         self, membership: Membership, is_paused: Callable[[], bool]
     ) -> list[StreamTask]:
-        """Process records during the commit interval, in one transaction.
+        """Process records for one commit interval, in a single transaction.
 
-        1. Process and poll in turns, until the interval ends, a task fails or reaches its limit of records,
-           or the application is paused.
+        1. Alternate between processing and polling until the interval ends, a task fails or reaches its
+           record limit, or the application is paused.
         2. Flush the record caches. This runs steps, so a task can still fail.
         3. Write the remaining results, and then the changelogs.
-        4. Write the receipts of replays and the offsets, and commit (`_committing`).
+        4. Write the replay receipts and the offsets, and commit (`_committing`).
         5. Commit the local state. It comes last, because a changelog can redo a change, but not undo it.
 
-        Remaining records wait for the next transaction. Returns the tasks that have failed, and must continue
-        from their last commit. Raises MustAbort, and the error of a step that gets no further attempt.
+        Any remaining records wait for the next transaction. Returns the tasks that failed and must resume
+        from their last commit. Raises MustAbort, or a step's own error if the step won't be retried.
         """
         assert not self._is_in_transaction, "an executor is not used again after an error"
+
         ends_s = self._now_s() + self._settings.commit_interval_ms / 1000
         self._is_in_transaction = True
         self._failed_tasks = []
         self._has_failure = False
+
         async with self._committing(membership):
             await self._process(ends_s)
-            while (left_ms := int((ends_s - self._now_s()) * 1000)) > 0 and not self._must_end():
-                await self.poll(left_ms)
+            while (remaining_ms := int((ends_s - self._now_s()) * 1000)) > 0 and not self._must_end():
+                await self.poll(remaining_ms)
                 if is_paused():
                     break
                 await self._process(ends_s)
-            began_s = self._now_s()
+
+            commit_started_s = self._now_s()
             for task in list(self._changed_tasks):
                 with self._running_steps(task):
                     await self._evict(task, 0)
                     self._collect_results(task, ())
+
             await self._write_outputs()
             if not self._producer.has_transactions:
-                # Otherwise, the state could be restored with the effects of results that were not written.
+                # Flush first, or restored state could reflect results that were never written.
                 await self._producer.flush()
             await self._changelogs.write()
             self._check_before_commit()
-        # If the process ends here, the next start restores the missing changes from the changelogs.
+
+        # If the process dies here, it restores the missing changes from the changelogs on its next start.
         for task in self._changed_tasks:
             ends = self._changelogs.end_offsets | task.offsets
             task.state.commit(
                 {partition: ends[partition] for partition in task.changelogs() if partition in ends}
             )
-        self._metrics.measure("commit", self._now_s() - began_s)
+
+        self._metrics.measure("commit", self._now_s() - commit_started_s)
         self._after_commit()
         return self._failed_tasks
 
@@ -313,11 +334,11 @@ class TaskExecutor:
             assert self._writing_tasks.isdisjoint(self._failed_tasks), "a discarded task commits no results"
 
     def _must_end(self) -> bool:
-        """Return whether a task has failed, or has as many records in the transaction as it may have."""
-        is_full = any(self._room_of(feeder) <= 0 for feeder in self._free_feeders())
+        """Return whether a task has failed, or has reached its record limit for this transaction."""
+        is_full = any(self._remaining_capacity(feeder) <= 0 for feeder in self._free_feeders())
         return self._has_failure or is_full
 
-    def _room_of(self, feeder: TaskFeeder) -> int:
+    def _remaining_capacity(self, feeder: TaskFeeder) -> int:
         return self._retries.records_max(feeder.task.id) - feeder.uncommitted
 
     def _after_commit(self) -> None:
@@ -329,9 +350,11 @@ class TaskExecutor:
                 self._retries.commit(task.id, feeder.uncommitted, self._now_s())
             feeder.uncommitted = 0
             task.memo.after_commit()
+
         self._replays.after_commit()
         if self._changed_tasks:
             self._deferring_transactions = max(0, self._deferring_transactions - 1)
+
         self._changed_tasks.clear()
         self._writing_tasks.clear()
         self._changelogs.end_offsets.clear()
@@ -339,7 +362,7 @@ class TaskExecutor:
 
     @asynccontextmanager
     async def _committing(self, membership: Membership) -> AsyncIterator[None]:
-        """Commit results, changes of stores and offsets in one transaction.
+        """Commit results, store changes and offsets in one transaction.
 
         With `at_least_once`, there is no transaction, and the offsets are committed last.
         """
@@ -350,12 +373,14 @@ class TaskExecutor:
                 if offsets := self._offsets_to_commit():
                     await self._producer.send_offsets(membership.identity, offsets)
             return
+
         yield
         await self._producer.flush()
         if self._changelogs.failure is not None:
             raise self._changelogs.failure
         await self._replays.write_receipts(self._producer)
         await self._producer.flush()
+
         if offsets := self._offsets_to_commit():
             group_id, generation, member_id, instance_id = membership.identity
             call = commit_offsets(
@@ -365,18 +390,18 @@ class TaskExecutor:
                 raise_error(code)
 
     def _offsets_to_commit(self) -> dict[TopicPartition, CommittedOffset]:
-        """Return the offsets of all inputs of each changed task, so that they all get its latest metadata.
+        """Return the offsets for every input of each changed task, so that all carry its latest metadata.
 
-        A task commits an offset even if only its timers had results. This lets the coordinator refuse the
-        transaction of a process that has lost the task.
+        A task commits an offset even if only its timers produced results. This lets the coordinator reject
+        the transaction if the process no longer owns the task.
         """
         offsets = {}
         for task in self._changed_tasks:
             metadata = task.offset_metadata()
             shared = metadata.encode()
             for partition, lanes in task.lanes.items():
-                own = {partition.topic: lanes.offsets} if len(set(lanes.offsets)) > 1 else {}
-                text, is_complete = metadata._replace(lanes=own).encode() if own else shared
+                lane_offsets = {partition.topic: lanes.offsets} if len(set(lanes.offsets)) > 1 else {}
+                text, is_complete = metadata._replace(lanes=lane_offsets).encode() if lane_offsets else shared
                 offsets[partition] = CommittedOffset(lanes.offset, metadata=text)
                 if not is_complete and task.subtopology.id not in self._warned_subtopologies:
                     self._warned_subtopologies.add(task.subtopology.id)
@@ -384,13 +409,14 @@ class TaskExecutor:
         return offsets
 
     async def _process(self, ends_s: float) -> None:
-        """Process one batch of each task, round-robin, until `ends_s`."""
+        """Process one batch per task, in round-robin order, until `ends_s`."""
         self._ends.has_news = False
         for _ in range(len(self._turns)):
             feeder = self._turns[0]
             self._turns.rotate(-1)
             if feeder.task.id in self._retries.held:
                 continue
+
             has_worked = False
             with self._running_steps(feeder.task):
                 has_worked = await self._process_batch(feeder, ends_s)
@@ -401,7 +427,7 @@ class TaskExecutor:
 
     @contextmanager
     def _running_steps(self, task: StreamTask) -> Iterator[None]:
-        """Watch the steps of a task. Before another attempt, the task waits in place or discards its work."""
+        """Monitor a task's steps. Before a retry, make the task wait in place or discard its work."""
         self._progress.enter_step(task)
         try:
             yield
@@ -419,9 +445,10 @@ class TaskExecutor:
             self._progress.leave_step()
 
     def _can_wait_in_place(self, task: StreamTask, failure: Failure) -> bool:
-        """Return whether a task can keep its failed work out of the commits, until the call succeeds.
+        """Return whether a task can keep its failed work out of commits until the call succeeds.
 
-        Earlier records must not wait with it. Work that is given up must start again, to have no effects.
+        Earlier records must not be delayed along with it, and work that is being skipped must restart so that
+        it leaves no effects.
         """
         has_results = task in self._outputs or task in self._writing_tasks
         is_alone = not has_results and self._feeders[task].uncommitted <= 1
@@ -429,11 +456,12 @@ class TaskExecutor:
         return task.pipeline.is_halted and is_alone and is_own and task.runner.given_up(failure.work) is None
 
     def _count_attempt(self, task: StreamTask, failure: Failure) -> bool:
-        """Count the failure of a task. Returns whether its work gets another attempt."""
+        """Count a task's failure, and return whether its work will be retried."""
         work, error = failure
         if isinstance(work, CacheFlush):
             _log.warning(_CACHED_CHANGE_FAILED, type(error).__name__)
             return True
+
         task.memo.forget_unused()
         discarded = self._feeders[task].uncommitted
         decision = self._retries.count_attempt(
@@ -441,6 +469,7 @@ class TaskExecutor:
         )
         if decision.action is Action.GIVE_UP:
             return False
+
         if isinstance(work, TimerCall):
             self._retries.successes[position_of(work)].timer_call = task.memo.timer_calls.get(work.step)
         self._progress.fail(task, failure)
@@ -448,9 +477,10 @@ class TaskExecutor:
         return True
 
     def _discard(self, task: StreamTask) -> None:
-        """Leave the results, changes and offsets of a task out of the transaction. Raises MustAbort."""
+        """Drop a task's results, changes and offsets from the transaction. May raise MustAbort."""
         if task in self._writing_tasks and self._producer.has_transactions:
             raise MustAbort from None
+
         self._failed_tasks.append(task)
         self._changed_tasks.pop(task, None)
         self._outputs.pop(task, None)
@@ -458,37 +488,44 @@ class TaskExecutor:
         self._changelogs.discard(task.changelogs())
 
     async def _process_batch(self, feeder: TaskFeeder, ends_s: float) -> bool:
-        """Process records of one task, and call its timers that are due. Returns whether it had work."""
+        """Process a batch of one task's records and fire its due timers. Return whether it did any work."""
         task = feeder.task
         began_s = self._now_s()
         was_halted = task.pipeline.is_halted
         records: Sequence[RawRecord] = ()
+
         if not was_halted:
             cache_bytes = 0 if self._deferring_transactions else self._settings.statestore_cache_max_bytes
             task.cache.bytes_max = cache_bytes // len(self._feeders)
             records = self._replays.pop(task)
         elif any(task.runner.given_up(call.work) is not None for call in task.pipeline.calls()):
             self._has_failure = True
-            self._discard(task)  # an operator has skipped the work meanwhile
+            self._discard(task)  # an operator has since skipped the work
             return False
+
         if records:
             self._progress.begin(task, records[0])
             feeder.uncommitted += len(records)
             task.process(records, self._now_ms())
             await finish_calls(task, self._supervision)
         else:
-            records = await feeder.feed(self._is_at_end, self._now_ms(), ends_s, self._room_of(feeder))
+            records = await feeder.feed(
+                self._is_at_end, self._now_ms(), ends_s, self._remaining_capacity(feeder)
+            )
+
         if records:
             self._reader.after_batch(task)
-            if failed := self._retries.successes.keys():  # a lane can pass them before the task's offset does
+            if failed := self._retries.successes.keys():  # a lane may pass them before the task's offset does
                 task.memo.passed |= failed & map(position_of, records)
             self._metrics.measure("process", self._now_s() - began_s, len(records))
         feeder.drop_warnings.log_if_due(began_s)
+
         has_changed_times = False
         if not feeder.unfetched_inputs:
             has_changed_times = task.advance(self._now_ms(), self._idle_checks.pop_result(task))
         await finish_calls(task, self._supervision)
         await self._evict(task, task.cache.bytes_max)
+
         if not (self._collect_results(task, records) or has_changed_times or was_halted):
             return False
         self._changed_tasks[task] = None
@@ -499,10 +536,11 @@ class TaskExecutor:
         await finish_calls(task, self._supervision)
 
     def _collect_results(self, task: StreamTask, records: Sequence[RawRecord]) -> bool:
-        """Take the results of a task after it has processed `records`. Returns whether it had work."""
+        """Collect a task's results after it has processed `records`. Return whether it did any work."""
         outputs, changes = task.effects.take()
         if not (records or outputs or changes):
             return False
+
         self._metrics.count_batch(task, records, outputs, changes)
         self._changelogs.add(changes)
         self._outputs.setdefault(task, []).extend(outputs)

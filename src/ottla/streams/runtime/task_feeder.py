@@ -1,4 +1,4 @@
-"""Passes buffered records to a task, in batches that meet their deadline even if the steps are slow."""
+"""Feeds buffered records to a task, in batches that meet their deadline even if steps are slow."""
 
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -16,7 +16,7 @@ from ottla.streams.tasks.waiting_records import WaitingRecords
 _BATCH_RECORDS_MAX: Final = 2_000
 """The maximum batch size. It limits the work wasted on sorting records that miss the batch's deadline."""
 _OVERLAPPING_RECORDS_MAX: Final = 256
-"""Largest batch of records whose asynchronous calls overlap, unless a step has a higher concurrency."""
+"""The largest batch whose asynchronous calls may overlap, unless a step's concurrency is higher."""
 _OVERLAPPING_S: Final = 0.1
 _OVERLAPPING_LATENCIES: Final = 4
 """The target duration of a batch of concurrent records, as a multiple of one record's latency.
@@ -26,11 +26,11 @@ A batch may always take 0.1 seconds, even if this multiple is shorter.
 
 
 class TaskFeeder:
-    """The records that wait for one task.
+    """Buffers one task's records, and decides how many to process at a time.
 
-    A batch can end after any record. But records whose asynchronous calls run concurrently can only be
-    committed together, so their number must be chosen before they start. This number begins at 1, and is then
-    adapted to the duration of the previous batch.
+    A batch can normally end after any record. However, records whose asynchronous calls run concurrently can
+    only be committed together, so their number must be chosen in advance. That number starts at 1, and then
+    adapts to the previous batch's duration.
     """
 
     def __init__(self, task: StreamTask, supervision: Supervision | None = None) -> None:
@@ -41,21 +41,22 @@ class TaskFeeder:
         self._now_s = asyncio.get_running_loop().time
         self._records_max = 1 if task.pipeline.concurrency else _BATCH_RECORDS_MAX
         self._batch: Sequence[RawRecord] = ()
-        """The records whose calls have not ended yet."""
+        """The records whose calls haven't finished yet."""
         self.unfetched_inputs = task.inputs()
-        """The inputs before their first fetch. The executor removes them, and only then calls timers.
+        """The inputs that haven't been fetched yet. The executor doesn't fire timers until this is empty.
 
-        Otherwise a task that keeps failing could commit one more call of an overdue timer at each start.
+        Otherwise, a task that keeps failing could commit another call to an overdue timer on every restart.
         """
         self.has_backlog = False
         """Whether the last batch ended before it had processed all ready records."""
         self.held_s = 0.0
-        """For how long records have waited without a batch."""
+        """How long records have been waiting without being processed."""
         self._fed_s = self._now_s()
         self.renewal_due_s = self._now_s()
-        """When the task must commit its offsets even without records. The executor moves it."""
+        """When the task must next commit its offsets, even without new records. The executor advances
+        this."""
         self.uncommitted = 0
-        """How many records were begun in the open transaction. The executor resets it."""
+        """The number of records started in the open transaction. The executor resets this."""
 
     async def feed(
         self,
@@ -64,18 +65,19 @@ class TaskFeeder:
         ends_s: float,
         records_max: int = maxsize,
     ) -> Sequence[RawRecord]:
-        """Process one batch, and return its records. No further record starts after `ends_s`.
+        """Process one batch, and return its records. No new record is started after `ends_s`.
 
-        `is_at_end` returns whether all records of a partition were fetched. `now_ms` is the time by the wall
-        clock, and `ends_s` a time of the event loop. A halted task continues its batch instead.
+        `is_at_end` returns whether a partition has been fully fetched. `now_ms` is wall-clock time, whereas
+        `ends_s` is event-loop time. A halted task resumes its current batch instead of starting a new one.
         """
         began_s = self._now_s()
         if not self.task.pipeline.is_halted:
             self._begin_batch(is_at_end, now_ms, ends_s, min(records_max, self._records_max))
         latency_s = await finish_calls(self.task, self._supervision)
+
         batch = self._batch
         self._batch = ()
-        if batch:  # after the calls: queries wait for these offsets
+        if batch:  # only now that the calls are done, as queries wait for these offsets
             self.task.offsets |= self.waiting.remove(batch)
         if batch and self.task.pipeline.can_overlap:
             self._adapt(len(batch), self._now_s() - began_s, latency_s)
@@ -89,6 +91,7 @@ class TaskFeeder:
             self._fed_s = self._now_s()
         self.held_s = self._now_s() - self._fed_s
         self._report_first(is_held=not ready and self.waiting.needs_check)
+
         remaining = iter(ready)
         try:
             self.task.process(_until(ends_s, self._now_s, remaining), now_ms)
@@ -98,7 +101,7 @@ class TaskFeeder:
         self.has_backlog = len(self._batch) < len(ready) or len(ready) == records_max
 
     def _report_first(self, *, is_held: bool) -> None:
-        """Report the next record, unless it waits for an earlier task. That task reports its own record."""
+        """Report the next record, unless it is waiting for an upstream task, which reports its own."""
         if self._supervision is None or self.waiting.first is None:
             return
         if not is_held:

@@ -28,11 +28,11 @@ from ottla.streams.topology.work import Position
 _log = logging.getLogger("ottla.streams")
 
 StateFactory = Callable[[TaskId, Subtopology], TaskState]
-"""Opens the state of a task."""
+"""A function that opens a task's state."""
 
 
 def open_state(settings: StreamsSettings, topology: Topology, directory: Path | None) -> StateFactory:
-    """Return the function that opens the state in `directory`, or in memory if there is none."""
+    """Return a function that opens task state under `directory`, or in memory if that is None."""
 
     def open_(id_: TaskId, subtopology: Subtopology) -> TaskState:
         if directory is None or not subtopology.stores:
@@ -44,7 +44,7 @@ def open_state(settings: StreamsSettings, topology: Topology, directory: Path | 
 
 
 class TaskManager:
-    """The tasks of this process and their state. `consumer` reads the inputs of the tasks."""
+    """Owns this process's tasks and their state. `consumer` reads the tasks' inputs."""
 
     def __init__(
         self,
@@ -67,12 +67,12 @@ class TaskManager:
         self._successes = successes
         self._subtopologies = {subtopology.id: subtopology for subtopology in topology.subtopologies()}
         self.tasks: dict[TaskId, StreamTask] = {}
-        """The tasks that process records."""
+        """The tasks that are currently processing records."""
         self._states: dict[TaskId, TaskState] = {}
-        """The state of these tasks."""
+        """The state that belongs to each running task."""
         self.assigned = NO_TASKS
         self._start_at_ms = 0
-        """No task starts before this time, because the schema registry was unavailable."""
+        """After a schema registry outage, the time before which no task may start."""
 
     @property
     def is_restoring(self) -> bool:
@@ -89,7 +89,7 @@ class TaskManager:
         return [partition for task in self.tasks.values() for partition in task.absent_inputs()]
 
     def progress(self) -> dict[TaskId, ChangelogProgress]:
-        """Return the changelog progress of the running tasks and of the state copies.
+        """Return the changelog progress for both running tasks and state copies.
 
         Other threads may call this.
         """
@@ -101,28 +101,31 @@ class TaskManager:
         return {**self._restorer.progress, **running}
 
     def assign(self, assigned: Tasks) -> None:
-        """Stop the tasks that are no longer assigned, and begin to restore the state of new ones."""
+        """Stop the tasks that are no longer assigned, and start restoring the new ones."""
         self.assigned = assigned
         for id_ in self.tasks.keys() - assigned.active:
             self._stop(id_)
         for id_ in self._restorer.copies.keys() - assigned.active - assigned.copied:
             self._restorer.remove(id_).state.close()
+
         for id_ in sorted((assigned.active | assigned.copied) - self.tasks.keys()):
-            copy = self._restorer.copies.get(id_) or self._copy(
+            copy = self._restorer.copies.get(id_) or self._create_copy(
                 id_, self._create_state(id_, self._subtopologies[id_.subtopology])
             )
             self._restorer.add(copy, becomes_active=id_ in assigned.active)
+
         self._read_inputs()
 
     def start_restored(self) -> bool:
-        """Start the tasks whose state is restored. Returns whether there were any."""
+        """Start the tasks whose state has been restored, and return whether there were any."""
         if self._now_ms() < self._start_at_ms:
             return False
+
         self._start_at_ms = 0
         restored = self._restorer.take_restored()
         for copy in restored:
-            assert copy.start is not None, "a restored copy has one"
-            try:  # the task decodes the first stored values
+            assert copy.start is not None, "a restored copy has its start offsets"
+            try:  # creating the task decodes the first stored values
                 self.tasks[copy.id] = self._create_task(copy, copy.start)
             except RegistryError as error:
                 if not error.is_temporary:
@@ -132,17 +135,19 @@ class TaskManager:
                 del self._states[copy.id]
                 self._restorer.add(copy, becomes_active=True)
                 continue
+
             _log.info("Task %s processes %s", copy.id, ", ".join(map(str, copy.inputs)))
             self._read_inputs()
             for partition, offset in copy.start.offsets.items():
                 seek_in_topic(self._consumer, partition, offset, copy.start.offset_ranges[partition].topic_id)
+
         return bool(restored)
 
     def restart(self, only: Collection[StreamTask] | None = None) -> None:
-        """Discard the changes of all or some tasks since the last commit. The next `assign` restores them.
+        """Discard uncommitted changes in all or some tasks. The next `assign` restores those tasks.
 
-        Until then the tasks stay inactive: another producer with the same transactional id can still commit,
-        until this process creates a new producer, which fences it.
+        Until then, the tasks stay inactive, because another producer with the same transactional id can still
+        commit until this process fences it by creating a new producer.
         """
         active, standby, warmup = self.assigned
         ids = active if only is None else {id_ for id_, task in self.tasks.items() if task in only}
@@ -152,7 +157,7 @@ class TaskManager:
         self.assign(Tasks(active - ids, standby | ids, warmup))
 
     def close(self) -> None:
-        """Stop all tasks. Changes that were not committed are discarded."""
+        """Stop all tasks, discarding any uncommitted changes."""
         self.tasks.clear()
         for state in self._states.values():
             state.close()
@@ -167,21 +172,23 @@ class TaskManager:
         is_committed = not self.tasks.pop(id_).pipeline.is_halted
         state = self._states.pop(id_)
         if id_ in self.assigned.copied and is_committed:
-            self._restorer.add(self._copy(id_, state), becomes_active=False)
+            self._restorer.add(self._create_copy(id_, state), becomes_active=False)
         else:
             state.close()
 
-    def _copy(self, id_: TaskId, state: TaskState) -> StateCopy:
+    def _create_copy(self, id_: TaskId, state: TaskState) -> StateCopy:
         return StateCopy(self._topology, self._subtopologies[id_.subtopology], id_, state)
 
     def _create_task(self, copy: StateCopy, start: TaskStart) -> StreamTask:
         subtopology = self._subtopologies[copy.id.subtopology]
         state = copy.state
         self._states[copy.id] = state
+
         metadata = start.metadata.with_formats(committed_formats(self._topology, subtopology))
         metadata = metadata._replace(
             times={**metadata.times, **kept_times(self._topology, subtopology.stores)}
         )
+
         task = StreamTask(
             self._topology,
             subtopology,
@@ -193,6 +200,7 @@ class TaskManager:
             metadata=metadata,
             successes=self._successes,
         )
+
         task.offsets.update(start.offsets)
         task.lanes = {
             partition: Lanes(start.lanes[partition], start.writers.get(partition.topic, 0))

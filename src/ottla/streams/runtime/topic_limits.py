@@ -1,4 +1,4 @@
-"""Detects results that a topic would refuse, early enough to skip their input record."""
+"""Detects results that a topic would reject, early enough to skip their input record."""
 
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
@@ -13,9 +13,9 @@ from ottla.streams.state.segments import TIME_MAX
 REFUSED_RECORD: Final = frozenset(
     {ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.INVALID_TIMESTAMP, ErrorCode.INVALID_RECORD}
 )
-"""The errors with which a broker refuses a record that violates the limits of its topic."""
+"""The errors that a broker returns for a record that violates its topic's limits."""
 _OVERHEAD_BYTES_MAX: Final = HEADER_SIZE + 32
-"""The most bytes that a batch adds to key and value of a single record without headers."""
+"""The maximum overhead that a batch adds to the key and value of a single record without headers."""
 
 
 class Limits(NamedTuple):
@@ -30,17 +30,19 @@ class Limits(NamedTuple):
     def violation(
         self, key: bytes | None, value: bytes | None, timestamp: int, headers: Sequence[Header], now_ms: int
     ) -> str | None:
-        """Return why the topic would refuse a record, or None."""
+        """Return the reason why the topic would reject a record, or None if it wouldn't."""
         if self.is_missing:
             return (
                 "can't be written, because the topic does not exist or the application is not authorized to "
                 "use it"
             )
+
         may_be_large = (
             headers or len(key or b"") + len(value or b"") + _OVERHEAD_BYTES_MAX > self.batch_bytes_max
         )
         if may_be_large and HEADER_SIZE + record_size(key, value, headers) > self.batch_bytes_max:
             return f"is larger than {self.batch_bytes_max} bytes"
+
         if timestamp - now_ms > self.after_ms_max:
             return f"has the timestamp {timestamp}, later than message.timestamp.after.max.ms allows"
         if now_ms - timestamp > self.before_ms_max:
@@ -57,6 +59,7 @@ def configured_limits(entries: Iterable[ConfigEntry], max_request_size: int) -> 
         batch_bytes_max=min(int(config["max.message.bytes"]), max_request_size),
         needs_key="compact" in config["cleanup.policy"],
     )
+
     if config["message.timestamp.type"] == "LogAppendTime":
         return limits
     return limits._replace(

@@ -1,7 +1,7 @@
-"""Waits until the application has processed the records that are now in some of its topics.
+"""Waits until the application has processed everything that is currently in certain topics.
 
-The evidence is the offsets that the group has committed. So a task that lags, retries or was killed never
-looks idle.
+Progress is judged by the group's committed offsets, so a task that is lagging, retrying or dead is never
+mistaken for an idle one.
 """
 
 import asyncio
@@ -20,36 +20,39 @@ from ottla.streams.topology.offset_metadata import decode_metadata
 
 _FIRST_DELAY_S: Final = 0.02
 _DELAY_S_MAX: Final = 1.0
-"""Longest back-off between two requests for the committed offsets."""
+"""The maximum backoff between two requests for the committed offsets."""
 _log = logging.getLogger("ottla.streams")
 
 Result = TypeVar("Result")
 
 
 class StalledPosition(NamedTuple):
-    """The first unprocessed record of a partition, and since when it is the first, in monotonic seconds."""
+    """A partition's first unprocessed record, and since when (in monotonic seconds) it has been first."""
 
     since_s: float
     partition: TopicPartition
     offset: int | None
-    """None if all records are processed, but the task holds back a result."""
+    """None if every record has been processed, but the task is still holding back a result."""
 
 
 class Upstream:
-    """The waits of one check. No fetch may wait on the connections of `cluster`."""
+    """Waits for upstream sub-topologies on behalf of one check.
+
+    `cluster` needs its own connections, so that lookups don't queue behind a fetch.
+    """
 
     def __init__(
         self, topology: Topology, cluster: Cluster, topics: Collection[str], due_ms: int = -1
     ) -> None:
-        """The waits include the results for `topics` that are due at `due_ms`, but held back until `idle`."""
+        """Also wait for results for `topics` that are due by `due_ms` but held back until `idle`."""
         self._topics = topics
         self._due_ms = min(due_ms, TIME_MAX - 1)
         self.held_ms = TIME_MAX
-        """The event time at which the first of the other results that are held back for `topics` is due."""
+        """The earliest event time at which any other held-back result for `topics` is due."""
         self._topology = topology
         self._cluster = cluster
         self.standstill: StalledPosition | None = None
-        """Among the partitions that the check waits for, the one that has not moved for the longest time."""
+        """Of the partitions that the check is waiting for, the one that has been stuck the longest."""
 
     async def wait_for(self, subtopologies: Sequence[Subtopology]) -> None:
         """Wait until these sub-topologies have processed their current inputs, one after the other."""
@@ -61,9 +64,13 @@ class Upstream:
             )
 
     async def wait_until_committed(self, partitions: Sequence[TopicPartition]) -> None:
-        """Wait until the application has processed the current records, also those of open transactions."""
+        """Wait until the application has processed every record that the partitions now hold.
+
+        This includes records in open transactions.
+        """
         ranges = await find_offset_ranges(self._cluster, partitions)
         ends = {partition: offset_range.end for partition, offset_range in ranges.items()}
+
         behind: dict[TopicPartition, StalledPosition] = {}
         delay_s = _FIRST_DELAY_S
         while ends:
@@ -78,6 +85,7 @@ class Upstream:
                     del ends[partition]
                 elif partition not in behind or behind[partition].offset != offset:
                     behind[partition] = StalledPosition(asyncio.get_running_loop().time(), partition, offset)
+
             self.standstill = min((behind[partition] for partition in ends), default=None)
             if ends:
                 await asyncio.sleep(delay_s)
@@ -89,7 +97,7 @@ class Upstream:
 
 
 async def repeat_until_checked(check: Callable[[], Awaitable[Result]]) -> Result:
-    """Return the result of a check. It begins again after an error of the brokers."""
+    """Run a check and return its result, starting over after any broker error."""
     while True:
         try:
             return await check()

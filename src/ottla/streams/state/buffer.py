@@ -1,4 +1,4 @@
-"""Records of a stream that wait for later values of a table."""
+"""Buffers stream records while they wait for late table updates."""
 
 from collections.abc import Iterator, Sequence
 from struct import Struct
@@ -32,7 +32,7 @@ class BufferedRecord(NamedTuple):
 class RecordBuffer(LoggedStore, Generic[K, V]):
     """A buffer of stream records, ordered by timestamp.
 
-    The format is not that of Kafka Streams, so an application in Java can't continue with these records.
+    The format differs from that of Kafka Streams, so a Java application can't take over these records.
     """
 
     def __init__(self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter) -> None:
@@ -42,22 +42,24 @@ class RecordBuffer(LoggedStore, Generic[K, V]):
         self.reload()
 
     def reload(self) -> None:
-        """Read the latest time from the storage. Called again after changes were undone."""
+        """Read the latest timestamp from storage. Also called after changes are rolled back."""
         last = self._storage.last_key()
         self.latest_ms = -1 if last is None else TIMESTAMP.unpack_from(last)[0]
-        """The latest timestamp of all records."""
+        """The latest timestamp of any record."""
 
     def add(self, key: K, value: V, timestamp: int, headers: Sequence[Header]) -> None:
         self.latest_ms = max(self.latest_ms, timestamp)
+
         number = 0
         prefix = TIMESTAMP.pack(timestamp) + (self._key.serialize(key) or b"")
         while self._storage.get(prefix + _NUMBER.pack(number)) is not None:
             number += 1
+
         content = msgpack.encode((self._value.serialize(value) or b"", headers))
         self._change(prefix + _NUMBER.pack(number), content, timestamp)
 
     def until(self, time_ms: int) -> Iterator[BufferedRecord]:
-        """Iterate over the records up to this time, the oldest first.
+        """Iterate over the records up to `time_ms`, oldest first.
 
         The caller may remove records during the iteration.
         """

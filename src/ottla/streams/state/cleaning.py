@@ -20,7 +20,7 @@ async def clean_regularly(directory: Path, delay_ms: int) -> None:
 
 
 async def delete_unused_state(directory: Path, unused_ms: int) -> None:
-    """Delete the directories of tasks that no process has used for `unused_ms`."""
+    """Delete the task directories that no process has used for `unused_ms`."""
     since_s = current_ports().wall_s() - unused_ms / 1000
     for path in await asyncio.to_thread(lambda: sorted(directory.glob("[0-9]*_[0-9]*"))):
         if await asyncio.to_thread(delete_if_unused, path, since_s):

@@ -1,4 +1,4 @@
-"""Window stores with an index of the windows that close next, for passing on final results."""
+"""Window stores that index their windows by closing time, so that final results can be emitted."""
 
 from collections.abc import Iterator
 from struct import Struct
@@ -16,15 +16,16 @@ V = TypeVar("V")
 FinalResult = tuple[bytes, bytes, int]
 """A window's key as it is encoded in topics, the window's value, and its timestamp."""
 _TIMES: Final = Struct(">QQ")
-"""The prefix of an index key: the window's end and start. The record key follows the prefix."""
+"""The prefix of an index key, holding the window's end and start. The record key follows it."""
 _PART: Final = 0x80
-"""The first byte of the index's keys. `Segments` shares the storage, but has no key that begins with it."""
+"""The first byte of every index key. `Segments` shares the storage, but none of its keys start with this
+byte."""
 
 
 class WindowIndex:
     """An index of windows by end time.
 
-    The index needs no changelog: it is rebuilt while its store is restored.
+    The index doesn't need a changelog, because it is rebuilt while its store is restored.
     """
 
     def __init__(self, storage: Storage) -> None:
@@ -32,7 +33,7 @@ class WindowIndex:
         self.reload()
 
     def reload(self) -> None:
-        """Read the earliest end from the storage. Called again after changes were undone."""
+        """Read the earliest end time from storage. Also called after changes are rolled back."""
         ends = (_TIMES.unpack_from(entry)[0] for entry, _ in self._entries.range())
         self.first_end_ms: int = next(ends, TIME_MAX)
         """No window ends before this time."""
@@ -47,7 +48,7 @@ class WindowIndex:
             self._entries.delete(entry)
 
     def ending_before(self, time_ms: int) -> Iterator[tuple[bytes, int, int]]:
-        """Iterate over key, start and end of the windows that end before this time, the earliest first."""
+        """Yield (key, start, end) for each window that ends before `time_ms`, earliest first."""
         for entry, _ in self._entries.range(end=_TIMES.pack(time_ms, 0)):
             end_ms, start_ms = _TIMES.unpack_from(entry)
             yield entry[_TIMES.size :], start_ms, end_ms
@@ -61,7 +62,7 @@ class WindowIndex:
 
 
 class ClosingWindowStore(WindowStore[K, V]):
-    """A `WindowStore` with an index of its windows by their end."""
+    """A `WindowStore` that also indexes its windows by end time."""
 
     def __init__(
         self,
@@ -87,7 +88,7 @@ class ClosingWindowStore(WindowStore[K, V]):
         self.index.remove_before(self.segments.first_active_ms + self._size_ms)
 
     def ending_before(self, time_ms: int) -> Iterator[FinalResult]:
-        """Iterate over the windows of the index that end before this time."""
+        """Iterate over the indexed windows that end before `time_ms`."""
         for key, start_ms, _ in self.index.ending_before(time_ms):
             stored = self.segments.get(start_ms, window_key(key, start_ms))
             if stored is not None:
@@ -103,7 +104,7 @@ class ClosingWindowStore(WindowStore[K, V]):
 
 
 class ClosingSessionStore(SessionStore[K, V]):
-    """A `SessionStore` with an index of its sessions by their end."""
+    """A `SessionStore` that also indexes its sessions by end time."""
 
     def __init__(
         self,
@@ -116,7 +117,7 @@ class ClosingSessionStore(SessionStore[K, V]):
         extra_ms: int = 0,
         is_joined: bool = False,
     ) -> None:
-        # One more millisecond: a session is still open in the millisecond in which it would expire.
+        # Add a millisecond, because a session is still open during the millisecond in which it would expire.
         super().__init__(key, value, storage, log, retention_ms + 1, extra_ms=extra_ms, is_joined=is_joined)
         self.index = WindowIndex(storage)
 
@@ -126,7 +127,7 @@ class ClosingSessionStore(SessionStore[K, V]):
         self.index.remove_before(self.segments.first_active_ms)
 
     def ending_before(self, time_ms: int) -> Iterator[FinalResult]:
-        """Iterate over the sessions of the index that end before this time."""
+        """Iterate over the indexed sessions that end before `time_ms`."""
         for key, start_ms, end_ms in self.index.ending_before(time_ms):
             session = session_key(key, start_ms, end_ms)
             if (value := self.segments.get(end_ms, session)) is not None:

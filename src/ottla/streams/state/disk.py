@@ -1,4 +1,4 @@
-"""State on disk, in LMDB. It survives a crash of the process."""
+"""On-disk state in LMDB, which survives a process crash."""
 
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -14,32 +14,32 @@ from ottla.streams.state.scans import scan_in_blocks
 from ottla.streams.state.task_directory import TaskDirectory, decode_offset, encode_offset
 
 _SIZE_MAX: Final = 2**36
-"""Address space that is reserved for each task. Files only take the space that they need."""
+"""The address space reserved for each task. The files take up only as much disk space as they need."""
 
 
 class DiskState:
-    """The stores of one task, in a directory of its own.
+    """One task's stores, kept in their own directory.
 
-    `commit` writes all changes together with the offsets of the changelogs that they correspond to. If there
-    is a boot id, it skips `fsync`, which means that a power loss can damage the files. Therefore a directory
-    from before the last boot is deleted, and so is a directory that was written with other stores. The state
-    is then restored from the changelogs.
+    `commit` writes all changes together with the corresponding changelog offsets. If the system provides a
+    boot id, it skips `fsync`, so a power loss can corrupt the files. A directory from before the last boot is
+    therefore deleted, as is one that was written with different stores, and the state is restored from the
+    changelogs.
     """
 
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:
-        """`stores` has the format of each store, by name."""
+        """`stores` maps each store's name to its format."""
         self._stores = stores
         self._syncs = not boot_id()
         self._environment: Any = None
         self._changes: Any = None
-        """The LMDB transaction with the changes since the last commit, if there are any."""
+        """The LMDB transaction that holds any changes since the last commit."""
         self._directory = TaskDirectory(directory, {"boot": boot_id(), "stores": stores})
         self._directory.open(self._open, self._close_database)
 
     def _open(self) -> None:
         self._environment = lmdb.open(
             str(self._directory.path),
-            create=False,  # it exists. On Windows, lmdb would fail if the path is not ASCII
+            create=False,  # already exists; on Windows, lmdb would fail on a non-ASCII path
             map_size=_SIZE_MAX,
             max_dbs=len(self._stores) + 1,
             sync=self._syncs,
@@ -47,10 +47,12 @@ class DiskState:
             # The directory is already locked. LMDB's memory-mapped lock file causes SIGBUS on a full disk.
             lock=False,
         )
+
         self._storages = {
             name: DiskStorage(self, self._environment.open_db(b"store " + name.encode()), self._directory)
             for name in self._stores
         }
+
         self._offsets = self._environment.open_db(b"offsets")
         with self._environment.begin(db=self._offsets) as reading:
             self.offsets = dict(decode_offset(*item) for item in reading.cursor())
@@ -77,11 +79,13 @@ class DiskState:
                 storage.flush()
             if not offsets and self._changes is None:
                 return
+
             changes = self.changes()
             for changelog, offset in offsets.items():
                 changes.put(*encode_offset(changelog, offset), db=self._offsets)
             changes.commit()
             self._changes = None
+
             if self._environment.info()["last_pgno"] != self._last_page:
                 self._record_size()
             if not offsets.items() <= self.offsets.items():
@@ -89,7 +93,7 @@ class DiskState:
         self.offsets.update(offsets)
 
     def _record_size(self) -> None:
-        """Record the file size to detect truncation. LMDB does not check it, and would crash with SIGBUS."""
+        """Record the file size to detect truncation, which would make LMDB crash with SIGBUS."""
         self._last_page = self._environment.info()["last_pgno"]
         self._directory.record_sizes([self._directory.path / "data.mdb"])
 
@@ -100,11 +104,11 @@ class DiskState:
         return self._changes
 
     def reading(self) -> Any:
-        """Return a transaction to read with. It also sees the changes that are not committed."""
+        """Return a transaction for reading, which also sees uncommitted changes."""
         return self._changes or self._environment.begin()
 
     def close(self) -> None:
-        """Discard changes that were not committed."""
+        """Close the database, discarding any uncommitted changes."""
         self._directory.close(self._close_database)
 
     def _close_database(self) -> None:
@@ -116,19 +120,21 @@ class DiskState:
 
 
 class DiskStorage:
-    """One store. A change is visible at once, and durable after `DiskState.commit`."""
+    """One store's data. Changes are visible immediately, and durable after `DiskState.commit`."""
 
     def __init__(self, state: DiskState, database: Any, directory: TaskDirectory) -> None:
         self._state = state
         self._database = database
         self._directory = directory
         self._buffer: dict[bytes, bytes] = {}
-        """New values that LMDB does not have yet. A key that changes often is written only once."""
+        """New values that haven't been written to LMDB yet. Buffering means that a frequently updated key is
+        written only once."""
 
     def get(self, key: bytes) -> bytes | None:
         found = self._buffer.get(key)
         if found is not None:
             return found
+
         is_short = len(key) <= SHORT_MAX
         try:
             stored_key = PREFIX + key if is_short else long_keys.stored_key(key)
@@ -152,6 +158,7 @@ class DiskStorage:
         """Move the buffered values into the open LMDB transaction. Raises lmdb.Error."""
         if not self._buffer:
             return
+
         put = self._state.changes().put
         database = self._database
         for key, value in self._buffer.items():

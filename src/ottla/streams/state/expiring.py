@@ -1,4 +1,4 @@
-"""Values with a time to live."""
+"""A key-value store whose entries have a time to live (TTL)."""
 
 from collections.abc import Callable
 from datetime import timedelta
@@ -28,7 +28,7 @@ class ExpiringStore(KeyValueStore[K, V]):
         """Called with each key that has expired, its last value, and the time when it expired."""
 
     def expire(self, now_ms: int) -> None:
-        """Delete the keys that have expired, the oldest first."""
+        """Delete expired keys, oldest first."""
         for key, stored in self._by_time.until(now_ms - self._ttl_ms):
             expired_ms = TIMESTAMP.unpack_from(stored)[0] + self._ttl_ms
             self._by_time.delete(key)
@@ -40,7 +40,7 @@ class ExpiringStore(KeyValueStore[K, V]):
 def key_value_store(
     key: Serde[Any], value: Serde[Any], ttl: timedelta | None
 ) -> Callable[[Storage, ChangelogWriter], KeyValueStore[Any, Any]]:
-    """Return the function that creates a store for the latest values. With a `ttl`, they expire."""
+    """Return a factory for a key-value store, whose values expire if `ttl` is set."""
     if ttl is None:
         return partial(KeyValueStore, key, value)
     check_positive(ttl, "ttl")

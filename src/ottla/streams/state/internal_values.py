@@ -9,10 +9,11 @@ from ottla.client.serdes.serde import Serde, exact_serializer
 
 
 def internal_serializer(serde: Serde[Any]) -> Callable[[Any], bytes | None]:
-    """Return a `serialize` that raises ChangedData if the next task would read a different value.
+    """Return a serializer that raises ChangedData if the next task would read a different value.
 
-    NaN may become None, as it does in output topics. Otherwise, one detached sensor would fail a whole
-    reading. This only happens in fields that allow None, because other fields can't decode null.
+    NaN is allowed to become None, as it does in output topics, because otherwise a single disconnected sensor
+    would fail a whole reading. This happens only in fields that allow None, since other fields can't decode
+    null.
     """
     return exact_serializer(serde, _is_nan_or_null)
 

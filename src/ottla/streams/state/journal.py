@@ -1,4 +1,4 @@
-"""Undoes the changes of a record that could not be processed."""
+"""Rolls back the state changes made by a record that couldn't be processed."""
 
 from collections.abc import Iterator, Mapping
 from typing import Protocol, runtime_checkable
@@ -22,7 +22,7 @@ class Journal:
     def __init__(self, state: TaskState) -> None:
         self._state = state
         self.old_values: list[tuple[Storage, bytes, bytes | None]] = []
-        """Storage, key and old value of each change, in the order of the changes."""
+        """The storage, key and old value for each change, in the order that the changes were made."""
 
     @property
     def offsets(self) -> Mapping[TopicPartition, int]:

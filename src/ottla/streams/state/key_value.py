@@ -1,4 +1,4 @@
-"""The latest value of each key."""
+"""The key-value store, which holds the latest value for each key."""
 
 from collections.abc import Callable, Iterator
 from struct import Struct
@@ -10,23 +10,23 @@ from ottla.streams.state.storage import Storage
 K = TypeVar("K")
 V = TypeVar("V")
 ChangelogWriter = Callable[[bytes, bytes | None, int], None]
-"""Writes a record to the changelog of a store: key, value and timestamp."""
+"""Writes a record, given as key, value and timestamp, to a store's changelog."""
 TIMESTAMP: Final = Struct(">q")
 
 
 def log_nothing(key: bytes, value: bytes | None, timestamp: int) -> None:
-    """The `ChangelogWriter` of a store that writes no changelog."""
+    """Discard the record. This is the `ChangelogWriter` for stores without a changelog."""
 
 
 class Timestamped(NamedTuple, Generic[V]):
-    """A value with the timestamp of its record."""
+    """A value paired with its record's timestamp."""
 
     value: V
     timestamp: int
 
 
 class KeyValueStore(Generic[K, V]):
-    """The latest value of each key, with its timestamp."""
+    """Stores the latest value for each key, along with its timestamp."""
 
     def __init__(self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter) -> None:
         self._key = key
@@ -42,7 +42,7 @@ class KeyValueStore(Generic[K, V]):
         if found is None:
             return None
         value = self._value.deserialize(found[8:]), TIMESTAMP.unpack_from(found)[0]
-        return tuple.__new__(Timestamped, value)  # takes half the time of `Timestamped(…)`
+        return tuple.__new__(Timestamped, value)  # twice as fast as `Timestamped(…)`
 
     def put(self, key: K, value: V | None, timestamp: int) -> None:
         """Set the value of `key`, or delete it with None."""
@@ -53,12 +53,17 @@ class KeyValueStore(Generic[K, V]):
     def update(
         self, key: K, add: Callable[[Any, Any, int], tuple[V | None, int]], value: Any, timestamp: int
     ) -> tuple[V | None, int]:
-        """`get` and `put` in one step. `add(found, value, timestamp)` returns the new value and timestamp."""
+        """Read, modify and write a key's value in one step.
+
+        `add(found, value, timestamp)` returns the new value and its timestamp.
+        """
         key_bytes = self._key.serialize(key)
         assert key_bytes is not None, "steps with state skip records without a key"
+
         stored = self._storage.get(key_bytes)
         found = stored and (self._value.deserialize(stored[8:]), TIMESTAMP.unpack_from(stored)[0])
         new, latest = result = add(found, value, timestamp)
+
         if new is None:
             self.put_bytes(key_bytes, None, timestamp)
         else:
@@ -66,17 +71,17 @@ class KeyValueStore(Generic[K, V]):
         return result
 
     def get_bytes(self, key: bytes) -> bytes | None:
-        """Like `get`, for an encoded key and value."""
+        """Like `get`, but takes an encoded key and returns the encoded value."""
         found = self._storage.get(key)
         return None if found is None else found[8:]
 
     def put_bytes(self, key: bytes, value: bytes | None, timestamp: int) -> None:
-        """Like `put`, for an encoded key and value."""
+        """Like `put`, but takes an encoded key and value."""
         self.restore(key, value, timestamp)
         self._log(key, value, timestamp)
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
-        """Apply a record of the changelog."""
+        """Apply a changelog record."""
         if value is None:
             self._storage.delete(key)
         else:
@@ -85,7 +90,7 @@ class KeyValueStore(Generic[K, V]):
     def items(
         self, start: bytes = b"", end: bytes | None = None, *, descending: bool = False
     ) -> Iterator[tuple[K, V]]:
-        """Iterate in the order of the keys' bytes, from `start` to before `end`."""
+        """Iterate in the keys' byte order, from `start` (inclusive) to `end` (exclusive)."""
         scan = self._storage.reverse_range if descending else self._storage.range
         for key, value in scan(start, end):
             yield self._key.deserialize(key), self._value.deserialize(value[8:])

@@ -1,4 +1,4 @@
-"""The common part of stores that keep the records of their changelog unchanged."""
+"""The base class for stores that keep their changelog records verbatim."""
 
 from ottla.streams.state.key_value import ChangelogWriter
 from ottla.streams.state.storage import Storage
@@ -12,7 +12,7 @@ class LoggedStore:
         self._log = log
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
-        """Apply a record of the changelog."""
+        """Apply a changelog record."""
         if value is None:
             self._storage.delete(key)
         else:

@@ -1,12 +1,12 @@
-"""Stores keys of any length in LMDB, whose keys have 1 to 511 bytes.
+"""Stores keys of any length in LMDB, which only allows keys of 1 to 511 bytes.
 
-A long key is stored as its beginning and a hash, and its remaining bytes go before the value. If keys could
-only have two bytes, `anton` and `anna` would become:
+A long key is stored as its first bytes plus a hash, and the rest of the key is prepended to the value. If
+keys were limited to two bytes, `anton` and `anna` would become:
 
     an + hash(anton)  ->  3, ton, value
     an + hash(anna)   ->  2, na, value
 
-Keys with the same beginning are then neighbours, but in the order of their hashes. A scan sorts them.
+Keys that share a prefix are then adjacent, but ordered by hash, so a scan has to sort them.
 """
 
 from collections.abc import Iterable, Iterator
@@ -14,9 +14,9 @@ from hashlib import blake2b
 from typing import Final
 
 PREFIX: Final = b"\0"
-"""The prefix of each stored key, because LMDB refuses empty keys."""
+"""Prepended to every stored key, because LMDB rejects empty keys."""
 SHORT_MAX: Final = 480
-"""Keys up to this length only get the prefix, and their values are stored unchanged."""
+"""Keys up to this length only need the prefix, and their values are stored unchanged."""
 _HASH_BYTES: Final = 24
 _SIZE_BYTES: Final = 4
 
@@ -46,7 +46,7 @@ def upper_bound(end: bytes) -> bytes:
 def original_entries(
     stored: Iterable[tuple[bytes, bytes]], *, descending: bool = False
 ) -> Iterator[tuple[bytes, bytes]]:
-    """Return the entries of a scan in the order of their original keys."""
+    """Yield a scan's entries with their original keys, in key order."""
     neighbours: list[tuple[bytes, bytes]] = []
     for prefixed, value in stored:
         key = prefixed[1:]

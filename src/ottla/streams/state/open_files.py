@@ -16,7 +16,7 @@ _RESERVE: Final = 32
 
 
 def check_reserve() -> None:
-    """Raise StateFailed if the process has almost reached its limit of open files."""
+    """Raise StateFailed if the process is close to its open-file limit."""
     limit = open_files_limit()
     with suppress(FileNotFoundError):
         if limit is not None and len(os.listdir("/dev/fd")) + _RESERVE > limit:  # noqa: PTH208

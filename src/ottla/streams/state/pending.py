@@ -20,30 +20,30 @@ _TIMES: Final = Struct(">qq")
 """The prefix of a stored change: `start_ms` and `timestamp`. The values and headers follow it."""
 _CONTENT: Final = msgpack.Decoder(tuple[bytes | None, bytes | None, tuple[Header, ...]])
 _CLOSED: Final = b""
-"""The key of `closed_ms` in the changelog."""
+"""The changelog key under which `closed_ms` is stored."""
 _CHANGE: Final = b"\0"
 """The prefix of each changelog key that holds a pending change."""
 _SIZE_KEY: Final = b"\2"
-"""The storage key of `size`. The size is kept in the storage, so that `Journal` can roll it back."""
+"""The storage key for `size`. The size is kept in storage so that `Journal` can roll it back."""
 _SIZE: Final = Struct(">qq")
 
 
 class PendingChange(NamedTuple):
-    """The latest change of a key, which is held back."""
+    """A key's latest change, which is being held back."""
 
     start_ms: int
-    """When the waiting time starts: at the first change of the key, or at the end of the window."""
+    """When the wait starts: at the key's first change, or at the end of the window."""
     timestamp: int
     new: bytes | None
     old: bytes | None
-    """The value that was passed on last."""
+    """The value that was last forwarded."""
     headers: Sequence[Header]
 
 
 class PendingStore(LoggedStore, Generic[K, V]):
-    """The latest change of each key, in the order in which they are passed on.
+    """Holds each key's latest change, in the order that the changes will be forwarded.
 
-    The format is not that of Kafka Streams, so an application in Java can't continue with these changes.
+    The format differs from that of Kafka Streams, so a Java application can't take over these changes.
     """
 
     def __init__(self, key: Serde[Any], value: Serde[Any], storage: Storage, log: ChangelogWriter) -> None:
@@ -68,14 +68,16 @@ class PendingStore(LoggedStore, Generic[K, V]):
     ) -> None:
         """Hold back a change.
 
-        If the key has a pending change, the old value and `start_ms` of that change are kept.
+        If the key already has a pending change, that change's old value and `start_ms` are kept.
         """
         key_bytes = self._key.serialize(key) or b""
         new, old = (None if value is None else self._value.serialize(value) for value in change)
+
         before = self._changes.get(key_bytes)
         if before is not None:
             start_ms = TIMESTAMP.unpack_from(before)[0]
             _, old, _ = _CONTENT.decode(before[_TIMES.size :])
+
         data = _TIMES.pack(start_ms, timestamp) + msgpack.encode((new, old, headers))
         self._replace(key_bytes, data, timestamp)
 
@@ -88,12 +90,16 @@ class PendingStore(LoggedStore, Generic[K, V]):
         for key, data in self._changes.range():
             records = records + 1
             size_bytes = size_bytes + len(key) + len(data)
+
         self._storage.put(_SIZE_KEY, _SIZE.pack(records, size_bytes))
         self._is_counting = True
 
     @property
     def size(self) -> tuple[int, int]:
-        """The number of changes, and their bytes: keys, old and new values, headers and times."""
+        """The number of pending changes, and their total size in bytes.
+
+        The size includes keys, old and new values, headers and timestamps.
+        """
         assert self._is_counting, "start_counting is called first"
         return _SIZE.unpack(self._storage.get(_SIZE_KEY) or b"")
 
@@ -102,22 +108,22 @@ class PendingStore(LoggedStore, Generic[K, V]):
         return next(self.until(TIME_MAX - 1))
 
     def until(self, time_ms: int) -> Iterator[tuple[bytes, PendingChange]]:
-        """Iterate over the changes whose `start_ms` is at most `time_ms`, the earliest first."""
+        """Iterate over the changes whose `start_ms` is at most `time_ms`, earliest first."""
         for key, data in self._changes.until(time_ms):
             yield key, _read(data)
 
     @property
     def closed_ms(self) -> int:
-        """The time up to which the idle timer has closed windows, or -1 if it has closed no window."""
+        """The time up to which the idle timer has closed windows, or -1 if it hasn't closed any."""
         found = self._storage.get(_CLOSED)
         return -1 if found is None else int(TIMESTAMP.unpack_from(found)[0])
 
     def close_windows(self, until_ms: int) -> None:
-        """Accept no more changes of windows that end at `until_ms` or earlier."""
+        """Stop accepting changes to windows that end at or before `until_ms`."""
         self._change(_CLOSED, TIMESTAMP.pack(until_ms), until_ms)
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
-        """Apply a record of the changelog."""
+        """Apply a changelog record."""
         if key == _CLOSED:
             self._storage.put(_CLOSED, value or b"")
         elif value is None:
@@ -133,6 +139,7 @@ class PendingStore(LoggedStore, Generic[K, V]):
                     records = records + sign
                     size_bytes = size_bytes + sign * (len(key) + len(entry))
             self._storage.put(_SIZE_KEY, _SIZE.pack(records, size_bytes))
+
         self._change(_CHANGE + key, data, timestamp)
 
 

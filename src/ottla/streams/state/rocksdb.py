@@ -1,4 +1,4 @@
-"""State on disk, in RocksDB, like that of Kafka Streams in Java."""
+"""On-disk state in RocksDB, the database that Java's Kafka Streams uses."""
 
 from collections.abc import Iterator, Mapping
 from heapq import merge
@@ -17,21 +17,22 @@ _WRITE_BUFFER_BYTES: Final = 16 * 2**20
 """The size of each store's write buffer, as in Kafka Streams."""
 _DELETED: Final = b""
 _CHANGED: Final = b"\1"
-"""The prefix of a new value among the uncommitted changes."""
+"""The prefix that marks an uncommitted change as a new value."""
 
 
 class RocksState:
-    """The stores of one task, in a database with a column family per store.
+    """One task's stores, kept in a database with one column family per store.
 
-    `commit` writes all changes together with the offsets of the changelogs that they correspond to. There is
-    no `fsync`: after a power loss, the database has an older but complete state, and the latest changes are
-    restored from the changelogs.
+    `commit` writes all changes together with the corresponding changelog offsets. It doesn't call `fsync`:
+    after a power loss, the database holds an older but consistent state, and the latest changes are restored
+    from the changelogs.
     """
 
     def __init__(self, directory: Path, stores: Mapping[str, str]) -> None:
-        """`stores` has the format of each store, by name. Raises MissingExtra without `rocksdict`."""
+        """`stores` maps store names to formats. Raises MissingExtra if `rocksdict` isn't installed."""
         with needs_extra("rocksdb"):
-            import_module("rocksdict")  # here, because a failure to open the database counts as damage
+            import_module("rocksdict")  # import early, as a failure while opening counts as corruption
+
         self._database: Any = None
         self._storages: dict[str, RocksStorage] = {}
         families = {_family(name): format_ for name, format_ in stores.items()}
@@ -48,7 +49,8 @@ class RocksState:
         options.create_if_missing(True)
         options.create_missing_column_families(True)
         options.set_write_buffer_size(_WRITE_BUFFER_BYTES)
-        self._directory.record_sizes([])  # while it is open, RocksDB deletes files
+
+        self._directory.record_sizes([])  # RocksDB deletes files while it is open
         self._database = Rdict(
             str(directory / "rocksdb"), options, dict.fromkeys(map(_family, stores), options)
         )
@@ -74,16 +76,17 @@ class RocksState:
 
     def commit(self, offsets: Mapping[TopicPartition, int]) -> None:
         """Make all changes durable, together with these new offsets."""
-        batch = self._batch(offsets)
+        batch = self._build_batch(offsets)
         with self._directory.reporting_failures():
             self._database.write(batch)
             if not offsets.items() <= self.offsets.items():
                 self._directory.forget_crashes()
+
         for storage in self._storages.values():
             storage.changes = MemoryStorage()
         self.offsets.update(offsets)
 
-    def _batch(self, offsets: Mapping[TopicPartition, int]) -> Any:
+    def _build_batch(self, offsets: Mapping[TopicPartition, int]) -> Any:
         from rocksdict import WriteBatch
 
         batch: Any = WriteBatch(raw_mode=True)
@@ -94,39 +97,42 @@ class RocksState:
                     batch.delete(key, family)
                 else:
                     batch.put(key, change[1:], family)
+
         for changelog, offset in offsets.items():
             batch.put(*encode_offset(changelog, offset))
         return batch
 
     def close(self) -> None:
-        """Discard changes that were not committed."""
+        """Close the database, discarding any uncommitted changes."""
         self._directory.close(self._close_database)
 
     def _close_database(self) -> None:
         if self._database is None:
             return
-        # If its last flush fails, the database only releases its lock when nothing refers to it any more.
+
+        # If the final flush fails, the database holds its lock until the last reference to it is dropped.
         errors = [storage.close() for storage in self._storages.values()] + [_close(self._database)]
         self._database = None
         for error in filter(None, errors):
             raise OSError(error)
+
         # With a truncated manifest, RocksDB would silently use older data for some of the stores.
         self._directory.record_sizes((self._directory.path / "rocksdb").iterdir())
 
 
 class RocksStorage:
-    """One store. A change is visible at once, and durable after `RocksState.commit`."""
+    """One store's data. Changes are visible immediately, and durable after `RocksState.commit`."""
 
     def __init__(self, committed: Any, directory: TaskDirectory) -> None:
         self._committed = committed
         self._directory = directory
         self.changes = MemoryStorage()
-        """The uncommitted change of each key: `_DELETED`, or `_CHANGED` followed by the new value."""
+        """Each key's uncommitted change: either `_DELETED`, or `_CHANGED` followed by the new value."""
         self._first_keys: dict[bytes, bytes] = {}
-        """For each key prefix of at most one byte, a lower bound of the live keys. Scans start there.
+        """For each key prefix of at most one byte, a lower bound on the live keys, where scans can start.
 
-        Stores use the keys under such a prefix as a queue. A deleted key stays in RocksDB as a tombstone, and
-        a scan from the prefix would skip all tombstones again for each record.
+        Stores use the keys under such a prefix as a queue. A deleted key stays in RocksDB as a tombstone, so
+        scanning from the prefix itself would have to skip every tombstone again for each record.
         """
 
     def get(self, key: bytes) -> bytes | None:
@@ -159,10 +165,12 @@ class RocksStorage:
     def _range_after_tombstones(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
         if len(start) > 1:
             return self._range(start, end)
+
         first = self._first_keys.get(start, start)
         last = start + b"\xff"
         if end is not None and end <= first:
             return iter(())
+
         entries = self._range(first, end)
         found = list(islice(entries, 1))
         self._first_keys[start] = min(found[0][0] if found else end or last, last)
@@ -198,22 +206,22 @@ class RocksStorage:
 
 
 def _family(store: str) -> str:
-    """Return the name of a store's column family. The family `default` has the offsets."""
+    """Return the name of a store's column family. The `default` family holds the offsets."""
     return f"store-{store}"
 
 
 def _close(family: Any) -> str | None:
     try:
         family.close()
-    except Exception as error:  # noqa: BLE001  # RocksDB has no classes of errors
+    except Exception as error:  # noqa: BLE001  # RocksDB has no specific exception types
         return str(error)
     return None
 
 
 def _entries(family: Any, first: bytes | None, *, backwards: bool = False) -> Iterator[tuple[bytes, bytes]]:
-    """Iterate from the key `first`, or from the last key.
+    """Iterate from the key `first`, or from the last key if that is None.
 
-    `family.items` is not used, because it would end silently at an error.
+    This avoids `family.items`, which stops silently on an error.
     """
     cursor = family.iter()
     try:
@@ -223,9 +231,10 @@ def _entries(family: Any, first: bytes | None, *, backwards: bool = False) -> It
             cursor.seek_for_prev(first)
         else:
             cursor.seek(first)
+
         while cursor.valid():
             yield cursor.key(), cursor.value()
             cursor.prev() if backwards else cursor.next()
         cursor.status()
     finally:
-        del cursor  # in a traceback, it would keep the database open
+        del cursor  # a traceback that referenced it would keep the database open

@@ -1,4 +1,4 @@
-"""Reads a range of keys in blocks, so that a scan needs little memory and keeps no cursor open."""
+"""Scans a key range in blocks, which uses little memory and doesn't keep a cursor open."""
 
 from collections.abc import Callable, Iterator
 from itertools import islice
@@ -14,13 +14,14 @@ Entries = Iterator[tuple[bytes, bytes]]
 def scan_in_blocks(
     read: Callable[[bytes, bytes | None], Entries], start: bytes, end: bytes | None, descending: bool = False
 ) -> Entries:
-    """Iterate like `Storage.range`. The iterators of `read` only need to be valid until the next change."""
+    """Iterate like `Storage.range`. An iterator from `read` only needs to last until the next write."""
     count = _FIRST_ENTRIES
     while True:
         block = list(islice(read(start, end), count))
         yield from block
         if len(block) < count:
             return
+
         last = block[-1][0]
         count = min(2 * count, _ENTRIES_MAX)
         start, end = (start, last) if descending else (key_after(last), end)

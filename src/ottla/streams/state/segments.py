@@ -16,19 +16,19 @@ from ottla.streams.state.storage import Storage
 _SEGMENT: Final = Struct(">q")
 _SEGMENT_MS_MIN = 60_000
 _LATEST: Final = b""
-"""The key under which the latest time of all entries is stored. No entry has an empty key."""
+"""The key that stores the latest time of any entry. It can't collide, because no entry has an empty key."""
 _DELETIONS_PER_CHANGE: Final = 2
 """The number of old entries to delete with each write.
 
 Deletions must outpace the writes, but must not make a transaction too large.
 """
 _EXPIRED_PER_WRITE: Final = 16
-"""Expired entries need no tombstones in the changelog, so a write can delete more of them."""
+"""Expired entries don't need changelog tombstones, so each write can afford to delete more of them."""
 TIME_MAX: Final = 2**63 - 1
 
 
 class Segments:
-    """Values by time and key. An entry expires when another entry is `retention_ms` newer.
+    """Stores values by time and key. An entry expires once another entry is `retention_ms` newer.
 
     An entry is *active* until the last `extra_ms` of its retention, during which it is only kept for queries.
     Aggregations ignore inactive entries, so their results don't depend on the retention.
@@ -42,20 +42,20 @@ class Segments:
         self.reload()
 
     def reload(self) -> None:
-        """Read the latest time from the storage. Called again after changes were undone."""
+        """Read the latest time from storage. Also called after changes are rolled back."""
         latest = self._storage.get(_LATEST)
         self._latest_ms = -1 if latest is None else int.from_bytes(latest)
         self.first_live_ms = self.first_needed_ms
         """Entries before this time have expired."""
         self.first_active_ms = self._latest_ms - self._active_ms + 1
-        """Entries before this time are inactive or have expired. It can be negative."""
+        """Entries before this time are inactive or have expired. The value may be negative."""
         self._deleted_before = self._prefix(0)
-        """All entries before this storage key are deleted."""
+        """Every entry before this storage key has been deleted."""
         self._expired_before = self._prefix(self.first_live_ms)
 
     @property
     def first_needed_ms(self) -> int:
-        """Entries before this time are older than the retention."""
+        """Entries before this time are outside the retention period."""
         return max(0, self._latest_ms - self._retention_ms + 1)
 
     def get(self, time_ms: int, key: bytes) -> bytes | None:
@@ -84,7 +84,7 @@ class Segments:
     def range(
         self, from_ms: int, to_ms: int, start: bytes = b"", end: bytes | None = None
     ) -> Iterator[tuple[bytes, bytes]]:
-        """Iterate from the key `start` to before `end` in each segment of this period, the oldest first."""
+        """Iterate over the keys in [`start`, `end`) for each segment in the time range, oldest first."""
         first = max(from_ms, self.first_live_ms)
         last = min(to_ms, self._latest_ms)
         for time_ms in self._starts(first - first % self._segment_ms, last):
@@ -97,7 +97,7 @@ class Segments:
         return time_ms >= self.first_live_ms
 
     def _starts(self, first_ms: int, last_ms: int) -> Iterable[int]:
-        """Return the starts of the segments that can have entries, from `first_ms` to `last_ms`."""
+        """Return the start times of the segments from `first_ms` to `last_ms` that may hold entries."""
         return range(first_ms, last_ms + 1, self._segment_ms)
 
     def _prefix(self, time_ms: int) -> bytes:
@@ -114,21 +114,22 @@ class Segments:
 
 
 class JoinedSegments(Segments):
-    """The windows of a table that is joined with other windowed tables, which can lag without limit.
+    """Segments for a table that is joined with other windowed tables, which may lag without limit.
 
-    An entry is needed until it is older than the retention in all joined tables. For example, with a
-    retention of 1 hour, if this table is at 12:00 and the other at 9:00, the entries from 8:00 on are needed.
+    An entry is needed until it falls outside the retention period in every joined table. For example, with a
+    retention of 1 hour, if this table is at 12:00 and the other is at 9:00, the entries from 8:00 onwards are
+    needed.
 
-    Only the active task knows the progress of the other tables. So entries never expire by themselves:
-    `first_live_ms` stays 0. Instead the task deletes them in `log_and_clean`, and writes tombstones to the
-    changelog.
+    Only the active task knows how far the other tables have progressed, so entries never expire by
+    themselves, and `first_live_ms` stays at 0. Instead, the task deletes them in `log_and_clean` and writes
+    tombstones to the changelog.
     """
 
     def __init__(self, storage: Storage, retention_ms: int, log: ChangelogWriter) -> None:
         super().__init__(storage, retention_ms)
         self._log = log
         self.joined: list[Segments] = [self]
-        """The segments of all joined tables. The task sets them."""
+        """The segments of every joined table, which the task fills in."""
 
     def reload(self) -> None:
         super().reload()
@@ -137,7 +138,7 @@ class JoinedSegments(Segments):
         self._expired_before = self._prefix(0)
 
     def put(self, time_ms: int, key: bytes, value: bytes | None) -> None:
-        """Set or delete a value. The latest time advances here, so that `Segments.put` expires nothing."""
+        """Set or delete a value. Time is advanced first, so that `Segments.put` doesn't expire anything."""
         if time_ms > self._latest_ms:
             self._latest_ms = time_ms
             self._storage.put(_LATEST, time_ms.to_bytes(8))
@@ -178,5 +179,5 @@ class SegmentedStore:
             self._log = log
 
     def reload(self) -> None:
-        """Read the latest time from the storage again. Called after changes were undone."""
+        """Reread the latest time from storage after changes are rolled back."""
         self.segments.reload()

@@ -1,4 +1,4 @@
-"""Aggregates of sessions: windows that grow while records arrive."""
+"""The session store, for windows that grow as records arrive."""
 
 from collections.abc import Iterator
 from struct import Struct
@@ -13,13 +13,13 @@ from ottla.streams.state.window_keys import Windowed
 K = TypeVar("K")
 V = TypeVar("V")
 _SUFFIX: Final = Struct(">qq")
-"""End and start of the session."""
+"""The session's end and start times, which follow the record key."""
 
 
 class SessionStore(SegmentedStore, Generic[K, V]):
-    """Values by key, end and start of the session. They expire `retention_ms` after their end.
+    """Stores values by key and session. Each value expires `retention_ms` after its session ends.
 
-    In the changelog, keys have the format of Kafka Streams: key, end and start.
+    Changelog keys use the Kafka Streams format: key, end, start.
     """
 
     def __init__(
@@ -54,21 +54,22 @@ class SessionStore(SegmentedStore, Generic[K, V]):
         self._log(key_bytes, value_bytes, timestamp)
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
-        """Apply a record of the changelog."""
+        """Apply a changelog record."""
         _, _, end_ms = split_session_key(key)
         self.segments.put(end_ms, key, value)
 
     def items(self, from_ms: int = 0, to_ms: int = TIME_MAX) -> Iterator[tuple[Windowed[K], V]]:
-        """Iterate over all sessions that overlap this period."""
+        """Iterate over all sessions that overlap the time range."""
         for key_bytes, value in self.segments.range(from_ms, TIME_MAX):
             key, start_ms, end_ms = split_session_key(key_bytes)
             if from_ms <= end_ms and start_ms <= to_ms and self.segments.is_live(end_ms):
                 yield Windowed(self._key.deserialize(key), start_ms, end_ms), self._value.deserialize(value)
 
     def find(self, key: K, ends_from_ms: int, starts_to_ms: int) -> Iterator[tuple[Windowed[K], V]]:
-        """Iterate over sessions of `key`, the earliest end first.
+        """Iterate over a key's sessions, ordered by end time.
 
-        They end at `ends_from_ms` or later, and start at `starts_to_ms` or earlier.
+        Only sessions that end at or after `ends_from_ms`, and start at or before `starts_to_ms`, are
+        included.
         """
         prefix = self._key.serialize(key) or b""
         start = prefix + _SUFFIX.pack(max(ends_from_ms, 0), 0)
@@ -80,11 +81,11 @@ class SessionStore(SegmentedStore, Generic[K, V]):
 
 
 def session_key(key: bytes, start_ms: int, end_ms: int) -> bytes:
-    """Return the key of a session in the changelog."""
+    """Return a session's changelog key."""
     return key + _SUFFIX.pack(end_ms, start_ms)
 
 
 def split_session_key(key_bytes: bytes) -> tuple[bytes, int, int]:
-    """Split a key of the changelog into the record's key, and start and end of the session."""
+    """Split a changelog key into the record key, the session's start and the session's end."""
     end_ms, start_ms = _SUFFIX.unpack_from(key_bytes, len(key_bytes) - _SUFFIX.size)
     return key_bytes[: -_SUFFIX.size], start_ms, end_ms

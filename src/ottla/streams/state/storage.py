@@ -23,47 +23,49 @@ class Storage(Protocol):
         """Return the greatest key, or None."""
 
     def range(self, start: bytes = b"", end: bytes | None = None) -> Iterator[tuple[bytes, bytes]]:
-        """Iterate from `start` to before `end`, or to the last key.
+        """Iterate from `start` (inclusive) to `end` (exclusive), or to the last key if `end` is None.
 
-        The caller may change the storage meanwhile. The iterator may or may not see changes of later keys.
+        The caller may modify the storage while iterating, but changes to later keys may or may not be seen.
         """
 
     def reverse_range(self, start: bytes, end: bytes | None) -> Iterator[tuple[bytes, bytes]]:
-        """Iterate over the same entries as `range`, the greatest key first."""
+        """Iterate over the same entries as `range`, in descending key order."""
 
 
 class MemoryStorage:
-    """A dictionary, with a sorted list of its keys. The list has several blocks, so that inserts are fast."""
+    """A dictionary plus a sorted list of its keys, which is split into blocks to keep inserts fast."""
 
     def __init__(self) -> None:
         self._values: dict[bytes, bytes] = {}
         self._blocks: list[list[bytes]] = [[]]
         self._firsts: list[bytes] = [b""]
-        """The lowest possible key of each block."""
+        """The lowest key that each block can hold."""
 
     def get(self, key: bytes) -> bytes | None:
         return self._values.get(key)
 
     def put(self, key: bytes, value: bytes) -> None:
         if key not in self._values:
-            at = bisect_right(self._firsts, key) - 1
-            block = self._blocks[at]
+            index = bisect_right(self._firsts, key) - 1
+            block = self._blocks[index]
             insort(block, key)
             if len(block) > _BLOCK_MAX:
                 half = len(block) // 2
-                self._blocks.insert(at + 1, block[half:])
-                self._firsts.insert(at + 1, block[half])
+                self._blocks.insert(index + 1, block[half:])
+                self._firsts.insert(index + 1, block[half])
                 del block[half:]
+
         self._values[key] = value
 
     def delete(self, key: bytes) -> None:
         if self._values.pop(key, None) is None:
             return
-        at = bisect_right(self._firsts, key) - 1
-        block = self._blocks[at]
+
+        index = bisect_right(self._firsts, key) - 1
+        block = self._blocks[index]
         del block[bisect_left(block, key)]
-        if not block and at:
-            del self._blocks[at], self._firsts[at]
+        if not block and index:
+            del self._blocks[index], self._firsts[index]
 
     def last_key(self) -> bytes | None:
         return self._blocks[-1][-1] if self._values else None
@@ -75,9 +77,9 @@ class MemoryStorage:
         return ((key, self._values[key]) for key in self._keys(start, end))
 
     def _keys(self, start: bytes, end: bytes | None) -> Iterator[bytes]:
-        at = bisect_right(self._firsts, start) - 1
-        skipped = bisect_left(self._blocks[at], start)
-        for block in self._blocks[at:]:
+        index = bisect_right(self._firsts, start) - 1
+        skipped = bisect_left(self._blocks[index], start)
+        for block in self._blocks[index:]:
             if end is not None and block and block[-1] >= end:
                 yield from block[skipped : bisect_left(block, end)]
                 return
@@ -97,7 +99,7 @@ class MemoryStorage:
 
 
 class StoragePart:
-    """A view of the entries whose keys begin with the byte `first`. Keys in the view lack this prefix."""
+    """A view of the entries whose keys start with the byte `first`, with that prefix removed."""
 
     def __init__(self, storage: Storage, first: int) -> None:
         self._storage = storage

@@ -1,4 +1,4 @@
-"""Messages between the tasks of a foreign-key join, in the formats of Kafka Streams (KIP-213)."""
+"""The messages that a foreign-key join's tasks exchange, in the Kafka Streams formats (KIP-213)."""
 
 from collections.abc import Iterator
 from enum import IntEnum
@@ -17,7 +17,7 @@ _LENGTH: Final = Struct(">i")
 _HASH_SIZE = 16
 _HASH_SEED = 104_729
 _WITHOUT_HASH = 0x80
-"""A flag for a message without a hash. It shares the first byte with the format version."""
+"""The flag that marks a message as having no hash. It shares the first byte with the format version."""
 
 
 class Instruction(IntEnum):
@@ -34,18 +34,18 @@ class Instruction(IntEnum):
 
 
 class Subscription(NamedTuple):
-    """A request for the value of a foreign key, sent for one key of the left table."""
+    """A request for a foreign key's value, sent on behalf of one key in the left table."""
 
     hash: bytes | None
     """The hash of the left value, or None if it was deleted."""
     instruction: Instruction
     key: Any
     partition: int
-    """The partition of `key`, to which the response goes."""
+    """The partition that holds `key`, where the response is sent."""
 
 
 class Response(NamedTuple):
-    """The value of a foreign key, sent to one key of the left table."""
+    """A foreign key's value, sent back to one key in the left table."""
 
     hash: bytes | None
     value: Any
@@ -53,7 +53,7 @@ class Response(NamedTuple):
 
 
 class SubscriptionSerde:
-    """The serde of subscriptions."""
+    """The serde for subscriptions."""
 
     def __init__(self, key: Serde[Any]) -> None:
         self._key = key
@@ -66,13 +66,13 @@ class SubscriptionSerde:
     def deserialize(self, data: bytes | None) -> Subscription:
         if not data:
             raise ValueError("a subscription is empty")
-        hash_, at = _read_hash(data, 2)
-        key = self._key.deserialize(data[at : -_LENGTH.size])
+        hash_, position = _read_hash(data, 2)
+        key = self._key.deserialize(data[position : -_LENGTH.size])
         return Subscription(hash_, Instruction(data[1]), key, _LENGTH.unpack(data[-_LENGTH.size :])[0])
 
 
 class ResponseSerde:
-    """The serde of responses. `partition` only routes a response, and is not serialized."""
+    """The serde for responses. `partition` is used only for routing, and isn't serialized."""
 
     def __init__(self, value: Serde[Any]) -> None:
         self._value = value
@@ -85,15 +85,16 @@ class ResponseSerde:
     def deserialize(self, data: bytes | None) -> Response:
         if not data:
             raise ValueError("a response to a subscription is empty")
-        hash_, at = _read_hash(data, 1)
-        return Response(hash_, self._value.deserialize(data[at:]) if data[at:] else None, None)
+        hash_, position = _read_hash(data, 1)
+        return Response(hash_, self._value.deserialize(data[position:]) if data[position:] else None, None)
 
 
 class SubscriptionStore(LoggedStore):
     """Subscriptions, indexed by foreign key and then by the left table's key.
 
-    A stored key is the length of the foreign key, the foreign key, and the left key. So all subscriptions
-    of a foreign key have the same prefix. A stored value is a timestamp and the subscription.
+    Each stored key consists of the foreign key's length, the foreign key and the left key, so all
+    subscriptions to one foreign key share a prefix. Each stored value is a timestamp followed by the
+    subscription.
     """
 
     def __init__(
@@ -105,7 +106,7 @@ class SubscriptionStore(LoggedStore):
         super().__init__(storage, log)
 
     def put(self, foreign_key: Any, subscription: Subscription, timestamp: int) -> None:
-        """Apply a message of the left table: its key subscribes to `foreign_key`, or unsubscribes from it."""
+        """Subscribe a left-table key to `foreign_key`, or unsubscribe it, as the message instructs."""
         key_bytes = self._prefix(foreign_key) + (self._key.serialize(subscription.key) or b"")
         if subscription.instruction.deletes:
             self._change(key_bytes, None, timestamp)
@@ -121,7 +122,7 @@ class SubscriptionStore(LoggedStore):
             yield self._serde.deserialize(value[TIMESTAMP.size :])
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
-        """Apply a record of the changelog."""
+        """Apply a changelog record."""
         if value is None:
             self._storage.delete(key)
         else:
@@ -133,13 +134,13 @@ class SubscriptionStore(LoggedStore):
 
 
 def value_hash(data: bytes) -> bytes:
-    """Return the hash with which Kafka Streams compares left values: MurmurHash3, with big-endian halves."""
+    """Return the hash that Kafka Streams compares left values by (MurmurHash3, big-endian halves)."""
     first, second = mmh3_x64_128_utupledigest(data, _HASH_SEED)
     return first.to_bytes(8) + second.to_bytes(8)
 
 
-def _read_hash(data: bytes, at: int) -> tuple[bytes | None, int]:
+def _read_hash(data: bytes, position: int) -> tuple[bytes | None, int]:
     """Return the hash, if there is one, and the position after it."""
     if data[0] & _WITHOUT_HASH:
-        return None, at
-    return data[at : at + _HASH_SIZE], at + _HASH_SIZE
+        return None, position
+    return data[position : position + _HASH_SIZE], position + _HASH_SIZE

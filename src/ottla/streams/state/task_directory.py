@@ -1,4 +1,4 @@
-"""The state directory of a task, and the format of its offsets, for both LMDB and RocksDB."""
+"""A task's state directory and offset format, shared by the LMDB and RocksDB backends."""
 
 import errno
 import json
@@ -19,21 +19,23 @@ from ottla.streams.state.task_state import StateFailed
 _CRASHES_MAX: Final = 3
 """The number of crashes after which the state is assumed to be corrupt.
 
-A database can crash when it reads corrupt data.
+Corrupt data can crash the database that reads it.
 """
 _log = logging.getLogger("ottla.streams")
 
 
 class TaskDirectory:
-    """The directory of one task. It is locked until `close`, so that no other process uses or deletes it.
+    """One task's directory, locked until `close` so that no other process can use or delete it.
 
-    All data can be restored from the changelogs. So the directory is emptied whenever it may be invalid.
+    Because all of the data can be restored from the changelogs, the directory is simply emptied whenever it
+    might be invalid.
     """
 
     def __init__(self, path: Path, valid_for: dict[str, object]) -> None:
-        """Lock the directory. Its content is only used if it was created with the same `valid_for`.
+        """Lock the directory. Its contents are reused only if they were written with this `valid_for`.
 
-        A stuck process of the same pool can still hold `path`. Then use a sibling directory, such as `0_3.1`.
+        If a stuck process from the same pool still holds `path`, a sibling directory such as `0_3.1` is used
+        instead.
         """
         self.path = path
         try:
@@ -46,14 +48,17 @@ class TaskDirectory:
                 self._lock.close()
         except OSError as error:
             raise StateFailed(self._failure_text(error)) from error
+
         touch(self._lock)
-        # A copy has another inode. If the original was in use, the copy has parts of different commits.
+        # Include the inode to detect copies: if the original was in use, a copy may mix parts of different
+        # commits.
         self._valid_for = json.dumps(valid_for | {"inode": os.fstat(self._lock.fileno()).st_ino})
         self._counts_as_crash = False
-        """Whether the `crashes` file currently counts this run, so that an exit now is seen as a crash."""
+        """Whether this run is currently counted in the `crashes` file, so that exiting now would look like a
+        crash."""
 
     def open(self, open_database: Callable[[], None], close_database: Callable[[], None]) -> None:
-        """Open the database. If it is outdated or damaged, open an empty one. Raises StateFailed."""
+        """Open the database, or an empty one if it is outdated or corrupt. Raises StateFailed."""
         try:
             check_reserve()
             with self.reporting_failures():
@@ -70,7 +75,7 @@ class TaskDirectory:
             raise
 
     def _try_open(self, open_database: Callable[[], None]) -> str | None:
-        """Check the files and open the database. Returns what is damaged, or None on success."""
+        """Check the files and open the database. Return a description of any corruption, or None."""
         try:
             crashes = len(self._read("crashes"))
             if crashes >= _CRASHES_MAX:
@@ -78,10 +83,11 @@ class TaskDirectory:
             for name, size in json.loads(self._read("sizes") or "{}").items():
                 if (self.path / name).stat().st_size < size:
                     return f"{name} is truncated"
+
             (self.path / "crashes").write_text("x" * (crashes + 1))
             self._counts_as_crash = True
             open_database()
-        except Exception as error:  # noqa: BLE001  # RocksDB has no classes of errors
+        except Exception as error:  # noqa: BLE001  # RocksDB has no specific exception types
             return str(error)
         return None
 
@@ -89,12 +95,12 @@ class TaskDirectory:
         """Record the sizes of `files`, so that the next `open` can detect truncation."""
         sizes = {str(file.relative_to(self.path)): file.stat().st_size for file in files}
         if self._read("sizes") == json.dumps(sizes):
-            return  # as always on Windows, where a virus scanner can prevent the replacement of a new file
+            return  # always the case on Windows, where a virus scanner can block replacing a new file
         (self.path / "sizes.new").write_text(json.dumps(sizes))
         (self.path / "sizes.new").replace(self.path / "sizes")
 
     def forget_crashes(self) -> None:
-        """Reset the count of crashes. Called after a successful write."""
+        """Reset the crash count. Called after a successful write."""
         if self._counts_as_crash:
             (self.path / "crashes").unlink(missing_ok=True)
             self._counts_as_crash = False
@@ -106,7 +112,7 @@ class TaskDirectory:
             return self._read("changelog-ids")
 
     def clear(self, changelog_ids: str) -> None:
-        """Delete the content. The database must be closed."""
+        """Delete the directory's contents. The database must be closed."""
         _delete(self.path)
         self.path.mkdir()
         (self.path / "changelog-ids").write_text(changelog_ids)
@@ -114,20 +120,20 @@ class TaskDirectory:
 
     @contextmanager
     def reporting_failures(self) -> Iterator[None]:
-        """Raise StateFailed in place of the errors of the database or the disk."""
+        """Convert database and disk errors to StateFailed."""
         try:
             yield
         except Exception as error:
             raise self.failure(error) from error
 
     def failure(self, error: Exception) -> StateFailed:
-        """Mark the content as invalid, and return the error to raise."""
-        with suppress(OSError):  # a disk that refuses this also fails at the next start
+        """Mark the contents as invalid, and return the error to raise."""
+        with suppress(OSError):  # if this fails, the disk will fail on the next startup too
             (self.path / "valid-for").unlink()
         return StateFailed(self._failure_text(error))
 
     def close(self, close_database: Callable[[], None]) -> None:
-        """Close the database and unlock the directory. A failure is only logged, because it loses no data."""
+        """Close the database and unlock the directory. Failures lose no data, so they are only logged."""
         try:
             with self._lock, self.reporting_failures():
                 close_database()
@@ -139,6 +145,7 @@ class TaskDirectory:
     def _failure_text(self, error: Exception) -> str:
         if os.strerror(errno.EMFILE) in str(error):  # RocksDB's errors have no errno
             return TOO_MANY_FILES
+
         disk = next(directory for directory in self.path.absolute().parents if os.access(directory, os.F_OK))
         usage = shutil.disk_usage(disk)
         free = f" Its disk has {usage.free // 10**6} MB free." if usage.total else ""
@@ -154,19 +161,23 @@ class TaskDirectory:
 
 
 def delete_if_unused(path: Path, since_s: float) -> bool:
-    """Delete a task's directory if it is unused since this Unix time. Returns whether it was deleted."""
+    """Delete a task's directory if it hasn't been used since the Unix time `since_s`.
+
+    Returns whether the directory was deleted.
+    """
     with _open_lock(path) as lock:
         if not try_lock(lock):
-            touch(lock)  # record the use now, in case the holder of the lock is killed
+            touch(lock)  # record the use now, in case the lock holder is killed
             return False
         if os.fstat(lock.fileno()).st_mtime > since_s:
             return False
+
         _delete(path)
         return True
 
 
 def _open_lock(path: Path) -> BinaryIO:
-    """Open the lock file beside a directory. Its modification time is when the directory was last used."""
+    """Open the lock file next to a directory. Its mtime records when the directory was last used."""
     return path.with_name(f".{path.name}.lock").open("ab")
 
 
@@ -177,7 +188,7 @@ def _delete(path: Path) -> None:
 
 
 def encode_offset(changelog: TopicPartition, offset: int) -> tuple[bytes, bytes]:
-    """Return the key and the value for the next offset of a changelog."""
+    """Encode a changelog's next offset as a key and a value."""
     return changelog.partition.to_bytes(4) + changelog.topic.encode(), offset.to_bytes(8)
 
 

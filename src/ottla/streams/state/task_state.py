@@ -1,4 +1,4 @@
-"""Where a task keeps its stores: in memory or on disk."""
+"""The interface to a task's stored state, and its in-memory implementation."""
 
 from collections.abc import Mapping
 from typing import Protocol
@@ -8,11 +8,11 @@ from ottla.streams.state.storage import MemoryStorage, Storage
 
 
 class StateFailed(Exception):
-    """State on disk can't be read or written, for example because the disk is full."""
+    """On-disk state can't be read or written, for example because the disk is full."""
 
 
 class TaskState(Protocol):
-    """The bytes of all stores of one task. Its methods and those of its storages can raise StateFailed."""
+    """The raw data behind one task's stores. Its methods, and its storages, may raise StateFailed."""
 
     @property
     def offsets(self) -> Mapping[TopicPartition, int]:
@@ -23,20 +23,23 @@ class TaskState(Protocol):
         """The ids of the topics that the state was restored from. Empty for new state."""
 
     def clear(self, changelog_ids: str) -> None:
-        """Delete all data and offsets, to restore them from these topics. Call `storage` again afterwards."""
+        """Delete all data and offsets, so that they can be restored from the given topics.
+
+        Call `storage` again afterwards.
+        """
 
     def storage(self, store: str) -> Storage:
-        """Return the `Storage` of one store. All calls for a store give access to the same data."""
+        """Return a store's `Storage`. Repeated calls for the same store access the same data."""
 
     def commit(self, offsets: Mapping[TopicPartition, int]) -> None:
         """Make all changes durable, together with these new offsets."""
 
     def close(self) -> None:
-        """Discard changes that were not committed."""
+        """Close the state, discarding any uncommitted changes."""
 
 
 class MemoryState:
-    """State in memory. It is restored from the changelogs at each start."""
+    """In-memory state, which is restored from the changelogs on every startup."""
 
     def __init__(self) -> None:
         self.clear("")
@@ -53,4 +56,4 @@ class MemoryState:
         self.offsets.update(offsets)
 
     def close(self) -> None:
-        """Nothing to do: no other process has this state."""
+        """Do nothing, since no other process can use this state."""

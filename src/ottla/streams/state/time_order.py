@@ -1,4 +1,4 @@
-"""A map whose values begin with a timestamp, and that can be iterated in timestamp order."""
+"""A map that can be iterated in the order of its values' timestamps."""
 
 from collections.abc import Iterator
 from struct import Struct
@@ -10,7 +10,7 @@ _TIME: Final = Struct(">q")
 
 
 class TimeOrderedStorage:
-    """A map whose values begin with a time in milliseconds, as 8 bytes."""
+    """A map whose values each start with an 8-byte time in milliseconds."""
 
     def __init__(self, storage: Storage) -> None:
         self._values = StoragePart(storage, 0)
@@ -36,7 +36,7 @@ class TimeOrderedStorage:
             self._order.delete(before[: _TIME.size] + key)
 
     def until(self, time_ms: int) -> Iterator[tuple[bytes, bytes]]:
-        """Iterate over the entries up to this time, the earliest first.
+        """Iterate over the entries up to `time_ms`, earliest first.
 
         The caller may change the map during the iteration.
         """

@@ -1,4 +1,4 @@
-"""Records of stream joins that have no match yet."""
+"""The store for stream-join records that haven't found a match yet."""
 
 from collections.abc import Iterator
 from struct import Struct
@@ -14,11 +14,11 @@ _PREFIX: Final = Struct(">q?")
 """The prefix of a stored key: the record's timestamp and join side. The record key follows it."""
 _LENGTH: Final = Struct(">i")
 _LIST: Final = Struct(">bi")
-"""The header of an encoded list: its kind and size. The length-prefixed elements follow it."""
+"""The header of an encoded list, holding its kind and size. The length-prefixed elements follow it."""
 
 
 class TimestampedKey(NamedTuple, Generic[K]):
-    """Key and timestamp of a record, and the stream that it belongs to."""
+    """A record's key and timestamp, along with the side of the join that it came from."""
 
     timestamp: int
     is_left: bool
@@ -26,7 +26,7 @@ class TimestampedKey(NamedTuple, Generic[K]):
 
 
 class UnmatchedStore(LoggedStore, Generic[K]):
-    """Records that have no match yet, the oldest first. Their format is that of Kafka Streams."""
+    """Holds unmatched records, oldest first, in the same format as Kafka Streams."""
 
     def __init__(
         self, key: Serde[Any], left: Serde[Any], right: Serde[Any], storage: Storage, log: ChangelogWriter
@@ -48,12 +48,12 @@ class UnmatchedStore(LoggedStore, Generic[K]):
         self.remove_encoded(self._encode(key), timestamp)
 
     def remove_encoded(self, key: TimestampedKey[bytes], timestamp: int) -> None:
-        """Like `remove`, for a key from `items`."""
+        """Like `remove`, but takes an encoded key as yielded by `items`."""
         if self._storage.get(_bytes(key)) is not None:
             self._change(_bytes(key), None, timestamp)
 
     def items(self) -> Iterator[tuple[TimestampedKey[bytes], list[bytes]]]:
-        """Iterate over the keys and their values, as bytes for `decode`."""
+        """Iterate over the encoded keys and their values, which can be passed to `decode`."""
         for key, values in self._storage.range():
             timestamp, is_left = _PREFIX.unpack_from(key)
             yield TimestampedKey(timestamp, is_left, key[_PREFIX.size :]), list(_split(values))
@@ -70,8 +70,8 @@ def _bytes(key: TimestampedKey[bytes]) -> bytes:
 
 
 def _split(data: bytes) -> Iterator[bytes]:
-    at = _LIST.size
-    while at < len(data):
-        (length,) = _LENGTH.unpack_from(data, at)
-        at += _LENGTH.size + length
-        yield data[at - length + 1 : at]
+    position = _LIST.size
+    while position < len(data):
+        (length,) = _LENGTH.unpack_from(data, position)
+        position += _LENGTH.size + length
+        yield data[position - length + 1 : position]

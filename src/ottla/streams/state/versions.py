@@ -1,9 +1,10 @@
-"""Tables that also have their earlier values (KIP-889).
+"""Versioned stores, which keep each key's earlier values as well as its latest (KIP-889).
 
-The latest value of each key is stored under the key, so that most reads need one look-up. Each earlier value
-is stored under the key and the time at which it ends, in `Segments`, which delete it `history_ms` later.
+Each key's latest value is stored directly under the key, so that most reads need only one lookup. Earlier
+values are stored in `Segments`, under the key and the time at which they stopped being valid, and are deleted
+`history_ms` after that time.
 
-The records of one key can arrive in any order:
+Records for the same key can arrive in any order:
 
     record           earlier values, from and until        latest value
     a at 10                                                a from 10
@@ -11,11 +12,12 @@ The records of one key can arrive in any order:
     c at 20          a 10-20, c 20-30                      b from 30
     deleted at 40    a 10-20, c 20-30, b 30-40
 
-A record that is out of order splits the value that was valid at its time: c shortens a, and gets its end.
+An out-of-order record splits the value that was valid at its timestamp: c shortens a, and takes over its end
+time.
 
-To find the value at a time before the latest value, read the first earlier value that ends after this time,
-and check that it had begun. For the time 25 this is c. For 5 it is a, which begins later, so the key had no
-value. For 45 there is no such value: a gap is a deletion.
+To find the value at a time before the latest value, read the first earlier value that ends after that time,
+and check that it had already started. At time 25, this finds c. At time 5 it finds a, which starts later, so
+the key had no value. At time 45 it finds nothing, because a gap represents a deletion.
 """
 
 from collections.abc import Iterator
@@ -48,7 +50,7 @@ class Version(NamedTuple, Generic[V]):
 
     value: V
     valid_from_ms: int
-    """The timestamp of its record."""
+    """The timestamp of the record that set this value."""
     valid_to_ms: int | None
     """The timestamp of the next value or deletion (exclusive), or None for the current value."""
 
@@ -63,9 +65,9 @@ class _EarlierVersion(NamedTuple):
 
 
 class VersionedStore(Generic[K, V]):
-    """Values by key and time. Each value is valid from its timestamp until the key's next version.
+    """Stores values by key and time. Each is valid from its timestamp until the key's next version.
 
-    Earlier values are deleted `history_ms` after their end. The latest value of a key never expires.
+    Earlier values are deleted `history_ms` after they stop being valid. A key's latest value never expires.
     """
 
     def __init__(
@@ -82,19 +84,20 @@ class VersionedStore(Generic[K, V]):
         self.reload()
 
     def reload(self) -> None:
-        """Read the latest time from the storage. Called again after changes were undone."""
+        """Read the stream time from storage. Also called after changes are rolled back."""
         self._earlier.reload()
         stored = self._storage.get(_STREAM_TIME)
         self._stream_time_ms = -1 if stored is None else int(TIMESTAMP.unpack(stored)[0])
 
     def get(self, key: K, as_of_ms: int | None = None) -> Timestamped[V] | None:
-        """Return the latest value, or the value that was valid at `as_of_ms` if the history still has it."""
+        """Return the latest value, or the value as of `as_of_ms` if that is still within the history."""
         key_bytes = self._key.serialize(key) or b""
         latest = self._latest.get(key_bytes)
         if latest is not None:
             timestamp = TIMESTAMP.unpack_from(latest)[0]
             if as_of_ms is None or timestamp <= as_of_ms:
                 return Timestamped(self._value.deserialize(latest[8:]), timestamp)
+
         if as_of_ms is None or self.has_forgotten(as_of_ms):
             return None
         found = self._ending_after(key_bytes, as_of_ms)
@@ -107,13 +110,14 @@ class VersionedStore(Generic[K, V]):
         return time_ms < self._stream_time_ms - self._history_ms
 
     def versions(self, key: K, from_ms: int, to_ms: int) -> Iterator[Version[V]]:
-        """Iterate over the values that `get` returns at any time from `from_ms` to `to_ms`, oldest first."""
+        """Iterate over the values that were valid at any time from `from_ms` to `to_ms`, oldest first."""
         key_bytes = self._key.serialize(key) or b""
         from_ms = max(from_ms, self._stream_time_ms - self._history_ms)
         earlier = self._all_ending_after(key_bytes, from_ms) if from_ms <= to_ms else ()
         for version in takewhile(lambda version: version.from_ms <= to_ms, earlier):
             if version.value is not None:
                 yield Version(self._value.deserialize(version.value), version.from_ms, version.until_ms)
+
         latest = self.get(key)
         if latest is not None and latest.timestamp <= to_ms:
             yield Version(latest.value, latest.timestamp, None)
@@ -127,6 +131,7 @@ class VersionedStore(Generic[K, V]):
         key_bytes = self._key.serialize(key) or b""
         value_bytes = None if value is None else self._value.serialize(value)
         is_latest = self.restore(key_bytes, value_bytes, timestamp)
+
         if is_latest is not None:
             self._log(key_bytes, value_bytes, timestamp)
         if is_latest is False:
@@ -134,7 +139,7 @@ class VersionedStore(Generic[K, V]):
         return is_latest
 
     def _log_latest(self, key: bytes, after_ms: int) -> None:
-        """Log the latest value or deletion again, because compaction only keeps the last record of a key."""
+        """Log the latest value or deletion again, because compaction keeps only a key's last record."""
         latest = self._latest.get(key)
         if latest is not None:
             self._log(key, latest[TIMESTAMP.size :], TIMESTAMP.unpack_from(latest)[0])
@@ -142,18 +147,21 @@ class VersionedStore(Generic[K, V]):
             self._log(key, None, max(version.until_ms for version in self._all_ending_after(key, after_ms)))
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> bool | None:
-        """Apply a record of the changelog. Returns the same as `put`."""
+        """Apply a changelog record. The return value is the same as for `put`."""
         if timestamp < self._stream_time_ms - self._history_ms:
             return None
+
         if timestamp > self._stream_time_ms:
             self._stream_time_ms = timestamp
             self._storage.put(_STREAM_TIME, TIMESTAMP.pack(timestamp))
+
         latest = self._latest.get(key)
         latest_ms = -1 if latest is None else TIMESTAMP.unpack_from(latest)[0]
         following = None if 0 <= latest_ms <= timestamp else self._ending_after(key, timestamp)
         if following is None and latest_ms <= timestamp:
             self._replace_latest(key, latest, value, timestamp)
             return True
+
         until_ms = latest_ms
         if following is not None:
             until_ms = following.until_ms if following.from_ms <= timestamp else following.from_ms
@@ -170,12 +178,13 @@ class VersionedStore(Generic[K, V]):
         *,
         descending: bool = False,
     ) -> Iterator[tuple[K, V]]:
-        """Iterate like `KeyValueStore.items`, over the values now or at an earlier time."""
+        """Like `KeyValueStore.items`, but optionally as of an earlier time."""
         replaced = () if as_of_ms is None else self._earlier.range(as_of_ms + 1, TIME_MAX)
         earlier = {key[: -TIMESTAMP.size] for key, _ in replaced}
         in_range = (key for key in earlier if start <= key and (end is None or key < end))
         scan = self._latest.reverse_range if descending else self._latest.range
         latest = (key for key, _ in scan(start, end))
+
         for key_bytes, _ in groupby(merge(sorted(in_range, reverse=descending), latest, reverse=descending)):
             key = self._key.deserialize(key_bytes)
             found = self.get(key, as_of_ms)
@@ -185,6 +194,7 @@ class VersionedStore(Generic[K, V]):
     def _replace_latest(self, key: bytes, old: bytes | None, new: bytes | None, timestamp: int) -> None:
         if old is not None and (old_ms := TIMESTAMP.unpack_from(old)[0]) < timestamp:
             self._keep(key, _EarlierVersion(old_ms, timestamp, old[8:]))
+
         if new is not None:
             self._latest.put(key, TIMESTAMP.pack(timestamp) + new)
         elif old is not None:
@@ -199,15 +209,15 @@ class VersionedStore(Generic[K, V]):
         self._earlier.put(until_ms, key + TIMESTAMP.pack(until_ms), data)
 
     def _ending_after(self, key: bytes, time_ms: int) -> _EarlierVersion | None:
-        """Return the first of the earlier versions that ends after this time."""
+        """Return the first earlier version that ends after `time_ms`."""
         return next(self._all_ending_after(key, time_ms), None)
 
     def _all_ending_after(self, key: bytes, time_ms: int) -> Iterator[_EarlierVersion]:
         start = key + TIMESTAMP.pack(min(time_ms + 1, TIME_MAX))
         end = key + TIMESTAMP.pack(TIME_MAX)
-        for found, data in self._earlier.range(time_ms + 1, TIME_MAX, start, end):
-            if len(found) == len(start):  # not a longer key
-                until_ms = TIMESTAMP.unpack_from(found, len(key))[0]
+        for stored_key, data in self._earlier.range(time_ms + 1, TIME_MAX, start, end):
+            if len(stored_key) == len(start):  # skip longer keys with the same prefix
+                until_ms = TIMESTAMP.unpack_from(stored_key, len(key))[0]
                 yield _EarlierVersion(
                     TIMESTAMP.unpack_from(data)[0], until_ms, data[9:] if len(data) > 8 else None
                 )

@@ -1,4 +1,4 @@
-"""Windows of time, for aggregations and joins."""
+"""Window definitions for aggregations and joins."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -47,7 +47,7 @@ class TimeWindows:
         return milliseconds(self.grace)
 
     def starts(self, timestamp: int) -> Iterable[int]:
-        """Return the start of each window that contains a record with this timestamp.
+        """Return the start times of all the windows that contain `timestamp`.
 
         :meta private:
         """
@@ -67,7 +67,7 @@ class TimeWindows:
 class SlidingWindows:
     """A window for each distinct set of records that are at most `difference` apart.
 
-    A window includes its start and its end. Records that arrive up to `grace` after its end still count.
+    A window includes both its start and its end. Records that arrive up to `grace` after it ends still count.
 
     The cost per record is proportional to the number of records with the same key in a window. With 300
     records in a window, we measured 9 ms per record on a busy machine. If keys have many records, use hopping
@@ -167,7 +167,7 @@ def milliseconds(duration: timedelta) -> int:
 
 
 def grace_milliseconds(grace: timedelta) -> int:
-    """Return how long late records are accepted, in milliseconds. Raises ValueError if it is negative."""
+    """Return the grace period in milliseconds. Raises ValueError if it is negative."""
     grace_ms = milliseconds(grace)
     if grace_ms < 0:
         raise ValueError(f"grace is {grace}, but must not be negative.")
@@ -181,7 +181,7 @@ def check_positive(duration: timedelta, name: str) -> None:
 
 
 def minimum_retention_ms(windows: Windows) -> int:
-    """Return how long an aggregation needs a window after its start, or a session after its end."""
+    """Return how long a window must be kept after it starts, or a session after it ends."""
     match windows:
         case TimeWindows():
             return milliseconds(windows.size) + windows.closing_delay_ms
@@ -192,7 +192,7 @@ def minimum_retention_ms(windows: Windows) -> int:
 
 
 def extra_retention_ms(windows: Windows, retention: timedelta | None) -> int:
-    """Return by how much `retention` exceeds the minimum. Raises ValueError if it is shorter."""
+    """Return how far `retention` exceeds the minimum. Raises ValueError if it falls short."""
     if retention is None:
         return 0
 
@@ -206,7 +206,7 @@ def extra_retention_ms(windows: Windows, retention: timedelta | None) -> int:
 
 
 def check_are_windows(windows: object) -> None:
-    """Raise TypeError if `windows` is not a window definition, but for example a duration."""
+    """Raise TypeError if `windows` isn't a window definition (for example, if it is a duration)."""
     if not isinstance(windows, Windows):
         raise TypeError(
             f"{windows!r} is not a window definition. Pass TimeWindows, SlidingWindows or SessionWindows, "

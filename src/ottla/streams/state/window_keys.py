@@ -13,7 +13,7 @@ _END_AND_START: Final = Struct(">qq")
 
 
 class Windowed(NamedTuple, Generic[K]):
-    """A key in a window. Times are in milliseconds since 1970.
+    """A record key together with its window. Times are in milliseconds since 1970.
 
     Java: `Windowed`.
 
@@ -29,7 +29,7 @@ class Windowed(NamedTuple, Generic[K]):
 
 
 def check_has_window(key: object) -> None:
-    """Raise TypeError if `key` is the key of a table without windows."""
+    """Raise TypeError if `key` isn't `Windowed`."""
     if not isinstance(key, Windowed):
         raise TypeError(f"This table is windowed: use Windowed({key!r}, start_ms, end_ms) as the key.")
 

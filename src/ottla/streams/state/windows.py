@@ -1,4 +1,4 @@
-"""Values by key and time: aggregates of windows, and the records of stream joins."""
+"""The window store, which holds windowed aggregates and the records for stream joins."""
 
 from collections.abc import Callable, Iterator
 from struct import Struct
@@ -13,15 +13,15 @@ from ottla.streams.state.window_keys import Windowed
 K = TypeVar("K")
 V = TypeVar("V")
 WindowAggregator = Callable[[Timestamped[V] | None, Any, int], tuple[V | None, int]]
-"""Gets the stored value, and a record's value and timestamp. Returns the new value and timestamp."""
+"""Takes the stored value and a record's value and timestamp, and returns the new value and timestamp."""
 _SUFFIX: Final = Struct(">qi")
-"""Start of the window, and a number that distinguishes records with the same key and time."""
+"""The window's start time, and a sequence number that distinguishes records with the same key and time."""
 
 
 class WindowStore(SegmentedStore, Generic[K, V]):
-    """Values by key and start of the window. They expire `retention_ms` after that start.
+    """Stores values by key and window. Each value expires `retention_ms` after its window starts.
 
-    In the changelog, keys have the format of Kafka Streams: key, start and number.
+    Changelog keys use the Kafka Streams format: key, start, sequence number.
     """
 
     def __init__(
@@ -43,6 +43,7 @@ class WindowStore(SegmentedStore, Generic[K, V]):
         self._size_ms = size_ms
         self.formats = key, value
         self.keeps_duplicates = keeps_duplicates
+
         self._number = 0
         if keeps_duplicates:
             keys = (key_bytes for key_bytes, _ in self.segments.range(0, TIME_MAX))
@@ -51,7 +52,7 @@ class WindowStore(SegmentedStore, Generic[K, V]):
             )
 
     def get(self, window: Windowed[K]) -> Timestamped[V] | None:
-        """Return the value of a window, in a store without duplicates."""
+        """Return a window's value. The store must not keep duplicates."""
         key, start_ms, _ = window
         found = self.segments.get(start_ms, window_key(self._key.serialize(key) or b"", start_ms))
         return None if found is None else self._read(found)
@@ -78,26 +79,27 @@ class WindowStore(SegmentedStore, Generic[K, V]):
     def update(
         self, key: K, start_ms: int, add: WindowAggregator[V], value: Any, timestamp: int
     ) -> tuple[V | None, int]:
-        """Store the result of `add` as the value and timestamp of a window, and return it.
+        """Update a window with the value and timestamp that `add` returns, and return them.
 
         This is faster than `get` and `put`. The store must not keep duplicates.
         """
         key_bytes = (self._key.serialize(key) or b"") + _SUFFIX.pack(start_ms, 0)
         found = self.segments.get(start_ms, key_bytes)
         if found is not None and start_ms < self.segments.first_active_ms:
-            return add(None, value, timestamp)  # only a lagging stream of a cogroup reaches such a window
+            return add(None, value, timestamp)  # only a lagging cogroup stream reaches such a window
 
         new, latest = result = add(None if found is None else self._read(found), value, timestamp)
         value_bytes = None if new is None else self._value.serialize(new)
         if found is None or value_bytes is None:
             self.restore(key_bytes, value_bytes, latest)
-        else:  # the window exists and stays, so the index of a subclass needs no write
+        else:  # the window already exists, so a subclass's index needs no update
             self.segments.put(start_ms, key_bytes, TIMESTAMP.pack(latest) + value_bytes)
+
         self._log(key_bytes, value_bytes, latest)
         return result
 
     def restore(self, key: bytes, value: bytes | None, timestamp: int) -> None:
-        """Apply a record of the changelog."""
+        """Apply a changelog record."""
         start_ms, self._number = _SUFFIX.unpack_from(key, len(key) - _SUFFIX.size)
         if value is not None:
             self.segments.put(start_ms, key, TIMESTAMP.pack(timestamp) + value)
@@ -111,7 +113,7 @@ class WindowStore(SegmentedStore, Generic[K, V]):
         end = prefix + _SUFFIX.pack(to_ms + 1, 0)
         for key_bytes, value in self.segments.range(from_ms, to_ms, start, end):
             start_ms = _start(key_bytes)
-            if len(key_bytes) == len(start) and self.segments.is_live(start_ms):  # not a longer key
+            if len(key_bytes) == len(start) and self.segments.is_live(start_ms):  # skip longer keys
                 yield start_ms, self._read(value)
 
     def find(self, key: K, from_ms: int, to_ms: int) -> Iterator[tuple[Windowed[K], V]]:
@@ -120,9 +122,9 @@ class WindowStore(SegmentedStore, Generic[K, V]):
             yield Windowed(key, start_ms, start_ms + self._size_ms), found.value
 
     def items(self, from_ms: int = 0, to_ms: int = TIME_MAX) -> Iterator[tuple[Windowed[K], V]]:
-        """Iterate over all windows that start in this time range, the earliest first."""
+        """Iterate over all windows that start in the time range, earliest first."""
         found = sorted(
-            (start_ms, key_bytes[: -_SUFFIX.size], key_bytes, value)  # duplicates stay in their order
+            (start_ms, key_bytes[: -_SUFFIX.size], key_bytes, value)  # keeps duplicates in order
             for key_bytes, value in self.segments.range(from_ms, to_ms)
             if from_ms <= (start_ms := _start(key_bytes)) <= to_ms and self.segments.is_live(start_ms)
         )
@@ -132,16 +134,16 @@ class WindowStore(SegmentedStore, Generic[K, V]):
 
     def _read(self, value: bytes) -> Timestamped[V]:
         found = self._value.deserialize(value[8:]), TIMESTAMP.unpack_from(value)[0]
-        return tuple.__new__(Timestamped, found)  # takes half the time of `Timestamped(…)`
+        return tuple.__new__(Timestamped, found)  # twice as fast as `Timestamped(…)`
 
 
 def window_key(key: bytes, start_ms: int) -> bytes:
-    """Return the key of a window in the changelog, for a store without duplicates."""
+    """Return a window's changelog key, for a store without duplicates."""
     return key + _SUFFIX.pack(start_ms, 0)
 
 
 def split_window_key(key_bytes: bytes) -> tuple[bytes, int]:
-    """Split a key of the changelog into the record's key and the start of the window."""
+    """Split a changelog key into the record key and the window's start time."""
     return key_bytes[: -_SUFFIX.size], _start(key_bytes)
 
 

@@ -1,10 +1,12 @@
-"""Remembers what plain steps have written for the work at which a task has failed, to spare a retry that.
+"""Caches the results of plain steps after a task fails, so that a retry doesn't repeat those calls.
 
-A task can only commit between input records. But one record can release many results, and so can a timer.
-Unlike an asynchronous call, a plain step can't wait in place, so the task starts again at its last commit.
+A task can commit only between input records, but a single record or timer can release many results. Unlike an
+asynchronous call, a plain step can't wait in place, so after a failure the task restarts from its last
+commit.
 
-Example: a record closes 30 windows, and a service accepts 10 calls a second. Each attempt closes all 30
-windows again, uses the remembered results, and adds 10 more. The attempt that has all 30 is committed.
+For example, suppose that a record closes 30 windows, and a service accepts 10 calls per second. Each attempt
+closes all 30 windows again, reuses the cached results, and adds 10 more. The attempt that reaches all 30 is
+committed.
 """
 
 import pickle
@@ -16,11 +18,11 @@ from typing import Any, NamedTuple
 from ottla.streams.topology.work import Identity, Position, Work, identity_of, position_of
 
 _CallId = tuple[bytes, int]
-"""The step with its arguments, and the number of such calls so far."""
+"""Identifies a call by its step and arguments, and by how many identical calls there have been so far."""
 
 
 class WallTimerCall(NamedTuple):
-    """A call of a wall-clock timer."""
+    """One invocation of a wall-clock timer."""
 
     interval_ms: int
     now_ms: int
@@ -28,7 +30,7 @@ class WallTimerCall(NamedTuple):
 
 @dataclass(slots=True)
 class CompletedCalls:
-    """What the attempts at one position have achieved. It is kept until that position is passed."""
+    """The results that attempts at one position have produced, kept until the task moves past it."""
 
     results: dict[Identity, dict[_CallId, Any]] = field(default_factory=lambda: defaultdict(dict))
     timer_call: WallTimerCall | None = None
@@ -36,50 +38,54 @@ class CompletedCalls:
     _count: int = 0
 
     def has_grown(self) -> bool:
-        """Return whether there are more results than at the last call of this method."""
+        """Return whether any results have been added since this method was last called."""
         before = self._count
         self._count = sum(map(len, self.results.values()))
         return self._count > before
 
 
 class Slot(NamedTuple):
-    """The place for the result of one call."""
+    """Where one call's result is stored."""
 
     results: dict[_CallId, Any]
     id: _CallId
 
 
 class CallMemo:
-    """One task's view of the successes of earlier attempts."""
+    """One task's view of the calls that succeeded in earlier attempts."""
 
     def __init__(self, successes: Mapping[Position, CompletedCalls]) -> None:
         self.successes = successes
-        """Only the positions at which a task waits. So the first attempt remembers nothing."""
+        """Covers only the positions at which a task is blocked, so nothing is cached during a first
+        attempt."""
         self.passed: set[Position] = set()
         """The positions of the timers and held-back results that have run since the last commit."""
         self.timer_calls: dict[str, WallTimerCall] = {}
-        """By step, the last call since the last commit."""
+        """Each step's most recent timer call since the last commit."""
         self._counts = Counter[tuple[Identity, bytes]]()
 
     def slot(self, work: Work, *call: object) -> Slot | None:
-        """Return the slot of the next call for `work`, or None if its result is not remembered.
+        """Return the slot for the next call made for `work`, or None if its result isn't cached.
 
-        `call` is the step with its arguments. A call with other arguments never gets the same slot.
+        `call` is the step and its arguments. Calls with different arguments never share a slot.
         """
         if not self.successes or (successes := self.successes.get(position_of(work))) is None:
             return None
+
         try:
-            arguments = pickle.dumps(call)  # unlike the arguments, these bytes are hashable and never change
-        except Exception:  # noqa: BLE001  # the user's classes can raise any error. The call is then repeated
+            arguments = pickle.dumps(call)  # unlike the arguments, bytes are hashable and immutable
+        except Exception:  # noqa: BLE001  # user classes may raise anything; the call is then just repeated
             return None
+
         identity = identity_of(work)
         self._counts[identity, arguments] += 1
         return Slot(successes.results[identity], (arguments, self._counts[identity, arguments]))
 
     def forget_unused(self) -> None:
-        """Drop the results that a failed attempt has not asked for, at each position that it has reached.
+        """Drop the results that a failed attempt didn't use, at every position that it reached.
 
-        Arguments can differ in each attempt, for example if they have the time. Their results would pile up.
+        Arguments can differ between attempts, for example if they include the current time, and their results
+        would otherwise pile up.
         """
         for position in {identity[0] for identity, _ in self._counts} & self.successes.keys():
             results = self.successes[position].results

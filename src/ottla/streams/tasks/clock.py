@@ -1,4 +1,4 @@
-"""The times of a task, and its timers."""
+"""A task's clocks and timers."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -11,7 +11,7 @@ from ottla.streams.topology.timers import Timers, WallTimers
 from ottla.streams.topology.work import describe_work
 
 _CLOCK_SKEW_MS: Final = 1_000
-"""Correct clocks can differ by this much."""
+"""How far apart two correctly set clocks may be."""
 _REMEDY: Final = (
     "If a device's clock is fast, give the input topic message.timestamp.type=LogAppendTime, or return "
     "min(device time, record.timestamp) from the `timestamp` function of `app.stream`."
@@ -19,17 +19,17 @@ _REMEDY: Final = (
 
 
 class TaskClock:
-    """The wall-clock time and the stream time of a task, and the times that its steps save."""
+    """Tracks a task's wall-clock time and stream time, and the times that its steps save."""
 
     def __init__(self, now_ms: int, saved_ms: Mapping[str, int], due_ms: Mapping[int, int]) -> None:
         self.now_ms = now_ms
-        """The time by the wall clock."""
+        """The current wall-clock time."""
         self._saved = {name: SavedTime(ms) for name, ms in saved_ms.items()}
-        """The times of removed steps are kept, like their state."""
+        """Times saved by steps that have since been removed are kept, just like their state."""
         self.stream_time = self.saved_time(STREAM_TIME)
-        """The latest timestamp of all records."""
+        """The latest timestamp of any record."""
         self.moved_by: RawRecord | None = None
-        """The record that has set the stream time, unless that happened before the task's start."""
+        """The record that last advanced the stream time, or None if that happened before the task started."""
         self.wall_timers = WallTimers(due_ms)
         self.stream_timers = Timers()
         self.stream_timers.handled_ms = self.stream_time.ms
@@ -40,7 +40,10 @@ class TaskClock:
         return self._saved.setdefault(name, SavedTime(-1))
 
     def explain_late(self, timestamp_ms: int) -> str:
-        """Return cause and remedy if the stream time is in the future and a late record is not, or ""."""
+        """Explain a late record if a fast clock is to blame, or return "".
+
+        That is the case when the stream time is in the future, but the record's timestamp isn't.
+        """
         if not timestamp_ms <= self.now_ms + _CLOCK_SKEW_MS < self.stream_time.ms:
             return ""
         ahead_s = round((self.stream_time.ms - self.now_ms) / 1000)
@@ -52,6 +55,6 @@ class TaskClock:
         return {name: time.ms for name, time in self._saved.items()}
 
     def restore(self, saved_ms: Mapping[str, int]) -> None:
-        """Go back to an earlier result of `saved_ms`."""
+        """Roll back to an earlier result of `saved_ms`."""
         for name, ms in saved_ms.items():
             self._saved[name].ms = ms

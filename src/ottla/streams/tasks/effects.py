@@ -1,4 +1,4 @@
-"""Collects what the work of a task changes, and undoes the changes since a savepoint."""
+"""Collects the side effects of a task's work, and can roll them back to a savepoint."""
 
 from typing import Any, NamedTuple
 
@@ -17,7 +17,7 @@ from ottla.streams.topology.stored_types import open_checked
 
 
 class Savepoint(NamedTuple):
-    """How many effects of each kind a task had at one moment, and its saved times."""
+    """A snapshot of how many effects of each kind a task had, along with its saved times."""
 
     outputs: int
     changes: int
@@ -29,7 +29,7 @@ class Savepoint(NamedTuple):
 
 
 class Effects:
-    """The results and the stores of a task. Only a task whose `state` is a `Journal` can undo."""
+    """Holds a task's results and stores. Undoing requires `state` to be a `Journal`."""
 
     def __init__(self, state: TaskState, clock: TaskClock, pipeline: Pipeline, cache: RecordCache) -> None:
         self.state = state
@@ -38,11 +38,12 @@ class Effects:
         self._cache = cache
         self.stores: dict[str, Any] = {}
         self.outputs: list[EncodedRecord] = []
-        """Sinks append to this list, so it is only changed in place. The same holds for `changes`."""
+        """Sinks hold a reference to this list, so it must only be modified in place. The same goes for
+        `changes`."""
         self.changes: list[ChangelogEntry] = []
 
     def open_store(self, store: Store, changelog: TopicPartition, advice: str) -> None:
-        """Open a store. `advice` ends the error message if its state has another type."""
+        """Open a store. `advice` is appended to the error message if its state has a different type."""
         add = self.changes.append
 
         def log(key: bytes, value: bytes | None, timestamp: int) -> None:
@@ -52,7 +53,7 @@ class Effects:
         self.stores[store.name] = open_checked(store, self.state.storage(store.name), writer, advice)
 
     def take(self) -> tuple[list[EncodedRecord], list[ChangelogEntry]]:
-        """Return the records to write and the changes of stores since the last call of this method."""
+        """Return and clear the output records and store changes collected since the last call."""
         results = self.outputs.copy(), self.changes.copy()
         del self.outputs[:], self.changes[:]
         return results
@@ -72,13 +73,16 @@ class Effects:
     def undo(self, savepoint: Savepoint) -> None:
         """Undo all effects since a savepoint."""
         assert isinstance(self.state, Journal), "a task that can skip work has a journal"
+
         del self.outputs[savepoint.outputs :]
         del self.changes[savepoint.changes :]
         del self._pipeline.queue[savepoint.queued :]
         del self._cache.added[savepoint.cached :]
+
         self.state.undo(savepoint.stored)
         self._clock.restore(savepoint.saved_ms)
         self._clock.moved_by = savepoint.moved_by
+
         for store in self.stores.values():
             if isinstance(store, Reloadable):
                 store.reload()

@@ -33,22 +33,22 @@ from ottla.client.core.consumer.record import ConsumerRecord, RawRecord
 from ottla.protocol.records.records import Header
 
 WRITERS_MAX: Final = 400
-"""The offsets of more lanes might not fit into the metadata of a commit (`offset.metadata.max.bytes`)."""
+"""With any more lanes, their offsets might not fit in a commit's metadata (`offset.metadata.max.bytes`)."""
 _WRITER: Final = "__writer"
 _LANE_OF_HEADER: Final[dict[Header, int]] = {
     (_WRITER, b"%d" % writer): 1 + writer for writer in range(WRITERS_MAX)
 }
 _ORDERED_RECORDS_MAX = 100_000
-"""The lanes of an ordered partition share this limit."""
+"""The record limit that an ordered partition's lanes share."""
 _UNORDERED_RECORDS_MAX: Final = 20_000
-"""The limit is high, because a pause discards the rest of a fetch."""
+"""This limit is high, because pausing a partition discards the rest of a fetch."""
 _BYTES_MAX: Final = 32 * 2**20
-"""The lanes of a partition share this limit for the size of their values."""
+"""The limit on the total size of the values in a partition's lanes."""
 _offset_of: Final = attrgetter("offset")
 
 
 class Hold(IntFlag):
-    """What the records of other queues must wait for while one queue is empty."""
+    """What records in the other queues must wait for while this queue is empty."""
 
     NOTHING = 0
     FETCH = 1
@@ -67,7 +67,7 @@ class Queue(NamedTuple):
 @dataclass(slots=True)
 class _Lane:
     read_to: int
-    """The lane's records before this offset are queued or processed."""
+    """All of the lane's records before this offset have been queued or processed."""
     records: list[RawRecord] = field(default_factory=list)
     size_bytes: int = 0
     is_full: bool = False
@@ -78,32 +78,32 @@ class _Lane:
 
 
 def writer_header(partition: int) -> Header:
-    """Return the header that the task of this partition adds to its records in an ordered topic."""
+    """Return the header that a partition's task adds to the records it writes to an ordered topic."""
     return _WRITER, b"%d" % partition
 
 
 def without_writer(record: RawRecord) -> RawRecord:
-    """Return a record as the steps get it."""
+    """Strip the writer header, returning the record as the steps should see it."""
     has_writer = record.headers and record.headers[-1] in _LANE_OF_HEADER
     return record._replace(headers=record.headers[:-1]) if has_writer else record
 
 
 class Lanes:
-    """The lanes of one partition. The consumer must start at `offset`, and then follow `wanted_position`."""
+    """One partition's lanes. The consumer must start at `offset` and then follow `wanted_position`."""
 
     def __init__(self, offsets: Sequence[int] = (0,), writers: int = 0) -> None:
-        """`offsets` are those of the last commit. `writers` is 0 unless the topic is ordered."""
+        """`offsets` come from the last commit. `writers` is 0 unless the topic is ordered."""
         self._lanes = [_Lane(offset) for offset in offsets]
-        """First the lane for records without a header, then one lane for each writer."""
+        """The lane for records without a header, followed by one lane per writer."""
         self._writers = 0
         self.position = min(offsets)
-        """The position of the consumer."""
+        """The consumer's position."""
         self.is_paused = False
         """Whether the consumer has paused the partition."""
         self.count = 0
         """How many records are queued."""
         self._checked_end = 0
-        """The end of the partition after the last check."""
+        """The partition's end offset as of the last check."""
         self.expect(writers, 0)
 
     @property
@@ -117,40 +117,42 @@ class Lanes:
 
     @property
     def offset(self) -> int:
-        """The first unprocessed offset of the partition."""
+        """The partition's first unprocessed offset."""
         return min(self.offsets)
 
     @property
     def read_to(self) -> int:
-        """The offset after all records that were fetched. Unlike `position`, it never moves back."""
+        """The offset after the last fetched record. Unlike `position`, it never moves backwards."""
         return max(lane.read_to for lane in self._lanes)
 
     def expect(self, writers: int, end: int) -> None:
-        """Note the result of a check: the number of writers, and the end of the partition."""
+        """Record a check's result: the number of writers, and the partition's end offset."""
         self._writers = max(self._writers, writers)
         self._checked_end = end
         self._grow(1 + writers)
 
     def _grow(self, count: int) -> None:
-        # No record of a new writer has been read yet, so its lane is as far as the lane without a writer.
+        # Nothing has been read from a new writer yet, so its lane starts level with the headerless lane.
         self._lanes += [_Lane(self._lanes[0].read_to) for _ in range(count - len(self._lanes))]
 
     def add(self, records: Sequence[RawRecord], position: int) -> None:
-        """Queue the records of a poll. `position` is that of the consumer afterwards."""
+        """Queue the records from a poll. `position` is the consumer's position after that poll."""
         by_lane = _split(records)
         self._grow(1 + max(by_lane, default=0))
+
         for index, lane in enumerate(self._lanes):
             # `self.position` is still where this poll began. A lane that is behind it has missed records, and
             # must fetch those before it accepts later ones.
             if lane.is_full or lane.read_to < self.position:
                 continue
-            if own := by_lane.get(index):
-                new = own[bisect_left(own, lane.read_to, key=_offset_of) :]
+            if lane_records := by_lane.get(index):
+                new = lane_records[bisect_left(lane_records, lane.read_to, key=_offset_of) :]
                 lane.records += new
                 lane.size_bytes += _size_of(new)
                 self.count += len(new)
                 lane.is_full = self._fill_level(lane) >= 1
             lane.read_to = max(lane.read_to, position)
+
         self.position = position
 
     def remove(self, processed: Container[int]) -> None:
@@ -170,7 +172,7 @@ class Lanes:
     def wanted_position(self) -> int | None:
         """Return the offset from which the consumer must fetch, or None if it must pause.
 
-        The consumer goes back only for an empty lane, so that it fetches records again as rarely as possible.
+        The consumer rewinds only for an empty lane, to refetch records as rarely as possible.
         """
         lanes = self._lanes[1:] if self._is_merging and self._is_read(self._lanes[0]) else self._lanes
         return min(
@@ -194,7 +196,7 @@ class Lanes:
     def queues(self, count_max: int, *, is_at_end: bool) -> list[Queue]:
         """Return the queues that the task merges by timestamp, with at least their first `count_max` records.
 
-        `is_at_end` says whether the consumer has returned all records of the partition.
+        `is_at_end` says whether the consumer has returned every record in the partition.
         """
         if self._is_merging:
             return [Queue(lane.records, self._hold_of(index)) for index, lane in enumerate(self._lanes)]
@@ -214,10 +216,11 @@ class Lanes:
         return Hold.NOTHING if self._is_read(lane) else Hold.FETCH
 
     def _in_offset_order(self, count_max: int, *, is_at_end: bool) -> Queue:
-        """Return one queue for all lanes, after another version of the application has written the topic."""
+        """Merge all lanes by offset, for records that another version of the application wrote."""
         end = min(lane.read_to for lane in self._lanes)
         if self.is_ordered:
             end = min(end, self._lanes[0].records[-1].offset + 1)
+
         fronts = merge(*(lane.records[:count_max] for lane in self._lanes), key=_offset_of)
         records = list(takewhile(lambda record: record.offset < end, fronts))
         is_complete = (
@@ -227,14 +230,15 @@ class Lanes:
 
 
 def _split(records: Sequence[RawRecord]) -> dict[int, Sequence[RawRecord]]:
-    """Return the records by the index of their lane, without the header of their writer."""
-    if not any(map(attrgetter("headers"), records)):  # the usual case needs no work for each record
+    """Group records by lane index, stripping their writer headers."""
+    if not any(map(attrgetter("headers"), records)):  # fast path: usually, no record has headers
         return {0: records}
+
     by_lane = defaultdict[int, list[RawRecord]](list)
     for record in records:
         headers = record.headers
         if headers and (index := _LANE_OF_HEADER.get(headers[-1])):
-            # This is `record._replace(headers=headers[:-1])`, without its two Python calls for each record.
+            # Equivalent to `record._replace(headers=headers[:-1])`, but saves two Python calls per record.
             by_lane[index].append(tuple.__new__(ConsumerRecord, (*record[:6], headers[:-1], *record[7:])))
         else:
             by_lane[0].append(record)

@@ -1,12 +1,13 @@
-"""Lets the calls of asynchronous steps overlap, without changing the order in which any step gets records.
+"""Lets asynchronous calls overlap, without changing the order in which any step sees records.
 
-The steps of a task form stages, and an asynchronous step is the end of its stage. A batch of records passes
-one stage after the other. Records that a stage forwards to a later stage wait in a single queue, in their
-original order.
+A task's steps are divided into stages, with each asynchronous step ending its stage. A batch of records
+passes through one stage at a time. Records that are forwarded to a later stage wait in a single queue, in
+their original order.
 
-Example: `orders.map_values_async(check).join(beds, …)`. Stage 0 has the two sources and `check`. Stage 1 has
-the join, and also the table `beds`, because the join reads its store. For the batch (order 1, new bed, order
-2), both calls of `check` run at the same time. Then stage 1 gets order 1, the new bed, and order 2.
+For example, take `orders.map_values_async(check).join(beds, …)`. Stage 0 contains the two sources and
+`check`. Stage 1 contains the join, and also the `beds` table, because the join reads its store. For the batch
+(order 1, new bed, order 2), both `check` calls run concurrently. Stage 1 then receives order 1, the new bed
+and order 2, in that order.
 """
 
 from collections.abc import Awaitable, Callable, Iterable
@@ -20,12 +21,12 @@ from ottla.streams.topology.graph import Source, Subtopology, Topology
 from ottla.streams.topology.work import TaskActivity, Work
 
 _NO_OWNER: Final = 0
-"""The steps of the final stage write dead letters, and belong to no work that could be skipped."""
+"""The owner of the final stage's steps, which write dead letters and so must never be skipped."""
 
 
 @dataclass(slots=True)
 class Call:
-    """A call of an asynchronous step."""
+    """One call made by an asynchronous step."""
 
     step: str
     work: Work
@@ -33,9 +34,9 @@ class Call:
     function: partial[Awaitable[Any]]
     result: Any = None
     error: Exception | None = None
-    """The error with which the work is skipped."""
+    """The error that causes the work to be skipped, if any."""
     has_ended: bool = False
-    """False again after a failure that gets another attempt."""
+    """Whether the call has finished. It is False after a failure that will be retried."""
 
     def outcome(self) -> Any:
         """Return the result, or raise the error."""
@@ -53,7 +54,7 @@ class QueuedStep(NamedTuple):
     headers: tuple[Header, ...]
     run: Callable[[], object]
     call: Call | None
-    """The call that must end before `run` is called."""
+    """The call that must finish before `run` is called."""
 
 
 class Pipeline:
@@ -64,35 +65,39 @@ class Pipeline:
         self.concurrency = {
             name: topology.async_steps[name] for name in names if name in topology.async_steps
         }
-        """For each asynchronous step, how many of its calls may run at the same time."""
+        """The maximum number of concurrent calls for each asynchronous step."""
+
         stages = _assign_stages(topology, subtopology) if self.concurrency else None
         self.can_overlap = stages is not None
-        """Whether a record may start while earlier records wait for calls."""
+        """Whether a record may start while earlier records are still waiting for calls."""
         self.stages = stages or dict.fromkeys(names, 0)
         """The stage number of each step, by step name."""
         self.final_stage = max(self.stages.values()) + 1 if self.concurrency else 0
         """The last stage. If the task has asynchronous steps, this is an extra stage after all steps."""
         self.timer_stage = max((self.stages.get(name, 0) for name in topology.timed_steps), default=0)
-        """The stage of the steps that can have timers."""
+        """The stage that contains the steps that can set timers."""
         self._store_stages = {
             store: self.stages[node.name] for node in subtopology.nodes for store in node.stores
         }
         self.keeps_early_effects = bool(self.concurrency) and (
             not self.can_overlap or any(stage < self.final_stage - 1 for stage in self._store_stages.values())
         )
-        """Whether a record can change a store before an asynchronous call. Skipping does not undo that."""
+        """Whether a record can modify a store before an asynchronous call, in which case skipping it won't
+        undo the change."""
+
         self._current = current
         self.queue: list[QueuedStep] = []
         self.is_halted = False
-        """Whether a failed call waits for its next attempt. The queue and the other calls' results stay."""
+        """Whether a failed call is waiting to be retried. The queue and the other calls' results are kept
+        meanwhile."""
         self.has_progressed = False
-        """Whether a call has succeeded in the last attempt after a halt."""
+        """Whether any call succeeded in the most recent retry after a halt."""
 
     def stage_of_store(self, store: str) -> int:
         return self._store_stages[store]
 
     def connect(self, from_stage: int, to_stage: int, handler: Callable[..., None]) -> Callable[..., None]:
-        """Return the function with which one stage calls a `handler` of the same stage or of a later one."""
+        """Return a function through which one stage calls a `handler` in the same or a later stage."""
         if from_stage == to_stage:
             return handler
         return lambda *arguments: self.enqueue(to_stage, partial(handler, *arguments))
@@ -116,24 +121,27 @@ class Pipeline:
             run()
 
     def calls(self) -> list[Call]:
-        """Return the calls that must end before the next stage continues."""
+        """Return the calls that must finish before the next stage can run."""
         return [step.call for step in self.queue if step.call is not None and not step.call.has_ended]
 
     def run_next_stage(self, run: Callable[[Work, Callable[[], object]], bool]) -> None:
-        """Run the queued steps of the earliest stage, after its calls have ended.
+        """Run the earliest stage's queued steps, once its calls have finished.
 
-        `run` is that of `WorkRunner`. The later steps of skipped work are removed from the queue.
+        `run` is `WorkRunner.run`. If it skips a piece of work, that work's later steps are removed from the
+        queue.
         """
         queue = self.queue
         self.queue = []
         stage = min(step.stage for step in queue)
         skipped = set[int]()
+
         for owner, group in groupby(queue, self._owner_of):
             steps = list(group)
             if owner == _NO_OWNER:
                 self._run(steps, stage)
             elif owner not in skipped and not run(steps[0].work, partial(self._run, steps, stage)):
                 skipped.add(owner)
+
         self.queue = [step for step in self.queue if self._owner_of(step) not in skipped]
 
     def _owner_of(self, step: QueuedStep) -> int:
@@ -154,21 +162,23 @@ def _assign_stages(topology: Topology, subtopology: Subtopology) -> dict[str, in
     Records must not overlap if steps before and after an asynchronous step share state.
     """
     if topology.can_skip_records and topology.decoded_tables(subtopology):
-        return None  # the table gets a skipped record at once, whichever stage has failed
+        return None  # the table applies a skipped record immediately, whichever stage failed
+
     nodes = subtopology.nodes
-    orders = [
+    constraints = [
         (parent, node.name, int(parent in topology.async_steps)) for node in nodes for parent in node.parents
     ]
-    orders += [
+    constraints += [
         (one, other, 0) for steps in _sharing(topology, subtopology) for one, other in permutations(steps, 2)
     ]
-    orders += [
+    constraints += [
         (source.name, node.name, 0) for source in nodes if isinstance(source, Source) for node in nodes
     ]
+
     stages = {node.name: 0 for node in nodes}
-    for _ in nodes:  # as in the algorithm of Bellman and Ford, only a cycle needs more rounds
+    for _ in nodes:  # as in Bellman-Ford, only a cycle would need more rounds
         before = stages.copy()
-        for earlier, later, distance in orders:
+        for earlier, later, distance in constraints:
             stages[earlier] = min(stages[earlier], stages[later] - distance)
         if stages == before:
             first = min(stages.values())

@@ -1,10 +1,10 @@
-"""Holds back the changes of tables until the commit, and forwards only the last one of each key (KIP-63).
+"""The record cache, which forwards only the last change to each table key per commit (KIP-63).
 
-Stores get each change at once, so joins and queries read current values. The cache is empty after each
-commit, so it needs no changelog.
+Stores still receive every change immediately, so joins and queries read current values. The cache is emptied
+at each commit, so it doesn't need a changelog.
 
-Example: a count changes from 4 to 5, 6 and 7. Later steps get one change, with the new value 7 and the old
-value 4.
+For example, if a count goes from 4 to 5, 6 and 7, later steps see a single change, with the new value 7 and
+the old value 4.
 """
 
 from collections import OrderedDict
@@ -17,35 +17,37 @@ from ottla.streams.topology.graph import RecordHandler
 from ottla.streams.topology.work import TaskActivity
 
 _ENTRY_BYTES: Final = 500
-"""The memory of an entry on Python 3.14, which needs most, without the content of key, values and headers."""
+"""The memory overhead per entry, excluding its key, values and headers. This is for Python 3.14, which uses
+the most."""
 _HEADER_BYTES: Final = 200
 
 _Release = Callable[[Any, bytes | None, bytes | None, int], None]
 _TableKey = tuple[_Release, bytes | None]
-"""The function that forwards the changes of a table, and a key of that table."""
+"""Identifies a key in a table, by pairing it with the function that forwards that table's changes."""
 _Change = tuple[_TableKey, bytes | None, bytes | None, int, tuple[Header, ...]]
-"""The fields are: key, new value, old value, timestamp, headers."""
+"""A tuple of (key, new value, old value, timestamp, headers)."""
 _Entry = tuple[bytes | None, bytes | None, int, tuple[Header, ...], int]
-"""The fields are: new value, old value, timestamp, headers, size in bytes."""
+"""A tuple of (new value, old value, timestamp, headers, size in bytes)."""
 
 
 class RecordCache:
-    """The changes that the tables of one task have not forwarded yet."""
+    """Holds the changes that one task's tables haven't forwarded yet."""
 
     def __init__(self, current: TaskActivity) -> None:
         self._current = current
         self.bytes_max = 0
-        """With 0, tables forward each change at once. Set it to 0 only while the cache is empty."""
+        """With 0, tables forward each change immediately. Set it to 0 only while the cache is empty."""
         self.added: list[_Change] = []
-        """The changes of the current batch. The task removes those of a record that it skips."""
+        """The changes from the current batch. If the task skips a record, it removes that record's
+        changes."""
         self._entries: OrderedDict[_TableKey, _Entry] = OrderedDict()
-        """The merged changes of earlier batches, the least recently changed first."""
+        """The merged changes from earlier batches, least recently changed first."""
         self.size_bytes = 0
 
     def caching_forwarder(
         self, forward: RecordHandler, key_serde: Serde[Any], value_serde: Serde[Any]
     ) -> RecordHandler:
-        """Return the function with which a table passes its changes through the cache to `forward`."""
+        """Wrap `forward` so that a table's changes pass through the cache."""
         add = self.added.append
         current = self._current
         serialize_key = key_serde.serialize
@@ -59,6 +61,7 @@ class RecordCache:
             if not self.bytes_max:
                 forward(key, change, timestamp)
                 return
+
             new, old = change
             new_bytes = None if new is None else serialize(new)
             old_bytes = None if old is None else serialize(old)
@@ -67,7 +70,7 @@ class RecordCache:
         return hold
 
     def evict(self, bytes_max: int) -> None:
-        """Forward the least recently changed keys, until the cache has at most `bytes_max`."""
+        """Forward the least recently changed keys until the cache holds at most `bytes_max`."""
         self._merge_added()
         while self.size_bytes > bytes_max:
             (release, key), (new, old, timestamp, headers, size_bytes) = self._entries.popitem(last=False)
@@ -85,12 +88,14 @@ class RecordCache:
         entries = self._entries
         for key, new, replaced, timestamp, headers in self.added:
             old = replaced
-            if held := entries.pop(key, None):
-                held_new, old, _, _, held_bytes = held
-                self.size_bytes -= held_bytes
-                # A table that sends old values has created and deleted the key: later steps never knew it.
-                if new is None and old is None and held_new is not None and replaced is not None:
+            if cached := entries.pop(key, None):
+                cached_new, old, _, _, cached_bytes = cached
+                self.size_bytes -= cached_bytes
+                # The table sends old values, and this key was created and then deleted, so later steps never
+                # saw it.
+                if new is None and old is None and cached_new is not None and replaced is not None:
                     continue
+
             size_bytes = _ENTRY_BYTES + len(key[1] or b"") + len(new or b"") + len(old or b"")
             for name, value in headers:
                 size_bytes += _HEADER_BYTES + len(name) + len(value or b"")

@@ -1,4 +1,4 @@
-"""Encodes the results of a task, and chooses their topics and partitions."""
+"""Encodes a task's results, and chooses their topics and partitions."""
 
 from collections.abc import Callable
 from functools import partial
@@ -32,15 +32,17 @@ def start_sink(
     current: TaskActivity,
     add: Callable[[EncodedRecord], None],
 ) -> RecordHandler:
-    """Return the function that encodes a record, with the `current` headers, and passes it to `add`."""
+    """Return a handler that encodes each record with the `current` headers and passes it to `add`."""
     if isinstance(sink, ChoosingSink):
         return _write_to_chosen(sink, partial(start_sink, topology=topology, current=current, add=add))
+
     topic = topology.topic(sink.topic)
     is_internal = topic != sink.topic
     serialize_key = sink.key.serialize
     serialize_value = internal_serializer(sink.value) if is_internal else sink.value.serialize
     partitioner = _partitioner(sink, is_output=not is_internal)
     schemas = TopicSchemas(topic, sink.key, sink.value)
+
     if is_internal and topic in ordered_topics(topology):
         add = partial(_add_with_header, writer_header(current.partition), add)
     if schemas.id_headers:
@@ -55,6 +57,7 @@ def start_sink(
             raise InvalidResult(
                 f"A result for the topic {topic} can't be encoded: {describe_error(error)}{advice}"
             ) from error
+
         if partitioner is not None:
             partition_hash: int | None = partitioner(key, value)
         else:
@@ -94,10 +97,10 @@ def _write_to_chosen(sink: ChoosingSink, start: Callable[[Sink], RecordHandler])
 
 
 def _partitioner(sink: Sink, *, is_output: bool) -> Partitioner | None:
-    """Return the partitioner of a sink, or None if the producer uses the hash of the key."""
+    """Return a sink's partitioner, or None if the producer should hash the key."""
     if sink.partitioner is not None:
         return partial(_checked_partition, sink.topic, sink.partitioner)
-    # In output topics, all windows of a key have the same partition. Repartition topics use the full key.
+    # In output topics, all of a key's windows go to the same partition. Repartition topics use the full key.
     if is_output and isinstance(sink.key, WindowSerde | SessionSerde):
         serialize = sink.key.key.serialize
         return lambda window, _: key_hash(serialize(window.key) or b"")

@@ -20,7 +20,10 @@ _EPOCH: Final = datetime.fromtimestamp(0, UTC)
 
 
 def extract_timestamp(extract: Callable[[Any], object], record: RawRecord, key: Any, value: Any) -> int:
-    """Call a timestamp extractor with the decoded record. Returns milliseconds. Raises UndecodableRecord."""
+    """Call a timestamp extractor on the decoded record, and return its result in milliseconds.
+
+    Raises UndecodableRecord if the extractor fails or returns an invalid time.
+    """
     try:
         return _as_timestamp(extract(record._replace(key=key, value=value)))
     except Exception as error:
@@ -40,7 +43,7 @@ def _as_timestamp(time: object) -> int:
 
 
 def decoded_timestamp(source: Source, record: RawRecord) -> int | None:
-    """Return the timestamp with which a task processes a record, or None if the record is undecodable."""
+    """Return the timestamp that a task will use for a record, or None if it can't be decoded."""
     record = ids_from_headers(record, source.id_headers)
     try:
         key = source.key.deserialize(record.key)
@@ -62,6 +65,6 @@ def restore_if_decodable(store: Any, source: Source, record: RawRecord) -> None:
     record = ids_from_headers(record, source.id_headers)
     timestamp = decoded_timestamp(source, record)
     if record.key is not None and timestamp is not None:
-        # Encode the key again, as the task does. The producer may have used another version of the schema.
+        # Re-encode the key, as the task does, because the producer may have used another schema version.
         key = source.key.serialize(source.key.deserialize(record.key))
         store.restore(key, record.value, timestamp)

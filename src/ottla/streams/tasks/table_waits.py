@@ -27,7 +27,8 @@ from ottla.protocol.ids import TopicPartition
 from ottla.streams.tasks.lanes import Lanes
 
 _WAIT_MAX_S: Final = 1
-"""Enough for the markers of a committed transaction. One that stays open must not stop the join."""
+"""Long enough for a committed transaction's markers to arrive, but bounded so that an open one can't stop the
+join."""
 
 
 class _Target(NamedTuple):
@@ -36,16 +37,16 @@ class _Target(NamedTuple):
 
 
 class TableWait:
-    """The lookups of one table partition. Times are monotonic seconds."""
+    """Tracks the end-offset lookups for one table partition. Times are monotonic seconds."""
 
     def __init__(self, table: Lanes, streams: Mapping[TopicPartition, Lanes]) -> None:
-        """`streams` has the inputs that are joined with the table."""
+        """`streams` holds the inputs that are joined with the table."""
         self._table = table
         self._streams = streams
         self._covered = {topic: 0 for topic, _ in streams}
-        """By topic, the offset before which the records are covered."""
+        """For each topic, the offset below which records are covered."""
         self._covering: dict[str, int] = {}
-        """The same for the current lookup. Empty between lookups."""
+        """The offsets that the current lookup will cover, by topic. Empty between lookups."""
         self._target: _Target | None = None
 
     @property
@@ -60,23 +61,23 @@ class TableWait:
         return not self._covering and self.has_uncovered
 
     def holds(self, record: RawRecord) -> bool:
-        """Return whether a record must wait while no row of the table is queued."""
+        """Return whether a record must wait when no table rows are queued."""
         return record.topic in self._covered and record.offset >= self._covered[record.topic]
 
     def begin_lookup(self, known_end: Callable[[TopicPartition], int]) -> None:
-        """Note the records to cover. `known_end` returns the end of a partition at its last fetch."""
+        """Note which records to cover. `known_end` returns a partition's end as of its last fetch."""
         assert not self._covering, "one lookup at a time"
         self._covering = {
             stream.topic: max(lanes.read_to, known_end(stream)) for stream, lanes in self._streams.items()
         }
 
     def set_end(self, end: int, now_s: float) -> None:
-        """Note the result of the lookup: the high watermark of the table."""
+        """Record the lookup's result, which is the table's high watermark."""
         self._target = _Target(end, now_s + _WAIT_MAX_S)
         self.advance(now_s)
 
     def advance(self, now_s: float) -> None:
-        """Cover the records of the current lookup, if their wait is over."""
+        """Mark the current lookup's records as covered, if their wait is over."""
         if self._target and (self._table.read_to >= self._target.end or now_s >= self._target.deadline_s):
             self._covered = self._covering
             self._covering = {}

@@ -1,4 +1,4 @@
-"""Processes the records of one partition, without I/O."""
+"""The `StreamTask` class, which processes one partition's records without doing any I/O."""
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
@@ -37,7 +37,7 @@ from ottla.streams.topology.work import CacheFlush, Position, TaskActivity
 
 _Decoder = Callable[[bytes | None], Any]
 _StartedSource = tuple[_Decoder, _Decoder, TimestampExtractor | None, RecordHandler, tuple[str, ...]]
-"""The decoders of key and value, the extractor of timestamps, the handler of records, and `id_headers`."""
+"""A tuple of (key decoder, value decoder, timestamp extractor, record handler, `id_headers`)."""
 
 
 class StreamTask:
@@ -59,18 +59,21 @@ class StreamTask:
         metadata: OffsetMetadata | None = None,
         successes: Mapping[Position, CompletedCalls] | None = None,
     ) -> None:
-        """`now_ms` is the time by the wall clock.
+        """Create the task and start its steps.
 
-        `global_stores` are the stores of global tables, by name.
-
-        Without a `skipper`, the task raises each error. `metadata` was committed with the offsets at which
-        the task continues. `successes` are those of the attempts that have failed.
+        Args:
+            now_ms: The current wall-clock time.
+            global_stores: The global tables' stores, by name.
+            skipper: Decides which failed records to skip. Without one, the task raises every error.
+            metadata: The metadata that was committed with the offsets that the task resumes from.
+            successes: The calls that succeeded during earlier, failed attempts.
         """
         self.id = f"{subtopology.id}_{partition}"
         self.partition = partition
         self.topology = topology
         self.subtopology = subtopology
         self._metadata = metadata or OffsetMetadata()
+
         self.clock = TaskClock(now_ms, self._metadata.times, self._metadata.due_ms)
         self.current = TaskActivity(partition, CacheFlush(partition))
         self.pipeline = Pipeline(topology, subtopology, self.current)
@@ -88,19 +91,22 @@ class StreamTask:
             clock=self.clock,
             skipper=skipper,
         )
+
         self._open_stores()
         self._expirations = self._connect_expirations()
         self._sources = self._start_sources(Steps(self, global_stores))
         self.clock.wall_timers.after_constructors()
         self._decoded_tables = topology.decoded_tables(subtopology)
+
         self.lanes = {
             TopicPartition(topic, partition): Lanes() for topic in tables_first(topology, self._sources)
         }
-        """The fetched records of each input partition that exists. An earlier input wins a tie."""
+        """The fetched records for each input partition that exists. On a timestamp tie, the earlier input
+        goes first."""
         self.offsets: dict[TopicPartition, int] = {}
         """The first unprocessed offset, for each input whose offset is known.
 
-        The caller of `process` updates it.
+        The caller of `process` is responsible for updating this.
         """
         self.must_commit = False
         """Whether the initial `offsets` must be committed even if no record arrives."""
@@ -109,6 +115,7 @@ class StreamTask:
         for name, changelog in zip(self.subtopology.stores, self.changelogs(), strict=True):
             advice = empty_state_advice(self.topology, name)
             self.effects.open_store(self.topology.stores[name], changelog, advice)
+
         for name, store in self.stores.items():
             if joined := self.topology.stores[name].joined:
                 store.segments.joined = [self.stores[other].segments for other in joined]
@@ -161,7 +168,7 @@ class StreamTask:
         ]
 
     def versioned_changelogs(self) -> list[TopicPartition]:
-        """Return the changelogs that need all changes of a key, not only the last one."""
+        """Return the changelogs that need every change to a key, not just the last one."""
         return [
             changelog
             for name, changelog in zip(self.stores, self.changelogs(), strict=True)
@@ -176,7 +183,7 @@ class StreamTask:
         )
 
     def timestamp_function(self) -> Callable[[RawRecord], int] | None:
-        """Return the function for the timestamps by which inputs are merged. None without an extractor."""
+        """Return a function that gives each record's merge timestamp, or None without an extractor."""
         extracting = {topic: source for topic, source in self.subtopology.sources.items() if source.timestamp}
 
         def timestamp_of(record: RawRecord) -> int:
@@ -192,9 +199,9 @@ class StreamTask:
         return timestamp_of if extracting else None
 
     def process(self, records: Iterable[RawRecord], now_ms: int) -> None:
-        """Process records. Raises UndecodableRecord or the error of a step, unless the record is skipped.
+        """Process records, raising UndecodableRecord or a step's error unless the record is skipped.
 
-        With asynchronous steps, this is only the first stage. `finish_calls` runs the later stages.
+        With asynchronous steps, this runs only the first stage, and `finish_calls` runs the rest.
         """
         self.clock.now_ms = now_ms
         current = self.current
@@ -203,18 +210,20 @@ class StreamTask:
         can_skip = self.runner.skipper is not None
         timer_stage = self.pipeline.timer_stage
         run_timers = self.pipeline.connect(0, timer_stage, timers.run)
+
         for record in records:
             current.work = record
             current.headers = record.headers
             if can_skip:
                 self._process_or_skip(record)
             else:
-                try:  # like `runner.run`, which would cost a tenth of a simple record
+                try:  # `runner.run` inlined, as calling it adds 10% to a simple record
                     self._process(record)
                 except Exception as error:
                     self.runner.note_failure(record, error)
                     raise
-            if timer_stage or timers.next_ms <= stream_time.ms:  # a later stage can still add timers
+
+            if timer_stage or timers.next_ms <= stream_time.ms:  # a later stage may still add timers
                 current.headers = ()
                 run_timers(stream_time.ms)
             else:
@@ -226,6 +235,7 @@ class StreamTask:
         if id_headers and record.headers:
             encoded = ids_from_headers(record, id_headers)
             self.current.headers = encoded.headers
+
         try:
             key = decode_key(encoded.key)
             value = decode_value(encoded.value)
@@ -235,17 +245,20 @@ class StreamTask:
             raise UndecodableRecord(
                 record, f"Its key or value does not match the Topic's type: {describe_error(error)}"
             ) from error
+
         timestamp = record.timestamp
         if extract is not None:
             timestamp = extract_timestamp(extract, record, key, value)
         elif timestamp < 0 and not self.subtopology.is_global:
             raise UndecodableRecord(record, NO_TIMESTAMP)
+
         stream_time = self.clock.stream_time
         if timestamp > stream_time.ms:
             stream_time.ms = timestamp
             self.clock.moved_by = record
             for expire in self._expirations:
                 expire(timestamp)
+
         forward(key, value, timestamp)
 
     def _process_or_skip(self, record: RawRecord) -> None:
@@ -253,14 +266,15 @@ class StreamTask:
             not self.runner.begin(record, partial(self._process, record))
             and record.topic in self._decoded_tables
         ):
-            # A table that is restored from its topic gets the skipped record, as it would in a restoration.
+            # A table that is restored from its topic must still apply the skipped record, just as a restore
+            # would.
             store, source = self._decoded_tables[record.topic]
             restore_if_decodable(self.stores[store], source, record)
 
     def advance(self, now_ms: int, caught_up: CaughtUp | None = None) -> bool:
-        """Call the timers that are due by the wall clock. Returns whether a time to commit has changed.
+        """Fire the due wall-clock timers, and return whether any time that is committed has changed.
 
-        Idle timers are only called with `caught_up`.
+        Idle timers fire only if `caught_up` is given.
         """
         before = self.clock.saved_ms(), self.clock.wall_timers.due_ms()
         self.clock.now_ms = now_ms
@@ -271,8 +285,8 @@ class StreamTask:
         return (self.clock.saved_ms(), self.clock.wall_timers.due_ms()) != before
 
     def evict(self, bytes_max: int) -> None:
-        """Forward cached changes until the cache has at most `bytes_max`. `finish_calls` must follow.
+        """Forward cached changes until at most `bytes_max` remain. Call `finish_calls` afterwards.
 
-        If a change fails, the caller can process its records again without the cache.
+        If a change fails, the caller can reprocess its records without the cache.
         """
         self.runner.run(CacheFlush(self.partition), partial(self.cache.evict, bytes_max))

@@ -1,4 +1,4 @@
-"""Connects the steps of a task with each other, and with the task."""
+"""Connects a task's steps to each other and to the task."""
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 class Steps:
-    """The started steps of a task. A step with several parents starts only once."""
+    """Starts a task's steps on demand, so that a step with several parents starts only once."""
 
     def __init__(self, task: "StreamTask", global_stores: Mapping[str, Any]) -> None:
         self.task = task
@@ -37,7 +37,7 @@ class Steps:
         self._started: dict[str, RecordHandler] = {}
 
     def handler(self, node: Node) -> RecordHandler:
-        """Return the function that processes the records of a node."""
+        """Return the function that processes a node's records."""
         if node.name not in self._started:
             assert not isinstance(node, Source), "sources have no parents"
             task = self.task
@@ -51,7 +51,7 @@ class Steps:
 
 
 class TaskContext:
-    """The `ProcessorContext` of one node."""
+    """The `ProcessorContext` implementation for one node."""
 
     def __init__(self, steps: Steps, node: Node) -> None:
         self._steps = steps
@@ -61,10 +61,11 @@ class TaskContext:
         self.call = partial(task.pipeline.call, node.name)
         self.saved_time = task.clock.saved_time
         self._name = next(iter(node.stores), node.name)
-        """The name of this step in failure reports.
+        """The name used for this step in failure reports.
 
         The store name is preferred, because users do not know the generated step names.
         """
+
         children = task.topology.children(node.name)
         late_steps = [child for child in children if isinstance(child, Processor) and child.gets_late_records]
         self.forward = self._connect([child for child in children if child not in late_steps])
@@ -72,8 +73,10 @@ class TaskContext:
             self.forward = task.cache.caching_forwarder(self.forward, *serdes)
         if node.name in task.topology.timed_steps:
             self.forward = self._memoized(self.forward)
+
         self.only_writes = all(map(partial(_is_plain_sink, task, node), children))
         self.shared_stores = [name for name in node.stores if name in task.topology.stores_after(node.name)]
+
         is_reported = node.name in task.topology.reports_late
         self._forward_late = self._connect(late_steps)
         self.pass_late: RecordHandler = self._pass_late
@@ -102,18 +105,18 @@ class TaskContext:
         return isolated
 
     def _run_alone(self, work: TimerCall | HeldResult, steps: Callable[[], object]) -> None:
-        """Run work that is retried and skipped on its own, whichever record has caused it."""
+        """Run work that is retried or skipped on its own, regardless of which record triggered it."""
         self._task.memo.passed.add(position_of(work))
         self._task.runner.begin(work, steps)
 
     def _memoized(self, forward: Callable[..., None]) -> Callable[..., None]:
-        """Wrap `forward`, so that a retry writes its earlier results instead of calling the later steps.
+        """Wrap `forward` so that a retry reuses its earlier results instead of calling later steps.
 
-        This needs steps that have no other effect in the task. The steps can read tables, so their results
-        only hold while the task's offsets are the same.
+        This works only for steps that have no other effect on the task. Because those steps may read tables,
+        their results are valid only while the task's offsets stay the same.
         """
         task = self._task
-        if _has_later_processor(task.topology, self._node):  # it can keep state in its attributes
+        if _has_later_processor(task.topology, self._node):  # a processor may keep state in its attributes
             return forward
         memo = task.memo
         effects = task.effects
@@ -125,6 +128,7 @@ class TaskContext:
                 slot = memo.slot(
                     task.current.work, self._node.name, offsets, task.current.headers, *arguments
                 )
+
             if slot is None:
                 forward(*arguments)
             elif slot.id in slot.results:
@@ -169,11 +173,11 @@ class TaskContext:
         timers = self._task.clock.stream_timers
         if clock == "wall":
             return self._add_wall_timer(interval_ms, call)
-        # The first multiple of the interval after the stream time before the current record.
+        # Fire at the first multiple of the interval after the stream time that preceded the current record.
         return timers.add((timers.handled_ms // interval_ms + 1) * interval_ms, interval_ms, call)
 
     def _add_wall_timer(self, interval_ms: int, function: TimerCallback) -> Timer:
-        """Add a timer. If its last call has failed, it first repeats that call, with the same time."""
+        """Add a timer. If its last call failed, that call is first repeated with the same time."""
         task = self._task
         successes = task.memo.successes.get(position_of(TimerCall(self._name, task.partition)))
         failed = successes.timer_call if successes else None
@@ -191,7 +195,7 @@ class TaskContext:
     def call_when_caught_up(
         self, interval_ms: int, function: Callable[[int], None], held_ms: Callable[[], int]
     ) -> None:
-        def call(limit_ms: int) -> None:  # the step's position is only passed when it releases its results
+        def call(limit_ms: int) -> None:  # the step's position is passed only when it releases results
             self._task.runner.run(TimerCall(self._name, self.partition), partial(function, limit_ms))
 
         clock = self._task.clock
@@ -200,11 +204,12 @@ class TaskContext:
             clock.idle_timers.holders.setdefault(topic, []).append(held_ms)
 
     def _connect(self, children: Sequence[Node]) -> RecordHandler:
-        """Return a function that passes a record to `children`. Branches that could change it get copies."""
+        """Return a function that passes a record to `children`, copying it for any that might mutate it."""
         if not children:
             return discard
         if len(children) == 1:
             return self.child(children[0].name)
+
         branches = []
         for child in children:
             process = self.child(child.name)

@@ -1,4 +1,4 @@
-"""The records that a task processes next."""
+"""Decides which records a task processes next."""
 
 from collections.abc import Callable, Mapping, Sequence
 from heapq import merge
@@ -13,27 +13,28 @@ from ottla.streams.tasks.lanes import Hold, Lanes
 from ottla.streams.tasks.table_waits import TableWait
 
 partition_of: Final = itemgetter(0, 1)
-"""Returns the topic and partition of a record."""
+"""Returns a record's topic and partition."""
 
 
 class WaitingRecords:
-    """Fetched records of the partitions that one task reads. The task processes the oldest one first."""
+    """Merges the records fetched from a task's input partitions, so that the oldest is processed first."""
 
     def __init__(
         self, lanes: Mapping[TopicPartition, Lanes], timestamp_of: Callable[[RawRecord], int] | None = None
     ) -> None:
         self.lanes = lanes
         self.table_waits: dict[TopicPartition, TableWait] = {}
-        """For the inputs that feed the table of a join."""
+        """A wait for each input that feeds the table side of a join."""
         self._timestamp_of = timestamp_of or attrgetter("timestamp")
         self._covered = {partition.topic: 0 for partition in lanes}
-        """By topic, the offset before which the last check covers the records."""
+        """For each topic, the offset below which the last check covers records."""
         self._held_ms = TIME_MAX
-        """The timestamp before which the last check covers the records."""
+        """The timestamp below which the last check covers records."""
         self.first: RawRecord | None = None
-        """The oldest record at the last call of `ready`, whether or not it was ready."""
+        """The oldest record as of the last `ready` call, whether or not it was ready."""
         self.uncovered_ms: int | None = None
-        """The timestamp of the record before which `ready` has stopped, if no check covers that record."""
+        """The timestamp of the record that `ready` stopped at, if it stopped because no check covers that
+        record."""
 
     @property
     def needs_check(self) -> bool:
@@ -43,11 +44,11 @@ class WaitingRecords:
         return any(lanes.count for lanes in self.lanes.values())
 
     def ready(self, is_at_end: Callable[[TopicPartition], bool], count_max: int) -> Sequence[RawRecord]:
-        """Return up to `count_max` records that can be processed now, the oldest first.
+        """Return up to `count_max` records that can be processed now, oldest first.
 
-        A partition can have older records that were not fetched yet. Until they are fetched, the records of
-        the other partitions wait (KIP-695). `is_at_end` returns whether all records of a partition were
-        fetched. In the same way, records wait for the empty lane of a writer, and for a `TableWait`.
+        A partition may have older records that haven't been fetched yet, in which case the other partitions'
+        records wait for them (KIP-695). `is_at_end` returns whether a partition has been fully fetched.
+        Records similarly wait for a writer whose lane is empty, and for a `TableWait`.
         """
         ready = self._merge(is_at_end, count_max)
         for table, wait in self.table_waits.items():
@@ -60,6 +61,7 @@ class WaitingRecords:
         self.uncovered_ms = None
         if not self:
             return []
+
         hold = Hold.NOTHING
         filled = []
         holds_after = {}
@@ -70,9 +72,11 @@ class WaitingRecords:
                     holds_after[id(records[-1])] = when_empty
                 else:
                     hold |= when_empty
-        if len(filled) == 1 and not hold:  # the usual case needs no work for each record
+
+        if len(filled) == 1 and not hold:  # fast path: the usual case needs no per-record work
             self.first = filled[0][0]
             return filled[0][:count_max]
+
         ready: list[RawRecord] = []
         awaits_check = Hold.CHECK in hold  # testing a flag for each record would be slow
         awaits_fetch = Hold.FETCH in hold
@@ -95,13 +99,13 @@ class WaitingRecords:
         )
 
     def cover(self, ends: Mapping[TopicPartition, int], held_ms: int) -> None:
-        """Note the result of a check: the ends that the inputs had when it began, and `Upstream.held_ms`."""
+        """Record a check's result: the inputs' end offsets when it started, and `Upstream.held_ms`."""
         self._held_ms = held_ms
         self._covered |= {partition.topic: end for partition, end in ends.items()}
         self.uncovered_ms = None
 
     def remove(self, processed: Sequence[RawRecord]) -> dict[TopicPartition, int]:
-        """Remove `processed`, a prefix of the result of `ready`. Returns the offsets to commit."""
+        """Remove `processed`, a prefix of what `ready` returned, and return the offsets to commit."""
         ids = set(map(id, processed))
         for lanes in self.lanes.values():
             lanes.remove(ids)
@@ -111,7 +115,10 @@ class WaitingRecords:
 def _before_held(
     ready: Sequence[RawRecord], wait: TableWait, table: str, queued_rows: int
 ) -> Sequence[RawRecord]:
-    """Return the records before the first one that `wait` holds. One that precedes a queued row is free."""
+    """Return the records up to the first one that `wait` holds back.
+
+    A record that precedes a queued table row is never held back.
+    """
     for index, record in enumerate(ready):
         if record.topic == table:
             queued_rows -= 1

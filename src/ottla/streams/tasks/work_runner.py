@@ -1,4 +1,4 @@
-"""Runs the steps for one piece of work. If they fail, it skips the work or notes the failure."""
+"""Runs the steps for one piece of work, and either skips the work or records the error if they fail."""
 
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -23,7 +23,7 @@ from ottla.streams.topology.work import CacheFlush, StepWork, TaskActivity, Work
 
 
 class WorkRunner:
-    """The error handling of one task. Without a `skipper`, it raises each error."""
+    """Handles errors for one task. Without a `skipper`, every error is raised."""
 
     def __init__(
         self,
@@ -46,31 +46,32 @@ class WorkRunner:
         self._clock = clock
         self.skipper = skipper
         self.failure: Failure | None = None
-        """The last error that the task has raised, with its work."""
+        """The last error that the task raised, along with the work that caused it."""
         self.dropped_records = 0
         """How many records were late, lacked a key or value, or were skipped after an error."""
         self.lost_records = 0
-        """How many records were late for a step that neither keeps them nor says `late="drop"`."""
+        """How many records were late for a step that neither handles them nor sets `late="drop"`."""
         self.late_cause = ""
-        """The last result of `TaskClock.explain_late` that is not logged yet."""
+        """The most recent `TaskClock.explain_late` result that hasn't been logged yet."""
         self._last_late: dict[str, Work] = {}
-        """By step, the work of its last dead letter. After a `flat_map`, the same work can be late again."""
+        """The work that each step last dead-lettered. This avoids duplicates, as the same work can be late
+        again after a `flat_map`."""
 
     def give_up(self, failure: Failure) -> bool:
-        """Return whether the task goes on after this failure, unless the error handler objects."""
+        """Return whether the task will skip this failed work, unless the error handler objects."""
         return self.skipper is not None and self.skipper.give_up(failure)
 
     def given_up(self, work: Work) -> Exception | None:
-        """Return the error with which work must be skipped, without a call of its steps."""
+        """Return the error to skip `work` with, if it must be skipped without calling its steps."""
         return None if self.skipper is None else self.skipper.given_up(work)
 
     def begin(self, work: Work, steps: Callable[[], object]) -> bool:
-        """Like `run`, for the first steps of the work. Work that was given up fails instead."""
+        """Like `run`, but for the work's first steps. Work that has been given up on fails instead."""
         error = self.given_up(work)
         return self.run(work, steps if error is None else partial(_raise, error))
 
     def run(self, work: Work, steps: Callable[[], object]) -> bool:
-        """Call `steps` on behalf of `work`. Returns False if they have failed, and the work is skipped."""
+        """Call `steps` on behalf of `work`. Return False if they failed and the work was skipped."""
         outer = self._current.work
         self._current.work = work
         try:
@@ -87,6 +88,7 @@ class WorkRunner:
     def _run_or_skip(self, work: Work, steps: Callable[[], object], skipper: SkipPolicy) -> bool:
         effects = self._effects
         savepoint = effects.savepoint()
+
         try:
             run_steps(steps)
             outputs, changes = effects.outputs[savepoint.outputs :], effects.changes[savepoint.changes :]
@@ -96,6 +98,7 @@ class WorkRunner:
             failure = Failure(work, error)
             if isinstance(work, CacheFlush) or self._is_noted(error) or not skipper.should_skip(failure):
                 raise
+
             obstacle = self._replay_obstacle(failure)
             self._write(
                 skipper.report(failure, self._clock.now_ms, is_global=self._is_global, obstacle=obstacle)
@@ -105,48 +108,52 @@ class WorkRunner:
         return True
 
     def _replay_obstacle(self, failure: Failure) -> ReplayObstacle | None:
-        """Return why skipped work must not be done again later."""
+        """Return the reason why skipped work can't be replayed later, if there is one."""
         work, error = failure
         if isinstance(work, StepWork):
             return ReplayObstacle.NO_INPUT
         if work.topic in self._table_topics:
             return ReplayObstacle.TABLE
+
         has_begun = not (isinstance(error, UndecodableRecord) or self.given_up(work) is not None)
         return ReplayObstacle.PARTLY_PROCESSED if self._pipeline.keeps_early_effects and has_begun else None
 
     def report_late(self, step: str, cause: str) -> None:
-        """Make a dead letter of the current work, or count it as lost. Its other results stand."""
+        """Dead-letter the current work, or count it as lost. Its other results are kept."""
         if self.skipper is None or not self._has_dead_letter_topic:
             self.lost_records += 1
             return
+
         work = self._current.work
         if self._last_late.get(step) is work:
             return
+
         self._last_late[step] = work
         failure = Failure(work, LateRecord(f"The record is too late for {step}. {cause}".rstrip()))
         obstacle = ReplayObstacle.PARTLY_PROCESSED
         self._write(self.skipper.report(failure, self._clock.now_ms, is_global=False, obstacle=obstacle))
 
     def _write(self, letters: Sequence[EncodedRecord]) -> None:
-        """Add dead letters to the results. They keep the order of their records, whichever stage fails."""
+        """Add dead letters to the results, in record order regardless of which stage failed."""
         self._pipeline.run_last(partial(self._effects.outputs.extend, letters))
 
     def fail(self, work: Work, error: Exception) -> NoReturn:
-        """Raise an error that `work` has caused outside of its steps, and make it the task's `failure`."""
+        """Raise an error that `work` caused outside its steps, recording it as the task's `failure`."""
         self.note_failure(work, error)
         raise error
 
     def note_failure(self, work: Work, error: Exception) -> None:
         if self._is_noted(error):
             return
+
         self.failure = Failure(work, error)
         if refuses_event_loop(error):
             error.add_note(IN_EVENT_LOOP)
-        if not isinstance(error, UndecodableRecord):  # its message already names partition and offset
+        if not isinstance(error, UndecodableRecord):  # its message already names the partition and offset
             error.add_note(f"Task {self._task_id} failed at {describe_work(work)}.")
 
     def _is_noted(self, error: Exception) -> bool:
-        """Return whether the error belongs to a timer or a result that the current work has released."""
+        """Return whether the error came from a timer or result that the current work triggered."""
         failure = self.failure
         return failure is not None and failure.error is error and isinstance(failure.work, StepWork)
 

@@ -1,1 +1,1 @@
-"""The test driver and the mock contexts, for tests without a broker."""
+"""The test driver and mock contexts, for testing without a broker."""

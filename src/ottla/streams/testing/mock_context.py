@@ -1,4 +1,4 @@
-"""Contexts for tests of one processor, without an application (`MockProcessorContext`)."""
+"""Mock contexts for testing a processor on its own, like Java's `MockProcessorContext`."""
 
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
@@ -28,7 +28,7 @@ from ottla.streams.topology.timers import Timer, TimerCallback, Timers
 
 
 class _MockTask:
-    """Keeps the current record, stores, timers and results of one processor."""
+    """Stands in for a task, holding one processor's current record, stores, timers and results."""
 
     only_writes = False
     shared_stores = ()
@@ -103,9 +103,11 @@ class _BaseMock(BaseContext):
         """Increase `timestamp`, delete expired keys, and call the due stream-time and wall-clock timers."""
         self.timestamp += milliseconds(duration)
         self._mock.now_ms = self.timestamp
+
         for store in self._mock.stores.values():
             if isinstance(store, ExpiringStore):
                 store.expire(self.timestamp)
+
         record = self._mock.current
         self._mock.set_headers(())  # as in an application, timers have no headers
         try:

@@ -1,4 +1,4 @@
-"""Runs an application in a test: the real tasks, without a broker, in virtual time."""
+"""Runs an application's real tasks in a test, in virtual time and without a broker."""
 
 import asyncio
 from abc import ABC, abstractmethod
@@ -58,7 +58,7 @@ class Driver(ABC):
         self._topics = _possible_topics(app)
         self._read: defaultdict[str, int] = defaultdict(int)
         self.now_ms = 0
-        """The wall-clock time of this test. It is also the default timestamp of records."""
+        """The test's wall-clock time, which is also the default record timestamp."""
 
     def send(
         self,
@@ -88,12 +88,13 @@ class Driver(ABC):
         return [(record.key, record.value) for record in self.read_records(topic)]
 
     def read_records(self, topic: Topic[Key, Value]) -> list[ConsumerRecord[Key, Value]]:
-        """Like `read`, with timestamps and headers."""
+        """Like `read`, but return whole records, including their timestamps and headers."""
         check_is_topic(topic)
         if self._topics is not None and topic.name not in self._topics:
             raise ValueError(
                 f"The application has no topic {topic.name}. Its topics are: {', '.join(self._topics)}"
             )
+
         written = self._records(topic.name)
         start = self._read[topic.name]
         self._read[topic.name] = len(written)
@@ -110,7 +111,7 @@ class Driver(ABC):
         *,
         as_of_ms: int | None = None,
     ) -> StoreView[Key, Value]:
-        """Return the state of a table, or of a processor's store. An earlier time requires a `history`."""
+        """Return the state of a table or a processor's store. `as_of_ms` requires a `history`."""
 
     @abstractmethod
     def _write(self, record: Output) -> None:
@@ -118,7 +119,7 @@ class Driver(ABC):
 
     @abstractmethod
     def _records(self, topic: str) -> Sequence[RawRecord]:
-        """Return all records of a topic, after the application has processed its input."""
+        """Return all of a topic's records, once the application has processed its input."""
 
 
 def _possible_topics(app: "App") -> list[str] | None:
@@ -127,6 +128,7 @@ def _possible_topics(app: "App") -> list[str] | None:
     dead_letters = app.settings.dead_letter_topic
     if any(isinstance(node, ChoosingSink) for node in topology.nodes.values()):
         return None
+
     names = [topic for subtopology in topology.subtopologies() for topic in subtopology.topics]
     names += [node.topic for node in topology.nodes.values() if isinstance(node, Sink)]
     names += [] if dead_letters is None else [dead_letters]
@@ -151,6 +153,7 @@ class TopologyTestDriver(Driver):
         topology = app.topology
         subtopologies = app.topology.subtopologies()
         skipper = Skipper(topology, app.settings) if app.settings.can_skip_records else None
+
         self._tasks: list[StreamTask] = []
         stores: dict[str, Any] = {}
         for subtopology in sorted(subtopologies, key=lambda subtopology: not subtopology.is_global):
@@ -163,11 +166,12 @@ class TopologyTestDriver(Driver):
                 state=MemoryState(),
                 skipper=skipper,
             )
-            if skipper is None:  # to skip a record, an application would process it again without the cache
+            if skipper is None:  # skipping would reprocess the record without the cache
                 task.cache.bytes_max = app.settings.statestore_cache_max_bytes
             self._tasks.append(task)
             if subtopology.is_global:
                 stores |= task.stores
+
         self._readers = {topic: task for task in self._tasks for topic, _ in task.inputs()}
         self.written: defaultdict[str, list[RawRecord]] = defaultdict(list)
 
@@ -188,7 +192,7 @@ class TopologyTestDriver(Driver):
         return self.written[topic]
 
     def _process(self, outputs: list[Output]) -> None:
-        """Process records, and the results that other tasks read."""
+        """Process records, followed by any results that other tasks read."""
         waiting = deque(outputs)
         while waiting:
             record = self._append(waiting.popleft())
@@ -200,15 +204,17 @@ class TopologyTestDriver(Driver):
                 task.offsets[TopicPartition(record.topic, 0)] = record.offset + 1
 
     def _commit(self, task: StreamTask) -> list[Output]:
-        """Commit a task, and return the records that it writes: its outputs, then those of its changelogs.
+        """Commit a task, and return the records that it writes: outputs first, then changelog records.
 
-        As in Java's test driver, a commit follows each record. So the record cache holds nothing back.
+        As in Java's test driver, each record is followed by a commit, so the record cache never holds
+        anything back.
         """
         with _discarding_results_on_error(task):
             self._finish_calls(task)
             if task.cache.bytes_max:
-                self._in_loop(partial(task.evict, 0))  # passes on all cached changes
+                self._in_loop(partial(task.evict, 0))  # forwards all cached changes
                 self._finish_calls(task)  # these changes may have started further calls
+
         outputs, changes = task.effects.take()
         task.state.commit({})
         changelog = [Output(partition.topic, 0, key, value, time) for partition, key, value, time in changes]
@@ -221,7 +227,7 @@ class TopologyTestDriver(Driver):
         return loop
 
     def _in_loop(self, steps: Callable[[], object]) -> None:
-        """Call steps while an event loop runs, as an application does. Django notices the difference."""
+        """Call steps inside a running event loop, as an application would, because Django can tell."""
 
         async def call() -> None:
             steps()
@@ -232,7 +238,7 @@ class TopologyTestDriver(Driver):
             self._loop.run_until_complete(call())
 
     def _finish_calls(self, task: StreamTask) -> None:
-        """Run all calls of a test in one event loop, so that they can share connections and locks."""
+        """Run a task's calls on the test's one event loop, so that they can share connections and locks."""
         if not task.pipeline.queue:
             return
         if not has_running_loop():
@@ -262,7 +268,7 @@ class TopologyTestDriver(Driver):
 
 @contextmanager
 def _discarding_results_on_error(task: StreamTask) -> Iterator[None]:
-    """Let a test continue after an error, without the results of the failed record."""
+    """Discard a failed record's results, so that the test can continue after the error."""
     try:
         yield
     except Exception:

@@ -1,8 +1,8 @@
 """Finds the start and end offsets of an application's partitions.
 
-Topics can be deleted and created again, and their records can expire. So no consumer of an application resets
-its position by itself. Each position is an offset together with a topic id. If a position no longer exists,
-the consumer raises one of `POSITION_LOST`. The application then looks up the offset ranges again.
+Topics can be deleted and recreated, and their records can expire, so an application's consumers never reset
+their own positions. Each position pairs an offset with a topic id. If a position no longer exists, the
+consumer raises one of the `POSITION_LOST` errors, and the application looks up the offset ranges again.
 """
 
 import logging
@@ -26,7 +26,7 @@ _log = logging.getLogger("ottla.streams")
 
 
 class OffsetRange(NamedTuple):
-    """The offsets of a partition, from `start` to before `end`."""
+    """A partition's offsets, from `start` (inclusive) to `end` (exclusive)."""
 
     topic_id: bytes
     start: int
@@ -36,7 +36,7 @@ class OffsetRange(NamedTuple):
 async def find_offset_ranges(
     cluster: Cluster, partitions: Collection[TopicPartition], *, read_committed: bool = False
 ) -> dict[TopicPartition, OffsetRange]:
-    """Return the offset ranges. Waits until all partitions exist and have a leader. Raises ApiError."""
+    """Return the offset ranges, once all partitions exist and have a leader. Raises ApiError."""
     while True:
         starts = await wait_for_offsets(cluster, dict.fromkeys(partitions, EARLIEST))
         ids = {partition: cluster.view.topic_id(partition.topic) for partition in partitions}
@@ -66,7 +66,7 @@ async def wait_for_offsets(
 
 
 def changelog_ids(view: ClusterView, topic_ids: Iterable[bytes]) -> str:
-    """Identify the topics that state is read from. A restore changes only the cluster id."""
+    """Identify the topics that state is read from, and the cluster, whose id changes on a restore."""
     return " ".join(sorted({f"{view.cluster_id}/{topic_id.hex()}" for topic_id in topic_ids}))
 
 

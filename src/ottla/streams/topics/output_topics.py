@@ -1,4 +1,4 @@
-"""Checks that the topics to which an application writes exist, or that the brokers will create them."""
+"""Checks that an application's output topics exist, or that the brokers will create them."""
 
 import asyncio
 from contextlib import suppress
@@ -12,11 +12,11 @@ from ottla.streams.topology.graph import Sink, Topology
 
 _RETRY_S: Final = 2
 _REFUSED: Final = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.INVALID_TOPIC_EXCEPTION)
-"""The errors of topics that a write would not create."""
+"""The errors that mean that writing to a topic wouldn't create it."""
 
 
 class OutputTopics:
-    """The outputs that the application names. The coordinator checks the inputs and the internal topics."""
+    """Tracks which named output topics are missing. The coordinator checks input and internal topics."""
 
     def __init__(self, topology: Topology, dead_letter_topic: str | None) -> None:
         named = {topology.topic(node.topic) for node in topology.nodes.values() if isinstance(node, Sink)}
@@ -26,12 +26,12 @@ class OutputTopics:
 
     @property
     def obstacle(self) -> str:
-        """Names the topics that were not found yet, or is ""."""
+        """A message listing the topics that haven't been found yet, or "" if there are none."""
         missing = ", ".join(self._missing)
         return missing and f"Output topics that were not found yet: [{missing}]. Check their names and ACLs."
 
     async def find(self, cluster: Cluster) -> None:
-        """Look for the topics until all can be written. This creates none of them."""
+        """Poll for the topics until all of them are writable, without creating any."""
         while self._missing:
             with suppress(KafkaError):
                 view = await cluster.refresh(self._missing)

@@ -1,8 +1,8 @@
-"""Finds a task's input partitions that do not exist, and notices when topics get more partitions.
+"""Finds which of a task's input partitions don't exist, and notices when topics gain partitions.
 
-A sub-topology has one task for each partition of its largest topic. If merged topics have 3 partitions and 1
-partition, the tasks 1 and 2 read only the first topic. The coordinator does not report when the second topic
-grows, because the tasks stay the same. It also knows nothing about global tables.
+A sub-topology has one task for each partition of its largest topic. If two merged topics have 3 partitions
+and 1 partition, tasks 1 and 2 read only the first topic. The coordinator doesn't report when the second topic
+grows, because the set of tasks stays the same, and it knows nothing about global tables.
 """
 
 import asyncio
@@ -27,7 +27,7 @@ def exists(view: ClusterView, partition: TopicPartition) -> bool:
 
 
 def count_tasks(view: ClusterView, topology: Topology, subtopology: Subtopology) -> int:
-    """Return the number of tasks of a sub-topology, or 0 if `view` lacks one of its topics."""
+    """Return a sub-topology's task count, or 0 if `view` is missing one of its topics."""
     counts = [len(view.partitions_of(topology.topic(topic))) for topic in subtopology.topics]
     return max(counts) if all(counts) else 0
 
@@ -35,20 +35,22 @@ def count_tasks(view: ClusterView, topology: Topology, subtopology: Subtopology)
 async def find_absent(
     cluster: Cluster, topology: Topology, inputs: Collection[TopicPartition]
 ) -> frozenset[TopicPartition]:
-    """Return the inputs of a task whose topics have too few partitions. Raises ApiError.
+    """Return the task inputs whose topics have too few partitions. Raises ApiError.
 
-    Waits while the metadata is too old to show the task's partition. Otherwise, a join could start with only
-    one of its topics.
+    This waits until the metadata is recent enough to show the task's partition. Otherwise, a join could start
+    with only one of its topics.
     """
     if len(inputs) == 1 or all(exists(cluster.view, partition) for partition in inputs):
         return frozenset()
+
     topics = {partition.topic for partition in inputs}
-    joins = [topology.inputs(one) | topology.inputs(other) for one, other in topology.copartitioned]
+    joins = [topology.inputs(left) | topology.inputs(right) for left, right in topology.copartitioned]
     for failures in count(1):
         try:
             view = await cluster.refresh(topics)
         except CallTimedOut:
             continue
+
         absent = frozenset(partition for partition in inputs if not exists(view, partition))
         smaller = {partition.topic for partition in absent}
         has_whole_joins = all(join <= smaller or join.isdisjoint(smaller) for join in joins)
@@ -59,7 +61,7 @@ async def find_absent(
 
 
 async def refresh_regularly(cluster: Cluster, topics: Callable[[], Collection[str]]) -> None:
-    """Keep the partitions of `topics` up to date in the view of `cluster`, until cancelled."""
+    """Keep `cluster`'s view of the partitions in `topics` up to date, until cancelled."""
     while True:
         await asyncio.sleep(_REFRESH_S)
         try:

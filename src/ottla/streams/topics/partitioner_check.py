@@ -1,4 +1,4 @@
-"""Notices joined topics whose producers put equal keys into different partitions."""
+"""Detects joined topics whose producers send equal keys to different partitions."""
 
 import logging
 from collections.abc import Callable, Sequence
@@ -11,10 +11,11 @@ from ottla.protocol.murmur2 import key_hash
 from ottla.streams.topology.graph import Topology
 
 _HASHES: Final[Sequence[Callable[[bytes], int]]] = (key_hash, crc32)
-"""The hash functions of the default partitioners: one for Java and Ottla, and one for librdkafka."""
+"""The default partitioners' hash functions: one for Java and Ottla, and one for librdkafka."""
 _FIRST_POLLS: Final = 20
 _FIRST_SAMPLES: Final = 64
-"""Records to check in each of the first polls. Later polls check one record, because hashing is slow."""
+"""How many records to check in each of the first polls. Later polls check just one, because hashing is
+slow."""
 _MISPLACED: Final = (
     "The keys of %s are not in the partitions that Kafka's default partitioner chooses, so the join of %s "
     "misses records, unless all these topics have the same partitioner. In producers that use librdkafka, "
@@ -24,21 +25,22 @@ _log = logging.getLogger("ottla.streams")
 
 
 class PartitionerCheck:
-    """Samples the records of joined topics, and warns once per join if their partitioners differ."""
+    """Samples records from joined topics, and warns once per join if their partitioners differ."""
 
     def __init__(self, topology: Topology, view: ClusterView) -> None:
         self._view = view
         self._polls = 0
         joins = (topology.inputs(one) | topology.inputs(other) for one, other in topology.copartitioned)
         self._joins = sorted({tuple(sorted(topics)) for topics in joins if len(topics) > 1})
-        """The topics of each join that has not caused a warning yet."""
+        """The topics in each join that hasn't triggered a warning yet."""
         self._fitting = {topic: set(_HASHES) for topics in self._joins for topic in topics}
         """For each topic, the hash functions that map all sampled keys to their actual partitions."""
 
     def check(self, records: Sequence[RawRecord]) -> None:
-        """Check some of the records of one poll."""
+        """Check a sample of the records from one poll."""
         if not self._joins or not records:
             return
+
         self._polls += 1
         is_early = self._polls <= _FIRST_POLLS
         for record in records[:: 1 + len(records) // _FIRST_SAMPLES] if is_early else records[:1]:
@@ -46,6 +48,7 @@ class PartitionerCheck:
             count = len(self._view.partitions_of(record.topic))
             if fitting and record.key and count > 1:
                 fitting -= {hash_of for hash_of in fitting if hash_of(record.key) % count != record.partition}
+
         for topics in list(self._joins):
             if set.intersection(*(self._fitting[topic] for topic in topics)):
                 continue

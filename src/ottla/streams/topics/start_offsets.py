@@ -1,4 +1,4 @@
-"""Decides at which offsets a task starts, and logs what has happened to its topics since its last commit."""
+"""Chooses a task's start offsets, and logs any changes to its topics since its last commit."""
 
 import logging
 from collections.abc import Mapping, Sequence
@@ -67,26 +67,26 @@ class TaskStart(NamedTuple):
     offsets: Mapping[TopicPartition, int]
     """The next offset to process, for each input."""
     lanes: Mapping[TopicPartition, Sequence[int]]
-    """For each input, the next offset of each of its lanes. The lowest is that of `offsets`."""
+    """For each input, the next offset in each of its lanes. The lowest matches the entry in `offsets`."""
     writers: Mapping[str, int]
-    """For each ordered input topic, the number of tasks that write it."""
+    """For each ordered input topic, the number of tasks that write to it."""
     committed: Mapping[TopicPartition, int]
-    """The committed offsets, except those from before their topic was deleted and recreated."""
+    """The committed offsets, excluding any that predate their topic being deleted and recreated."""
     metadata: OffsetMetadata
-    """The committed metadata, updated with the ids that the topics have now."""
+    """The committed metadata, updated with the topics' current ids."""
     offset_ranges: Mapping[TopicPartition, OffsetRange]
-    """The offset ranges of inputs and changelogs."""
+    """The offset ranges of the task's inputs and changelogs."""
     must_commit: bool
-    """Whether the task must commit its start offsets even if it processes no record.
+    """Whether the task must commit its start offsets even if it doesn't process any records.
 
     Without that commit, the next start would skip records or repeat a warning.
     """
     is_continued: bool
-    """Whether the task has committed offsets, for its current inputs or for those of an earlier version."""
+    """Whether the task has committed offsets, for either its current inputs or an earlier version's."""
 
 
 class StartOffsets:
-    """Finds the start offsets of the tasks of one process."""
+    """Finds the start offsets for a process's tasks."""
 
     def __init__(
         self,
@@ -95,7 +95,7 @@ class StartOffsets:
         reset: OffsetReset,
         committed: Mapping[TopicPartition, CommittedOffset],
     ) -> None:
-        """`committed` has all committed offsets of the application, as fetched when this process started."""
+        """`committed` holds all of the application's committed offsets, as of when this process started."""
         self._cluster = cluster
         self._topology = topology
         self._reset = reset
@@ -112,27 +112,29 @@ class StartOffsets:
     async def find(
         self, task: TaskId, inputs: Sequence[TopicPartition], changelogs: Sequence[TopicPartition]
     ) -> TaskStart:
-        """Wait until the transactions of the previous owner have ended, and return the `TaskStart`.
+        """Wait for the previous owner's transactions to finish, and return the `TaskStart`.
 
-        After this wait, the changelog end offsets cover all changes of the previous owner. Raises ApiError,
-        TopologyError.
+        After this wait, the changelog end offsets include all of the previous owner's changes. Raises
+        ApiError or TopologyError.
         """
-        found, offset_ranges = await self._look_up(list(dict.fromkeys([*inputs, *changelogs])))
-        metadata = decode_metadata(commit.metadata for commit in found.values())
+        commits, offset_ranges = await self._look_up(list(dict.fromkeys([*inputs, *changelogs])))
+        metadata = decode_metadata(commit.metadata for commit in commits.values())
         metadata = await self._with_moved_times(task, metadata)
+
         ids = {
             partition.topic: short_id(offset_range.topic_id)
             for partition, offset_range in offset_ranges.items()
         }
-        old_ids = {partition: self._old_id(partition, found, metadata) for partition in offset_ranges}
+        old_ids = {partition: self._old_id(partition, commits, metadata) for partition in offset_ranges}
         recreated = [
             partition for partition, id_ in old_ids.items() if id_ not in (None, ids[partition.topic])
         ]
         ids |= await self._check_grouped_copies(task, metadata, recreated)
+
         committed = {
-            partition: found[partition].offset
+            partition: commits[partition].offset
             for partition in inputs
-            if partition in found and partition not in recreated
+            if partition in commits and partition not in recreated
         }
         new = [partition for partition in inputs if partition not in committed and partition not in recreated]
         chosen = await self._apply_reset(new, offset_ranges)
@@ -140,6 +142,7 @@ class StartOffsets:
             partition.topic: len(self._cluster.view.partitions_of(partition.topic)) for partition in chosen
         }
         counts |= await self._check_table_partitions(task, metadata)
+
         for partition in recreated:
             if partition in inputs:
                 _log.warning(_RECREATED, partition, task)
@@ -148,18 +151,21 @@ class StartOffsets:
         for partition in new:
             if partition not in chosen:
                 self._warn_if_added_input(task, partition, offset_ranges[partition])
+
         self._seen_ids |= {partition: ids[partition.topic] for partition in inputs}
         kept = {
-            partition: _within(offset_ranges[partition], offset, partition, task)
+            partition: _clamp_with_warning(offset_ranges[partition], offset, partition, task)
             for partition, offset in committed.items()
         }
         offsets = {partition: offset_ranges[partition].start for partition in inputs} | kept | chosen
         lanes = {
             partition: [
-                _clamp(offset, offset_ranges[partition]) for offset in _lanes_of(found[partition], partition)
+                _clamp(offset, offset_ranges[partition])
+                for offset in _lanes_of(commits[partition], partition)
             ]
             for partition in committed
         }
+
         return TaskStart(
             offsets=offsets,
             lanes={partition: lanes.get(partition, [offset]) for partition, offset in offsets.items()},
@@ -178,13 +184,16 @@ class StartOffsets:
     def _warn_if_added_input(
         self, task: TaskId, partition: TopicPartition, offset_range: OffsetRange
     ) -> None:
-        """Warn about records in an input that the previous version has not read. An older one may have."""
+        """Warn if an input that the previous version didn't read contains records.
+
+        An even older version may already have processed them.
+        """
         known = self._committed_topics | self._topology.internal_topics()
         if self._committed_topics and partition.topic not in known and offset_range.start < offset_range.end:
             _log.warning(_ADDED_INPUT, task, partition)
 
     async def check_tables(self, committed: Mapping[TopicPartition, CommittedOffset]) -> None:
-        """Raise the TopologyError that `find` would raise for a table of any task."""
+        """Raise any TopologyError that `find` would raise for a table, whichever task it belongs to."""
         for subtopology in self._topology.subtopologies():
             if subtopology.is_global:
                 continue
@@ -192,12 +201,12 @@ class StartOffsets:
             metadata = decode_metadata(
                 commit.metadata for (topic, _), commit in committed.items() if topic in topics
             )
-            task = TaskId(subtopology.id, partition=0)  # with the metadata of all tasks, it stands for them
+            task = TaskId(subtopology.id, partition=0)  # stands in for all tasks, as the metadata is merged
             await self._check_grouped_copies(task, metadata, recreated=())
             await self._check_table_partitions(task, metadata)
 
     async def _count_writers(self, topic: str) -> int:
-        """Return how many tasks write an ordered topic. Raises TopologyError if there are too many."""
+        """Return how many tasks write to an ordered topic. Raises TopologyError if there are too many."""
         writer = self._writers[topic]
         for failures in count(1):
             with suppress(CallTimedOut):
@@ -209,15 +218,16 @@ class StartOffsets:
         return writers
 
     async def _with_moved_times(self, task: TaskId, metadata: OffsetMetadata) -> OffsetMetadata:
-        """Add the saved times that the steps committed while they read other input topics.
+        """Merge in the saved times that the steps committed back when they read other input topics.
 
         This keeps closed windows closed after an upgrade.
         """
         if task not in self._former_inputs:
             return metadata
-        # The previous version may have run until now.
+        # Fetch the offsets again, because the previous version may have been running until now.
         call = fetch_offsets(self._topology.application_id, self._former_inputs[task])
         former = decode_metadata(commit.metadata for commit in (await self._cluster.call(call)).values())
+
         moved = former.times_of(self._stores[task.subtopology])
         latest = {name: max(ms, metadata.times.get(name, ms)) for name, ms in moved.items()}
         return metadata._replace(times={**metadata.times, **latest})
@@ -225,10 +235,10 @@ class StartOffsets:
     async def _check_grouped_copies(
         self, task: TaskId, metadata: OffsetMetadata, recreated: Sequence[TopicPartition]
     ) -> dict[str, int]:
-        """Raise TopologyError if the source topic of an aggregated table was deleted and created again.
+        """Raise TopologyError if an aggregated table's source topic was deleted and recreated.
 
-        Returns the ids of these source topics. The aggregation commits the ids, because the offsets of a
-        deleted topic are lost together with their metadata.
+        Returns the ids of those source topics. The aggregation commits these ids itself, because a deleted
+        topic's offsets are lost along with their metadata.
         """
         grouped = self._topology.grouped_copies
         lost = {
@@ -236,10 +246,12 @@ class StartOffsets:
             for partition in recreated
             if any(partition.topic in topics for topics in grouped.values())
         }
+
         ids = {}
         if topics := {topic for name in self._stores[task.subtopology] for topic in grouped.get(name, ())}:
             view = await self._cluster.refresh(topics)
             ids = {topic: short_id(view.topic_id(topic)) for topic in topics if view.partitions_of(topic)}
+
         lost |= {topic for topic, id_ in ids.items() if metadata.topic_ids.get(topic, id_) != id_}
         if lost:
             raise TopologyError(_CANT_SUBTRACT.format(min(lost)))
@@ -248,7 +260,7 @@ class StartOffsets:
     async def _check_table_partitions(self, task: TaskId, own: OffsetMetadata) -> dict[str, int]:
         """Return the partition counts to commit. Raises TopologyError if a table's input has grown.
 
-        The coordinator notices added partitions only if the number of tasks then differs from a changelog's
+        The coordinator notices added partitions only if the task count then differs from a changelog's
         partition count.
         """
         counts = {}
@@ -268,9 +280,9 @@ class StartOffsets:
         return counts
 
     async def _metadata_of(self, topic: str, count: int) -> OffsetMetadata:
-        """Return the metadata that the tasks of the first `count` partitions of a topic have committed."""
+        """Return the metadata committed for a topic's first `count` partitions."""
         call = fetch_offsets(
-            self._topology.application_id, [TopicPartition(topic, at) for at in range(count)]
+            self._topology.application_id, [TopicPartition(topic, index) for index in range(count)]
         )
         return decode_metadata(commit.metadata for commit in (await self._cluster.call(call)).values())
 
@@ -282,23 +294,23 @@ class StartOffsets:
         The coordinator must confirm the topic ids, because a single broker may still report a deleted topic.
         """
         while True:
-            found, ids = await start_positions(self._cluster, self._topology.application_id, partitions)
+            commits, ids = await start_positions(self._cluster, self._topology.application_id, partitions)
             offset_ranges = await find_offset_ranges(self._cluster, partitions)
             if all(
                 offset_range.topic_id == ids[partition.topic]
                 for partition, offset_range in offset_ranges.items()
             ):
-                return found, offset_ranges
+                return commits, offset_ranges
 
     def _old_id(
         self,
         partition: TopicPartition,
-        found: Mapping[TopicPartition, CommittedOffset],
+        commits: Mapping[TopicPartition, CommittedOffset],
         metadata: OffsetMetadata,
     ) -> int | None:
         """Return the id that the topic had when the task last used it, or None if unknown."""
-        if partition in found:  # without an id, a tool or Kafka Streams in Java has committed the offset
-            return decode_metadata([found[partition].metadata]).topic_ids.get(partition.topic)
+        if partition in commits:  # if there is no id, a tool or Java's Kafka Streams committed it
+            return decode_metadata([commits[partition].metadata]).topic_ids.get(partition.topic)
         return metadata.topic_ids.get(partition.topic, self._seen_ids.get(partition))
 
     async def _apply_reset(
@@ -311,6 +323,7 @@ class StartOffsets:
         """
         if self._reset == "earliest":
             return {}
+
         topology = self._topology
         complete = {*topology.table_topics, *map(topology.topic, topology.repartition_topics)}
         timestamp = LATEST if self._reset == "latest" else max(0, wall_ms() - milliseconds(self._reset))
@@ -319,6 +332,7 @@ class StartOffsets:
             for partition in new
             if partition.topic not in complete and not await self._is_added(partition)
         }
+
         found = await wait_for_offsets(self._cluster, wanted)
         return {
             partition: offset_ranges[partition].end if offset < 0 else offset
@@ -326,7 +340,7 @@ class StartOffsets:
         }
 
     async def _is_added(self, partition: TopicPartition) -> bool:
-        """Return whether this partition was added after the tasks of other partitions had started."""
+        """Return whether this partition was added after the other partitions' tasks had started."""
         topic, number = partition
         earlier = [TopicPartition(topic, index) for index in range(number)]
         found, _ = await start_positions(self._cluster, self._topology.application_id, earlier)
@@ -335,7 +349,7 @@ class StartOffsets:
 
 
 def check_writers(topic: str, writers: int) -> None:
-    """Raise TopologyError if too many tasks write an ordered topic."""
+    """Raise TopologyError if too many tasks write to an ordered topic."""
     if writers > WRITERS_MAX:
         raise TopologyError(_TOO_MANY_WRITERS.format(topic, writers, WRITERS_MAX))
 
@@ -344,22 +358,25 @@ def _former_inputs(
     topology: Topology, committed: Mapping[TopicPartition, CommittedOffset]
 ) -> dict[TaskId, list[TopicPartition]]:
     """Return, for each task, the input partitions that its steps read in earlier application versions."""
-    found: dict[TaskId, list[TopicPartition]] = {}
+    former_inputs: dict[TaskId, list[TopicPartition]] = {}
     inputs = [
         (subtopology, set(map(topology.topic, subtopology.topics)))
         for subtopology in topology.subtopologies()
     ]
+
     for partition, offset in committed.items():
         metadata = decode_metadata([offset.metadata])
         for subtopology, topics in inputs:
             has_stores = metadata.times_of(subtopology.stores) or metadata.formats.keys() & subtopology.stores
             if partition.topic not in topics and has_stores:
-                found.setdefault(TaskId(subtopology.id, partition.partition), []).append(partition)
-    return found
+                former_inputs.setdefault(TaskId(subtopology.id, partition.partition), []).append(partition)
+    return former_inputs
 
 
-def _within(offset_range: OffsetRange, committed: int, partition: TopicPartition, task: TaskId) -> int:
-    """Return the existing offset that is nearest to the committed one."""
+def _clamp_with_warning(
+    offset_range: OffsetRange, committed: int, partition: TopicPartition, task: TaskId
+) -> int:
+    """Return the existing offset that is closest to the committed one."""
     if committed < offset_range.start:
         _log.warning(_EXPIRED, committed, offset_range.start - 1, partition, task)
     elif committed > offset_range.end:
@@ -372,6 +389,9 @@ def _clamp(offset: int, offset_range: OffsetRange) -> int:
 
 
 def _lanes_of(commit: CommittedOffset, partition: TopicPartition) -> Sequence[int]:
-    """Return the committed offset of each lane. A tool or Java can keep the metadata, but move the offset."""
+    """Return each lane's committed offset.
+
+    Stale lanes are ignored, because a tool or Java can move the offset while keeping the metadata.
+    """
     lanes = decode_metadata([commit.metadata]).lanes.get(partition.topic)
     return lanes if lanes and min(lanes) == commit.offset else [commit.offset]

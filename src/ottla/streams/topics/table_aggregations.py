@@ -1,7 +1,7 @@
 """Checks that each table aggregation still matches its table after an upgrade.
 
-When a row changes, the aggregation subtracts the old value, which it gets from the table's store. The result
-is only correct if that store holds exactly the rows that the aggregation has added.
+When a row changes, the aggregation subtracts the old value, which it reads from the table's store. The result
+is correct only if that store holds exactly the rows that the aggregation has added.
 """
 
 from collections.abc import Mapping
@@ -26,7 +26,7 @@ def check_table_aggregations(topology: Topology, committed: Commits) -> None:
     current = decode_metadata(commit.metadata for (topic, _), commit in committed.items() if topic in read)
 
     for name, tables in topology.grouped_stores.items():
-        # The commits of an input that was removed can describe a much older version, so they come second.
+        # Commits for a removed input may describe a much older version, so use them only as a fallback.
         previous = aggregated_stores(current, name) or aggregated_stores(everything, name)
         # A copy of the same topic has the same rows, whatever its name.
         is_replaced = any(
@@ -39,7 +39,8 @@ def check_table_aggregations(topology: Topology, committed: Commits) -> None:
             if table in previous or not _starts_empty(topology, table, committed, everything):
                 continue
 
-            # An aggregation that was removed and now returns still has its totals, but no entry for a table.
+            # An aggregation that was removed and then added back still has its totals, but no entry for its
+            # table.
             is_back = not previous and name in everything.formats and _has_run(topology, table, committed)
             if is_replaced or is_back:
                 raise TopologyError(

@@ -1,7 +1,8 @@
-"""Checks that a new version of an application can take over, while the old version still runs.
+"""Checks that a new version of an application can take over, while the old one is still running.
 
-The coordinator checks a topology only when the old version has left, and a task checks its topics only when
-it starts. An orchestrator has stopped the old version by then. So these checks are made in advance too.
+The coordinator checks a topology only after the old version has left, and a task checks its topics only when
+it starts. By then, an orchestrator has already stopped the old version, so we also run these checks in
+advance.
 """
 
 from collections.abc import Mapping
@@ -31,28 +32,34 @@ async def check_tasks(
     settings: StreamsSettings,
     committed: Mapping[TopicPartition, CommittedOffset],
 ) -> None:
-    """Raise TopologyError if a permission or a table's input would end a task. Raises CallTimedOut.
+    """Raise TopologyError if a missing permission or a table's input would make a task fail.
 
-    Every start needs this. A version with the same inputs and stores joins the group of the old one at once,
-    and is ready before it has a task.
+    This must run on every startup, because a version with the same inputs and stores joins the old version's
+    group immediately, and reports that it is ready before it has any tasks. Raises CallTimedOut if the
+    brokers don't respond.
     """
     inputs = topology_of(topology_message(topology, settings)).topics
     outputs = {topology.topic(node.topic) for node in topology.nodes.values() if isinstance(node, Sink)}
     if settings.dead_letter_topic:
         outputs.add(settings.dead_letter_topic)
+
     await _check_permission(cluster, Operation.READ, inputs)
     await _check_permission(cluster, Operation.WRITE, outputs | topology.internal_topics())
     await StartOffsets(cluster, topology, settings.auto_offset_reset, committed).check_tables(committed)
 
 
 async def check_takeover(cluster: Cluster, topology: Topology, settings: StreamsSettings) -> None:
-    """Raise TopologyError if the partitions don't fit this version. Changes nothing. Raises CallTimedOut."""
+    """Raise TopologyError if the topics' partitions are incompatible with this version.
+
+    This doesn't change anything. Raises CallTimedOut if the brokers don't respond.
+    """
     described = topology_of(topology_message(topology, settings))
     view = await cluster.refresh(sorted(described.topics))
     plan = plan_topics(described, lambda topic: len(view.partitions_of(topic)) or None)
     if plan.problem is not None and not plan.missing:
         problem = Problem(ProblemCode(plan.problem.status), plan.problem.detail)
         raise TopologyError(problem.text(tool_command("topics")))
+
     for topic in plan.missing:
         await _check_creation(cluster, topic)
     for name, writer in ordered_topics(topology).items():
@@ -72,9 +79,11 @@ async def _check_creation(cluster: Cluster, topic: InternalTopic) -> None:
 
 
 async def _check_permission(cluster: Cluster, operation: Operation, topics: set[str]) -> None:
-    """Check the topics for which the brokers report any permission. Those of other topics are unknown."""
+    """Check a permission, ignoring topics for which the brokers don't report any permissions."""
     permitted = await cluster.call(permissions_by_topic(sorted(topics)))
-    if denied := [topic for topic, known in permitted.items() if known and operation not in known]:
+    if denied := [
+        topic for topic, operations in permitted.items() if operations and operation not in operations
+    ]:
         options = [word for topic in denied for word in ("--topic", topic)]
         advice = with_runnable_commands(permission_advice(cluster, [operation], *options))
         raise TopologyError(

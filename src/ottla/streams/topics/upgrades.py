@@ -1,4 +1,4 @@
-"""Checks and adapts the internal topics that an earlier version of the application has created."""
+"""Checks and adapts the internal topics that an earlier version of the application created."""
 
 import logging
 from collections.abc import Callable, Mapping
@@ -38,7 +38,7 @@ RawConsumer = Consumer[bytes | None, bytes | None]
 
 
 async def extend_changelogs(cluster: Cluster, topology: Topology, metadata: OffsetMetadata) -> None:
-    """Raise the retention of changelogs to what their steps need.
+    """Increase each changelog's retention to what its step needs.
 
     The coordinator does not do this, because it never updates an existing topic.
     """
@@ -56,7 +56,7 @@ async def extend_changelogs(cluster: Cluster, topology: Topology, metadata: Offs
 
 
 async def _raise_config(cluster: Cluster, topic: str, config: str, needed: str) -> None:
-    """Raise a topic's duration config to `needed`, unless it is already longer or unlimited.
+    """Increase a topic's duration setting to `needed`, unless it is already longer or unlimited.
 
     Raises KafkaError.
     """
@@ -79,13 +79,13 @@ def former_internal_topics(
 def check_tables_are_complete(
     topology: Topology, committed: Mapping[TopicPartition, CommittedOffset], bootstrap: str
 ) -> None:
-    """Raise TopologyError if a new table would begin at the offset that an earlier version has reached."""
+    """Raise TopologyError if a new table would start at an offset that an earlier version reached."""
     for (topic, _), commit in committed.items():
         if topic not in topology.table_topics or commit.offset == 0:
             continue
         store = topology.stores.get(topology.table_topics[topic])
         metadata = decode_metadata([commit.metadata])
-        is_our_commit = bool(metadata.topic_ids)  # those of tools and of Java don't list the stores
+        is_our_commit = bool(metadata.topic_ids)  # tools and Java don't list the stores
         if store and store.source_topic is None and is_our_commit and store.name not in metadata.formats:
             raise TopologyError(
                 f"The new table {store.name} would be missing the records from {topic} that an earlier "
@@ -96,7 +96,7 @@ def check_tables_are_complete(
 def _loading_advice(
     topology: Topology, committed: Mapping[TopicPartition, CommittedOffset], topic: str, bootstrap: str
 ) -> str:
-    """Return how to read a topic again: by rewinding it, unless existing state would count it twice."""
+    """Explain how to reread a topic: by rewinding it, unless existing state would count it twice."""
     existing = decode_metadata(commit.metadata for commit in committed.values()).formats
     if counting := topology.accumulating_stores(topic) & existing.keys():
         return f"If you rewound the topic, {min(counting)} would count them twice. {RESET_OR_UNDO}"
@@ -114,7 +114,7 @@ def removed_repartitions(
     committed: Mapping[TopicPartition, CommittedOffset],
     suffixes: tuple[str, ...] = ("-repartition",),
 ) -> set[str]:
-    """Return the repartition topics that only earlier versions have read."""
+    """Return the repartition topics that only earlier versions read."""
     read = {topology.topic(topic) for subtopology in topology.subtopologies() for topic in subtopology.topics}
     own = {topic for topic, _ in committed if topic.startswith(f"{topology.application_id}-")}
     return {topic for topic in own - read if topic.endswith(suffixes)}
@@ -123,9 +123,10 @@ def removed_repartitions(
 async def warn_if_unprocessed(
     topology: Topology, topic: str, create_consumer: Callable[[], RawConsumer]
 ) -> None:
-    """Look for records in a removed repartition topic. The previous version must have stopped.
+    """Warn if a removed repartition topic still has records. The previous version must have stopped.
 
-    An error would leave the application without a running version. The records stay in the topic.
+    This is only a warning, because an error would leave the application with no running version. The records
+    stay in the topic.
     """
     async with create_consumer() as consumer:
         cluster = cluster_of(consumer)
@@ -133,11 +134,13 @@ async def warn_if_unprocessed(
         partitions = [TopicPartition(topic, index) for index in view.partitions_of(topic)]
         committed, _ = await start_positions(cluster, topology.application_id, partitions)
         offset_ranges = await find_offset_ranges(cluster, partitions, read_committed=True)
+
         consumer.assign(partitions)
         for partition, (_, start, end) in offset_ranges.items():
             offset = committed[partition].offset if partition in committed else start
             consumer.seek(partition, min(max(offset, start), end))
-        # The offsets alone don't show this, because markers and aborted records also have offsets.
+
+        # Poll instead of comparing offsets, because transaction markers and aborted records have offsets too.
         while any(
             (consumer.position(partition) or 0) < offset_range.end
             for partition, offset_range in offset_ranges.items()

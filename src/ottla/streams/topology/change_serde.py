@@ -1,4 +1,4 @@
-"""The encoding of table changes in repartition topics, as in Kafka Streams."""
+"""Encodes table changes for repartition topics, in the same format as Kafka Streams."""
 
 from typing import Any
 
@@ -10,11 +10,11 @@ from ottla.streams.state.internal_values import internal_serializer
 _OLD = 0
 _NEW = 1
 _BOTH = 2
-"""The last byte of a record: which of the two values it contains."""
+"""Values for a record's last byte, which says which of the two values it contains."""
 
 
 class ChangeSerde:
-    """Converts pairs of a new and an old value. One of them can be None."""
+    """The serde for (new, old) value pairs, either of which may be None."""
 
     def __init__(self, value: Serde[Any]) -> None:
         self._value = value
@@ -23,10 +23,12 @@ class ChangeSerde:
     def serialize(self, data: tuple[Any, Any]) -> bytes:
         new, old = (None if value is None else self._serialize(value) for value in data)
         assert new is not None or old is not None, "a change has a value"
+
         if old is None:
             return (new or b"") + bytes([_NEW])
         if new is None:
             return old + bytes([_OLD])
+
         both = bytearray()
         put_varint(both, len(new))
         return bytes(both + new + old) + bytes([_BOTH])
@@ -34,6 +36,7 @@ class ChangeSerde:
     def deserialize(self, data: bytes | None) -> tuple[Any, Any]:
         if not data:
             raise ValueError("a table change is empty")
+
         content = data[:-1]
         kind = data[-1]
         if kind == _NEW:

@@ -1,4 +1,4 @@
-"""Records that fail, and the handlers that decide whether the application continues (KIP-1033)."""
+"""Record failures, and the handlers that decide whether the application continues (KIP-1033)."""
 
 from collections.abc import Callable, Iterable
 from traceback import format_tb
@@ -25,7 +25,7 @@ IN_EVENT_LOOP = (
 
 
 class InvalidResult(TypeError):
-    """A result can't be written: it does not have the type of its topic, or violates the topic's limits."""
+    """A result can't be written, because it has the wrong type for its topic or exceeds its limits."""
 
 
 class BufferFull(Exception):
@@ -39,7 +39,7 @@ class LateRecord(Exception):
 class Failure(NamedTuple):
     """An error, and the work that caused it.
 
-    `work` is an input record with key and value as bytes, a `TimerCall` or a `HeldResult`.
+    `work` is an input record (with its key and value as bytes), a `TimerCall` or a `HeldResult`.
 
     Java: `ErrorHandlerContext` (KIP-1033).
 
@@ -47,7 +47,6 @@ class Failure(NamedTuple):
         ```
         def skip_undecodable(failure: Failure) -> Literal["continue", "fail"]:
             return "continue" if failure.kind == "deserialization" else "fail"
-
 
         app = App("ward", error_handler=skip_undecodable, retry_delays_ms=[])
         ```
@@ -74,7 +73,7 @@ ErrorHandler = Callable[[Failure], Literal["continue", "fail"]]
 
 
 def log_and_continue(failure: Failure) -> Literal["continue"]:
-    """Skip each record that fails. The application logs it, or writes it to the dead-letter topic.
+    """Skip every failed record. The application logs it, or writes it to the dead-letter topic.
 
     Java: `LogAndContinueProcessingExceptionHandler`.
     """
@@ -84,7 +83,7 @@ def log_and_continue(failure: Failure) -> Literal["continue"]:
 class SkipPolicy(Protocol):
     """The part of `skipping.Skipper` that tasks use.
 
-    Tasks do no I/O, so they must not import that class, which logs.
+    Tasks don't do I/O, so they must not import that class, which writes to the log.
     """
 
     def check_results(
@@ -103,19 +102,20 @@ class SkipPolicy(Protocol):
 
 
 def refuses_event_loop(error: BaseException) -> bool:
-    """Return whether Django has refused a database call in a plain step. Every record would fail that way."""
+    """Return whether Django rejected a database call in a plain step, as it would for every record."""
     return type(error).__name__ == "SynchronousOnlyOperation"
 
 
 def is_fatal(error: Exception) -> bool:
-    """Return whether an error ends the application, because no record has caused it and no retry helps."""
+    """Return whether an error must stop the application, as neither skipping nor retrying can help."""
     return isinstance(error, BufferFull | UnreadableState | StateFailed) or refuses_event_loop(error)
 
 
 def run_steps(work: Callable[[], object]) -> None:
-    """Call plain steps. Raises RuntimeError instead of the errors of a step that are no `Exception`.
+    """Call plain steps, converting their cancellations and panics to RuntimeError.
 
-    Plain steps do not await, so `CancelledError` never means that the application is cancelled.
+    Plain steps never await, so a `CancelledError` from one can't mean that the application is being
+    cancelled.
     """
     try:
         work()
@@ -127,7 +127,7 @@ def run_steps(work: Callable[[], object]) -> None:
 
 
 def loggable_traceback(error: BaseException) -> str:
-    """Return an error with its traceback, but without a message that could quote a record."""
+    """Format an error with its traceback, omitting any message that could quote a record."""
     is_ours = isinstance(
         error, KafkaError | RegistryError | TopologyError | InvalidResult | BufferFull | StateFailed
     )

@@ -1,4 +1,4 @@
-"""Draws a topology as a Mermaid flowchart, which Git hosts and many editors show as a picture."""
+"""Draws a topology as a Mermaid flowchart, which Git hosts and many editors can render."""
 
 from collections.abc import Iterator
 
@@ -6,7 +6,7 @@ from ottla.streams.topology.graph import Sink, Source, Subtopology, Topology
 
 
 def mermaid(topology: Topology) -> str:
-    """Return the flowchart: topics, steps and stores by sub-topology."""
+    """Return a flowchart of the topics, steps and stores, grouped by sub-topology."""
     subtopologies = topology.subtopologies()
     lines = ["flowchart TD"]
     for subtopology in subtopologies:

@@ -1,4 +1,4 @@
-"""A topology as data: sources, processors, sinks and stores, connected by their names."""
+"""The topology graph: sources, processors, sinks and stores, which refer to each other by name."""
 
 import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
@@ -16,15 +16,15 @@ from ottla.streams.state.storage import Storage
 from ottla.streams.topology.timers import Timer, TimerCallback
 
 RecordHandler = Callable[[Any, Any, int], None]
-"""Processes a record: its key, its value, and its timestamp in milliseconds."""
+"""Processes one record, given its key, its value and its timestamp in milliseconds."""
 ProcessorFactory = Callable[["ProcessorContext"], RecordHandler]
-"""Starts a processor in one task. Returns the function that processes its records."""
+"""Starts a processor in one task, and returns the function that handles its records."""
 ReleaseHandler = Callable[..., None]
-"""Decodes a held-back result and passes it on. The first two arguments are its key and value as bytes."""
+"""Decodes and forwards a held-back result. The first two arguments are its key and value as bytes."""
 TimestampExtractor = Callable[[Any], int | datetime]
 """Returns the timestamp of a decoded `ConsumerRecord`."""
 Partitioner = Callable[[Any, Any], int]
-"""Returns a number for a key and a value. The partition is this number modulo the number of partitions."""
+"""Maps a key and value to a number. The record's partition is that number modulo the partition count."""
 
 
 VALID_NAME: Final = re.compile(r"[a-zA-Z0-9._-]+")
@@ -32,43 +32,43 @@ _GLOBAL = " for global store (will not generate tasks)"
 
 
 class TopologyError(ValueError):
-    """The topology can't run. The message names the step. Java: `TopologyException`."""
+    """The topology can't run, due to the step named in the message. Java: `TopologyException`."""
 
 
 @dataclass(slots=True)
 class SavedTime:
     """A time that a task commits with its offsets, such as the latest timestamp that a step has seen.
 
-    The task continues with it after a restart. Otherwise, closed windows would accept records again.
+    The task restores it after a restart. Otherwise, closed windows would start accepting records again.
     """
 
     ms: int
 
 
 class ProcessorContext(Protocol):
-    """What a task offers to each of its processors: their children, stores, timers and headers."""
+    """The interface through which a processor reaches its children, stores, timers and headers."""
 
     forward: RecordHandler
-    """Passes a record to all children of the processor."""
+    """Passes a record to all of the processor's children."""
     partition: int
-    """The partition of the task."""
+    """The task's partition."""
     pass_late: RecordHandler
-    """Does with a late record what the step's argument `late` says."""
+    """Handles a late record as specified by the step's `late` argument."""
     only_writes: bool
-    """Whether `forward` encodes each record at once, so that no other step gets its objects."""
+    """Whether `forward` encodes each record immediately, so that no other step sees its objects."""
     wants_late: bool
     """Whether `pass_late` has any effect."""
     shared_stores: list[str]
-    """The stores of the processor that a later step uses too."""
+    """The processor's stores that a later step also uses."""
 
     def child(self, name: str) -> RecordHandler:
         """Return the function that passes a record to one child."""
 
     def store(self, name: str) -> Any:
-        """Return a state store of the processor."""
+        """Return one of the processor's state stores."""
 
     def saved_time(self, name: str) -> SavedTime:
-        """Return a saved time of the task, initially -1. `name` must begin with the name of a store."""
+        """Return one of the task's saved times, initially -1. `name` must start with a store's name."""
 
     def call(self, key: Any, function: partial[Awaitable[Any]], finish: Callable[[Any], None]) -> None:
         """Call an asynchronous function, and later call `finish` with its result.
@@ -77,7 +77,7 @@ class ProcessorContext(Protocol):
         """
 
     def isolate(self, release: ReleaseHandler) -> ReleaseHandler:
-        """Wrap `release`, so that a held-back result that fails is retried and skipped on its own.
+        """Wrap `release` so that a failing held-back result is retried or skipped on its own.
 
         Otherwise, the input record that triggers the release would be skipped and its changes undone. The
         failing result would stay in its store, and would fail each later record in the same way.
@@ -87,33 +87,33 @@ class ProcessorContext(Protocol):
         """Count a record that the processor can't use, because it is late or lacks a key or value."""
 
     def record(self) -> RawRecord | None:
-        """Return the input record that is being processed, or None in a timer or for a held-back result."""
+        """Return the current input record, or None while handling a timer or a held-back result."""
 
     def headers(self) -> Sequence[Header]:
-        """Return the headers of the current record."""
+        """Return the current record's headers."""
 
     def set_headers(self, headers: Sequence[Header]) -> None:
-        """Set the headers of the records that are forwarded next."""
+        """Set the headers for the records that are forwarded next."""
 
     def call_every(
         self, interval_ms: int, function: TimerCallback, clock: Literal["wall", "stream"]
     ) -> Timer:
-        """Call `function` regularly. With the clock `stream`, time is measured by record timestamps."""
+        """Call `function` periodically. The `stream` clock measures time by record timestamps."""
 
     def call_when_caught_up(
         self, interval_ms: int, function: Callable[[int], None], held_ms: Callable[[], int]
     ) -> None:
-        """Call `function` regularly, but only when no earlier record is still on its way to the task.
+        """Call `function` periodically, but only when no earlier record is still on its way to the task.
 
-        `held_ms` returns the event time at which the oldest result that waits for such a call is due, or
-        TIME_MAX. After a repartition, records from that time on wait for the result. So does idle time:
-        `function` gets the highest event time to which it may advance.
+        `held_ms` returns the event time at which the oldest result that is waiting for such a call is due, or
+        TIME_MAX. Downstream of a repartition, records from that time onwards wait for the result. Idle time
+        is limited in the same way, so `function` receives the highest event time that it may advance to.
         """
 
 
 @dataclass(frozen=True)
 class Source:
-    """Reads topics."""
+    """A node that reads from topics."""
 
     name: str
     topics: tuple[str, ...]
@@ -125,13 +125,13 @@ class Source:
 
     @cached_property
     def id_headers(self) -> tuple[str, ...]:
-        """The headers in which a record can have the ids of its schemas."""
+        """The headers in which a record may carry its schema ids."""
         return TopicSchemas(self.name, self.key, self.value).id_headers
 
 
 @dataclass(slots=True)
 class Processor:
-    """Processes records, and can have state stores."""
+    """A node that processes records, optionally using state stores."""
 
     name: str
     parents: tuple[str, ...]
@@ -140,12 +140,12 @@ class Processor:
     uses_null_keys: bool = False
     """Whether records without a key have an effect, as in left joins."""
     gets_late_records: bool = False
-    """Whether the processor gets its parent's late records instead of its parent's results."""
+    """Whether the processor receives its parent's late records instead of its results."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sink:
-    """Writes a topic."""
+    """A node that writes to a topic."""
 
     name: str
     parents: tuple[str, ...]
@@ -172,19 +172,19 @@ Node = Source | Processor | Sink | ChoosingSink
 
 @dataclass(frozen=True, slots=True)
 class Store:
-    """A state store. Each task has its own part of it."""
+    """The definition of a state store. Each task holds its own partition of the store."""
 
     name: str
     create: Callable[[Storage, ChangelogWriter], Any]
-    """Returns the store for one task."""
+    """Creates the store for one task."""
     source_topic: str | None = None
     """The input topic that the store is restored from, or None if the store writes a changelog."""
     retention_ms: int | None = None
     """How long the store keeps its data, or None if the data never expires."""
     is_global: bool = False
-    """Whether each process has all keys. Otherwise, each task has some of them."""
+    """Whether every process holds all of the keys, instead of each task holding some."""
     history_ms: int | None = None
-    """How long the store keeps earlier values of each key. None: it only has the latest values."""
+    """How long the store keeps each key's earlier values, or None if it keeps only the latest."""
     windows: str = ""
     """The window type, such as `TimeWindows`, if the store holds a windowed aggregation."""
     advance_ms: int | None = None
@@ -196,7 +196,7 @@ class Store:
 
     @property
     def serdes(self) -> tuple[Serde[Any], Serde[Any]]:
-        """The serdes of key and value, if the store holds a table."""
+        """The key and value serdes, for a store that holds a table."""
         assert isinstance(self.create, partial), "all steps create their stores in this way"
         key, value = self.create.args
         return key, value
@@ -212,16 +212,16 @@ class Store:
 
 @dataclass(frozen=True, slots=True)
 class Subtopology:
-    """Nodes that are connected directly or through a shared store. One task per partition runs them."""
+    """Nodes that are connected directly or through a shared store, and run as one task per partition."""
 
     id: int
     nodes: tuple[Node, ...]
     is_global: bool
-    """Whether it reads a global table, which all tasks of a process use."""
+    """Whether this sub-topology reads a global table, which all of a process's tasks share."""
 
     @property
     def topics(self) -> list[str]:
-        """The topics that it reads."""
+        """The topics that this sub-topology reads."""
         return sorted(self.sources)
 
     @property
@@ -236,50 +236,53 @@ class Subtopology:
 
 @dataclass(slots=True)
 class Topology:
-    """Nodes and stores by name. Generated names are numbered like those of Kafka Streams."""
+    """An application's nodes and stores. Generated names are numbered as in Kafka Streams."""
 
     application_id: str
     nodes: dict[str, Node] = field(default_factory=dict)
     stores: dict[str, Store] = field(default_factory=dict)
     repartition_topics: dict[str, int | None] = field(default_factory=dict)
-    """Topics that the application creates, with their number of partitions if the user has chosen it."""
+    """The repartition topics that the application creates, each with its partition count if the user chose
+    one."""
     copartitioned: list[tuple[str, str]] = field(default_factory=list)
     """Pairs of steps whose records are joined by key. Their topics need the same number of partitions."""
     table_joins: list[tuple[str, str]] = field(default_factory=list)
-    """For each join of a stream with a table, the last step of the stream and that of the table."""
+    """For each stream-table join, the stream's last step and the table's last step."""
     can_skip_records: bool = False
-    """Whether failed records can be skipped. A restoration must then expect undecodable input records."""
+    """Whether failed records can be skipped, in which case a restore must expect undecodable input
+    records."""
     has_dead_letter_topic: bool = False
     reuses_source_topics: bool = False
-    """Whether tables are restored from the topics that they read, instead of changelogs."""
+    """Whether tables are restored from their source topics instead of from changelogs."""
     table_topics: dict[str, str] = field(default_factory=dict)
-    """The store name of each topic that is read as a table. The store exists only if a step needs it."""
+    """The store name for each topic that is read as a table. The store exists only if a step needs it."""
     table_inputs: dict[str, set[str]] = field(default_factory=dict)
     """The input topics that supply the keys of each `app.table` and `to_table` store, by store name."""
     grouped_stores: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """For each table aggregation, the stores that supply the old values to subtract."""
     stream_aggregations: set[str] = field(default_factory=set)
-    """The stores of the aggregations of streams."""
+    """The stores that belong to stream aggregations."""
     is_optimized: bool = False
     """Whether steps share repartition topics and stores where they can."""
     shared_repartitions: dict[str, str] = field(default_factory=dict)
     """For each step, the source that reads its shared repartition topic. Empty unless `is_optimized`."""
     hashed_values: dict[str, Serde[Any]] = field(default_factory=dict)
-    """The serdes of values that are encoded only for hashing.
+    """The serdes for values that are encoded only in order to hash them.
 
     Each key is the TOPIC part of the schema subject `TOPIC-value`.
     """
     async_steps: dict[str, int] = field(default_factory=dict)
-    """For each asynchronous step, how many of its calls may run at the same time."""
+    """The maximum number of concurrent calls for each asynchronous step."""
     timed_steps: set[str] = field(default_factory=set)
-    """The steps that can have timers: the processors that users write."""
+    """The custom processors, which are the only steps that can set timers."""
     has_record_cache: bool = False
     table_serdes: dict[str, tuple[Serde[Any], Serde[Any]]] = field(default_factory=dict)
-    """The serdes of key and value, for each step that forwards the changes of a table with a store."""
+    """The key and value serdes for each step that forwards a stored table's changes."""
     subscribing_steps: set[str] = field(default_factory=set)
-    """The steps that send the subscriptions of joins by foreign key."""
+    """The steps that send subscriptions for foreign-key joins."""
     reports_late: dict[str, str] = field(default_factory=dict)
-    """The steps whose late records become dead letters or count as lost, each with the user's name for it."""
+    """The steps whose late records are dead-lettered or counted as lost, each mapped to its user-facing
+    name."""
     waits_for_inputs: bool = True
     """Whether a task waits for inputs that may have older records. False with `max_task_idle_ms=-1`."""
     is_running: bool = False
@@ -302,6 +305,7 @@ class Topology:
             raise TopologyError(
                 f"{self.application_id} is already running. Add all steps before you start it."
             )
+
         self._index += 1
         return given or f"{prefix}{self._index - 1:010}"
 
@@ -321,6 +325,7 @@ class Topology:
                     f"The topic {both} is read twice, in ways that can't be combined. Call `app.stream` or "
                     "`app.table` only once for it, and use the result for all steps."
                 )
+
         self.add(source)
         return source
 
@@ -332,6 +337,7 @@ class Topology:
                 f"{name!r} can't be part of a topic's name. Use only letters, digits, '.', '_' and '-' in "
                 "application and step names."
             )
+
         _check_keys(store)
         self.stores[store.name] = store
 
@@ -356,7 +362,7 @@ class Topology:
         return frozenset((*map(self.topic, self.repartition_topics), *changelogs))
 
     def decoded_tables(self, subtopology: Subtopology) -> dict[str, tuple[str, Source]]:
-        """Return the tables whose restoration must decode records, as {topic: (store name, source)}."""
+        """Return the tables that must decode records to restore, as {topic: (store name, source)}."""
         stores = {self.stores[name].source_topic: name for name in subtopology.stores}
         return {
             topic: (stores[topic], source)
@@ -374,7 +380,7 @@ class Topology:
         return [node for node in self.nodes.values() if name in node.parents]
 
     def stores_after(self, step: str) -> set[str]:
-        """Return the stores of all steps that get the results of `step` in the same task."""
+        """Return the stores used by every step downstream of `step` in the same task."""
         reached = {step}
         for node in self.nodes.values():  # parents are added before their children
             if not reached.isdisjoint(node.parents):
@@ -384,12 +390,13 @@ class Topology:
     def accumulating_stores(self, topic: str) -> set[str]:
         """Return the stores that would count a record twice if an input topic were read again.
 
-        These belong to stream aggregations and to the processors that users write. A table only replaces its
-        rows, and a table aggregation subtracts the replaced ones.
+        These belong to stream aggregations and custom processors. Other stores are safe: a table only
+        replaces its rows, and a table aggregation subtracts the rows that were replaced.
         """
         nodes = self.nodes.values()
         reached = {node.name for node in nodes if isinstance(node, Source) and topic in node.topics}
         stores: set[str] = set()
+
         for node in nodes:  # parents are added before their children, and sinks before their sources
             if node.name in reached or not reached.isdisjoint(node.parents):
                 reached.add(node.name)
@@ -400,15 +407,16 @@ class Topology:
         return stores
 
     def cached_serdes(self, step: str) -> tuple[Serde[Any], Serde[Any]] | None:
-        """Return the serdes of a step's changes, or None if they do not pass through the record cache."""
+        """Return the serdes for a step's changes, or None if they bypass the record cache."""
         is_cached = self.has_record_cache and self.children(step) and not self._needs_each_change(step)
         return self.table_serdes.get(step) if is_cached else None
 
     def _needs_each_change(self, step: str) -> bool:
-        """Return whether a later step of the task has state, so that a delay could change its results.
+        """Return whether a later step in the task has state, so that caching could change its results.
 
-        For example, a join of two tables would combine the old value of one table with a value that the other
-        table has not forwarded yet. A subscription counts too: its response is compared with the table.
+        For example, a table-table join would combine one table's old value with a value that the other table
+        hasn't forwarded yet. Subscriptions count as state too, because their responses are compared with the
+        table.
         """
         return any(
             node.stores
@@ -428,27 +436,28 @@ class Topology:
         )
 
     def _repartition_sources(self, sink: Sink) -> Iterator[str]:
-        """Return the sources that read what a sink writes for repartitioning."""
+        """Yield the sources that read a sink's repartition topic."""
         if sink.topic in self.repartition_topics:
             for node in self.nodes.values():
                 if isinstance(node, Source) and sink.topic in node.topics:
                     yield node.name
 
     def inputs(self, step: str) -> set[str]:
-        """Return the topics of all sources before a step."""
+        """Return the topics read by every source upstream of a step."""
         node = self.nodes[step]
         if isinstance(node, Source):
             return {self.topic(topic) for topic in node.topics}
         return set().union(*map(self.inputs, node.parents))
 
     def subtopologies(self) -> list[Subtopology]:
-        """Return the connected parts of the topology, numbered like those of Kafka Streams."""
+        """Return the topology's connected components, numbered as in Kafka Streams."""
         groups: list[set[str]] = []
         for node in self.nodes.values():
             linked = {node.name, *node.parents, *(f"store {store}" for store in node.stores)}
             touching = [group for group in groups if group & linked]
             groups = [group for group in groups if not group & linked]
             groups.append(linked.union(*touching))
+
         sources = (name for name in sorted(self.nodes) if isinstance(self.nodes[name], Source))
         ordered = list(
             dict.fromkeys(next(at for at, g in enumerate(groups) if name in g) for name in sources)
@@ -461,7 +470,7 @@ class Topology:
         return Subtopology(number, nodes, is_global)
 
     def describe(self) -> str:
-        """Return the text that `Topology.describe` of Kafka Streams has for the same topology."""
+        """Return the same text that Kafka Streams' `Topology.describe` produces for this topology."""
         return "Topologies:\n " + "".join(
             f"  Sub-topology: {part.id}{_GLOBAL if part.is_global else ''}\n{''.join(self._describe(part))}"
             + ("" if part.is_global else "\n")
@@ -497,7 +506,7 @@ class Topology:
 
 
 def _check_keys(store: Store) -> None:
-    """Raise TopologyError if equal keys can have different bytes. A store looks up keys by their bytes."""
+    """Raise TopologyError if equal keys can encode differently, since stores look keys up by bytes."""
     if isinstance(store.create, partial) and writes_sets(store.create.args[0]):
         raise TopologyError(
             f"The keys of {store.name} contain a set, whose order differs between processes, so equal keys "

@@ -1,7 +1,7 @@
-"""The metadata that a task commits with its offsets: saved times, formats of stores, and ids of topics.
+"""The metadata that a task commits with its offsets: saved times, store formats and topic ids.
 
-It has the format of Kafka Streams (`TopicPartitionMetadata`), so that an application can move between Java
-and Python. This is the Base64 text of a version, the stream time, and a map from names to numbers.
+It uses the Kafka Streams format (`TopicPartitionMetadata`), so that an application can move between Java and
+Python. The format is a Base64 encoding of a version, the stream time, and a map from names to numbers.
 """
 
 import zlib
@@ -14,9 +14,9 @@ from typing import Final, NamedTuple
 from ottla.streams.state.segments import TIME_MAX
 
 STREAM_TIME: Final = ""
-"""The name under which a task saves its stream time, the latest timestamp of all its records."""
+"""The name under which a task saves its stream time, which is the latest timestamp of any of its records."""
 _METADATA_MAX: Final = 4096
-"""The default of `offset.metadata.max.bytes`."""
+"""Matches the default `offset.metadata.max.bytes`."""
 _ID_SUFFIX: Final = "@id"
 _COUNT_SUFFIX: Final = "@partitions"
 _HELD_SUFFIX: Final = "@held"
@@ -24,37 +24,38 @@ _DUE_SUFFIX: Final = "@due"
 _LANES: Final = "@lanes:"
 _VERSION: Final = 2
 _COMPRESSED: Final = b"\x7f"
-"""Replaces the version byte in compressed metadata. Java ignores versions that it does not know."""
+"""Replaces the version byte in compressed metadata. Java ignores versions that it doesn't recognize."""
 _HEADER: Final = Struct(">bq")
 _SIZE: Final = Struct(">i")
 _NUMBER: Final = Struct(">q")
 
 
 class OffsetMetadata(NamedTuple):
-    """The metadata of one task."""
+    """The metadata that one task commits."""
 
     formats: Mapping[str, str] = {}
-    """The formats of its stores, by name. See `stored_formats.py`."""
+    """The formats of the task's stores, by name. See `stored_formats.py`."""
     former_formats: Mapping[str, str] = {}
-    """The formats of stores that only earlier versions of the application had."""
+    """The formats of stores that existed only in earlier versions of the application."""
     times: Mapping[str, int] = {}
-    """The values of its `SavedTime`s in milliseconds, by name."""
+    """The task's `SavedTime` values in milliseconds, by name."""
     topic_ids: Mapping[str, int] = {}
-    """The `short_id`s of its inputs and changelogs, by name. A recreated topic has a new id."""
+    """The `short_id` of each input and changelog topic, by name. A recreated topic has a new id."""
     first_counts: Mapping[str, int] = {}
-    """How many partitions its inputs had when `auto_offset_reset` chose their offsets, by name.
+    """How many partitions each input topic had when `auto_offset_reset` chose its offsets.
 
     An entry named `store/topic` holds the topic's partition count from when that table first started.
     """
     lanes: Mapping[str, Sequence[int]] = {}
-    """By topic, the first unprocessed offset of each lane, if these differ. See `tasks/lanes.py`."""
+    """For each topic, the first unprocessed offset in each lane, if they differ. See `tasks/lanes.py`."""
     held_ms: Mapping[str, int] = {}
-    """By ordered topic, the event time at which a result is due that a step with `idle` still holds back."""
+    """For each ordered topic, the event time at which a result that a step with `idle` is holding back falls
+    due."""
     due_ms: Mapping[int, int] = {}
-    """By interval, the time of the next call of its wall-clock timers. See `WallTimers`."""
+    """When the task's wall-clock timers are next due, by interval. See `WallTimers`."""
 
     def held_ms_for(self, topics: Container[str]) -> int:
-        """Return the earliest `held_ms` of these topics, or TIME_MAX."""
+        """Return the earliest `held_ms` among these topics, or TIME_MAX if there is none."""
         return min((ms for topic, ms in self.held_ms.items() if topic in topics), default=TIME_MAX)
 
     @property
@@ -82,8 +83,8 @@ class OffsetMetadata(NamedTuple):
     def encode(self) -> tuple[str, bool]:
         """Return the string to commit, and whether it is complete.
 
-        A string that is too long for a broker is compressed. If this is not enough, formats and ids are left
-        out, because results only depend on the times and the lanes.
+        If the string is too long for the broker, it is compressed. If that isn't enough, the formats and ids
+        are omitted, because correct results depend only on the times and the lanes.
         """
         ids = {f"{topic}{_ID_SUFFIX}": id_ for topic, id_ in self.topic_ids.items()}
         counts = {f"{topic}{_COUNT_SUFFIX}": count for topic, count in self.first_counts.items()}
@@ -93,25 +94,27 @@ class OffsetMetadata(NamedTuple):
             f"{topic}{_LANES}{','.join(str(offset - min(offsets)) for offset in offsets)}": min(offsets)
             for topic, offsets in self.lanes.items()
         }
+
         contents: list[tuple[Mapping[str, str], Mapping[str, int]]]
         contents = [(self.all_formats, ids), (self.formats, ids), (self.formats, {}), ({}, {})]
         for (formats, numbers), is_compressed in product(contents, (False, True)):
-            # The values of the map are numbers, so each format is stored as a name, `store=format`.
+            # The map's values must be numbers, so each format is stored in a name instead, as `store=format`.
             names = {f"{store}={format_}": 0 for store, format_ in formats.items()}
             data = _encode({**self.times, **counts, **held, **due, **lanes, **names, **numbers})
             text = b64encode(_COMPRESSED + zlib.compress(data) if is_compressed else data).decode()
             if len(text) <= _METADATA_MAX:
                 break
+
         return text, (formats, numbers) == contents[0]
 
 
 def short_id(topic_id: bytes) -> int:
-    """Return the first half of a topic id, because the metadata only has numbers of 64 bits."""
+    """Return the first half of a topic id, because the metadata can hold only 64-bit numbers."""
     return int(_NUMBER.unpack_from(topic_id)[0])
 
 
 def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
-    """Combine the metadata of several offsets. Metadata of other programs is ignored."""
+    """Merge the metadata from several offsets, ignoring any that other programs wrote."""
     formats: dict[str, str] = {}
     times: dict[str, int] = {}
     topic_ids: dict[str, int] = {}
@@ -119,6 +122,7 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
     lanes: dict[str, Sequence[int]] = {}
     held_ms: dict[str, int] = {}
     due_ms: dict[int, int] = {}
+
     for text in texts:
         for name, number in _decode(text).items():
             store, is_format, format_ = name.partition("=")
@@ -139,6 +143,7 @@ def decode_metadata(texts: Iterable[str]) -> OffsetMetadata:
                 counts[topic] = min(number, counts.get(topic, number))
             else:
                 times[name] = max(number, times.get(name, number))
+
     return OffsetMetadata(formats, {}, times, topic_ids, counts, lanes, held_ms, due_ms)
 
 
@@ -152,7 +157,7 @@ def _encode(numbers: dict[str, int]) -> bytes:
 def _decode(text: str) -> dict[str, int]:
     """Decode metadata into its map from names to numbers.
 
-    The map is empty if the string has another format.
+    The map is empty if the string is in any other format.
     """
     try:
         data = b64decode(text, validate=True)
@@ -160,12 +165,14 @@ def _decode(text: str) -> dict[str, int]:
             data = zlib.decompress(data.removeprefix(_COMPRESSED))
         version, stream_time_ms = _HEADER.unpack_from(data)
         numbers = {STREAM_TIME: stream_time_ms}
-        at = _HEADER.size + _SIZE.size
-        while at < len(data):
-            start = at + _SIZE.size
-            end = start + max(0, _SIZE.unpack_from(data, at)[0])
+
+        position = _HEADER.size + _SIZE.size
+        while position < len(data):
+            start = position + _SIZE.size
+            end = start + max(0, _SIZE.unpack_from(data, position)[0])
             (numbers[data[start:end].decode()],) = _NUMBER.unpack_from(data, end)
-            at = end + _NUMBER.size
+            position = end + _NUMBER.size
     except (ValueError, error, zlib.error):
         return {}
+
     return numbers if version == _VERSION else {}

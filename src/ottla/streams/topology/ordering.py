@@ -1,4 +1,4 @@
-"""Decides which repartition topics are ordered: their readers merge the writers' records by timestamp."""
+"""Decides which repartition topics are ordered, meaning that readers merge their writers by timestamp."""
 
 from collections.abc import Collection, Iterator, Mapping
 from functools import partial
@@ -8,13 +8,15 @@ from ottla.streams.topology.graph import Sink, Store, Subtopology, Topology
 
 
 def ordered_topics(topology: Topology) -> dict[str, Subtopology]:
-    """Return the sub-topology that writes each ordered topic, by the topic's full name.
+    """Return the sub-topology that writes to each ordered topic, keyed by the topic's full name.
 
-    A topic is ordered if the results of its reader depend on time, or if that reader writes an ordered topic.
-    A topic in a loop, as in a join by foreign key, is not ordered: its reader would wait for itself.
+    A topic is ordered if its reader's results depend on time, or if that reader itself writes to an ordered
+    topic. A topic that is part of a cycle, as in a foreign-key join, is never ordered, because its reader
+    would wait for itself.
     """
     if not topology.waits_for_inputs:
         return {}
+
     subtopologies = topology.subtopologies()
     readers = {topic: reader for reader in subtopologies for topic in reader.topics}
     writers = {
@@ -23,6 +25,7 @@ def ordered_topics(topology: Topology) -> dict[str, Subtopology]:
         for node in writer.nodes
         if isinstance(node, Sink) and node.topic in topology.repartition_topics
     }
+
     without_loops = {
         topic: writer
         for topic, writer in writers.items()
@@ -34,6 +37,7 @@ def ordered_topics(topology: Topology) -> dict[str, Subtopology]:
         if _depends_on_time(topology, reader)
         for earlier in _with_writers(reader, without_loops, set())
     }
+
     return {
         topology.topic(topic): writer
         for topic, writer in without_loops.items()
@@ -42,7 +46,7 @@ def ordered_topics(topology: Topology) -> dict[str, Subtopology]:
 
 
 def ordered_writers(topology: Topology, reader: Subtopology) -> list[Subtopology]:
-    """Return the sub-topologies that reach `reader` through ordered topics, the most upstream first."""
+    """Return the sub-topologies that reach `reader` through ordered topics, furthest upstream first."""
     ordered = ordered_topics(topology)
     writers = {
         name: ordered[full]
@@ -53,18 +57,18 @@ def ordered_writers(topology: Topology, reader: Subtopology) -> list[Subtopology
 
 
 def topics_before(topology: Topology, reader: Subtopology) -> set[str]:
-    """Return the full names of the inputs of `reader` and of its `ordered_writers`."""
+    """Return the full names of the topics read by `reader` and its `ordered_writers`."""
     path = [*ordered_writers(topology, reader), reader]
     return {topology.topic(topic) for subtopology in path for topic in subtopology.topics}
 
 
 def ordered_topics_after(topology: Topology, step: str) -> set[str]:
-    """Return the full names of the ordered topics to which a step's task writes the step's results."""
+    """Return the full names of the ordered topics that a step's results reach within its task."""
     return ordered_topics(topology).keys() & _topics_after(topology, step)
 
 
 def joined_tables(topology: Topology) -> dict[str, set[str]]:
-    """Return, for each input of a join's stream, the inputs that feed only the table of that join."""
+    """Map each stream-side input of a join to the inputs that feed only that join's table."""
     tables: dict[str, set[str]] = {}
     for stream, table in topology.table_joins:
         for topic in topology.inputs(stream):
@@ -73,13 +77,14 @@ def joined_tables(topology: Topology) -> dict[str, set[str]]:
 
 
 def tables_first(topology: Topology, topics: Collection[str]) -> list[str]:
-    """Sort the inputs of a task in the order in which records with equal timestamps are processed.
+    """Sort a task's inputs into the order used to break ties between equal timestamps.
 
-    An input that feeds only the table of a join goes before the inputs of the join's stream, so that a record
-    finds a row of the same millisecond. Otherwise, the inputs keep their order.
+    An input that feeds only the table side of a join comes before the stream side's inputs, so that a record
+    can find a row from the same millisecond. Otherwise, the inputs keep their original order.
     """
     joined = joined_tables(topology)
     tables = {topic: joined.get(topic, set()) for topic in topics}
+
     ordered = []
     while tables:
         free = (topic for topic, awaited in tables.items() if awaited.isdisjoint(tables))
@@ -99,7 +104,7 @@ def _topics_after(topology: Topology, step: str) -> Iterator[str]:
 def _with_writers(
     reader: Subtopology, writers: Mapping[str, Subtopology], visited: set[int]
 ) -> Iterator[Subtopology]:
-    """Yield the sub-topologies that reach `reader` through the topics of `writers`, and then `reader`."""
+    """Yield the sub-topologies that reach `reader` through the topics in `writers`, then `reader`."""
     visited.add(reader.id)
     for topic in reader.topics:
         if topic in writers and writers[topic].id not in visited:

@@ -1,4 +1,4 @@
-"""Sentences for the errors and warnings that recommend the `reset` command."""
+"""Shared wording for the errors and warnings that recommend the `reset` command."""
 
 from typing import Final
 

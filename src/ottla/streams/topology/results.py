@@ -1,4 +1,4 @@
-"""What a task returns to its caller: records to write, and changes of stores."""
+"""The results that a task returns to its caller: output records and store changes."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -8,7 +8,7 @@ from ottla.protocol.records.records import Header
 
 
 class Output(NamedTuple):
-    """A record to write. It is an `EncodedRecord` with named fields."""
+    """An output record. This is an `EncodedRecord` with named fields."""
 
     topic: str
     partition_hash: int | None
@@ -20,4 +20,4 @@ class Output(NamedTuple):
 
 
 ChangelogEntry = tuple[TopicPartition, bytes, bytes | None, int]
-"""A change of a store: its changelog, and key, value and timestamp of the record to write there."""
+"""A store change, as a tuple of (changelog partition, key, value, timestamp)."""

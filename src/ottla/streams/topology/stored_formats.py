@@ -1,7 +1,7 @@
 """Detects stored state whose format differs from the format that its step needs.
 
-A changelog does not record its format. So the metadata of each committed offset lists the task's stores with
-their formats, including the stores of earlier application versions.
+A changelog doesn't record its own format, so each committed offset's metadata lists the task's stores and
+their formats, including stores from earlier application versions.
 """
 
 from collections.abc import Iterable
@@ -16,18 +16,18 @@ from ottla.streams.topology.reset_advice import RESET_OR_UNDO
 
 _RENAME_OR_UNDO: Final = "Rename the step so that it starts with empty state, or undo the change."
 _SAME_CHANGELOGS: Final = {"ExpiringStore": "KeyValueStore"}
-"""Kinds of stores that share the changelog format of another kind, but differ on disk."""
+"""Store types that share another type's changelog format, but differ on disk."""
 
 
 def store_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str]:
-    """Return the formats of the stores that each task has, by name."""
+    """Return the format of each store in a sub-topology, by name."""
     return {name: _format(topology.stores[name]) for name in subtopology.stores}
 
 
 def committed_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str]:
-    """Return `store_formats`, plus an entry `store/aggregation` for each aggregation of a table.
+    """Return `store_formats`, plus a `store/aggregation` entry for each table aggregation.
 
-    The entry records that the aggregation includes all values of the store.
+    The entry records that the aggregation includes every value in the store.
     """
     formats = store_formats(topology, subtopology)
     grouped = topology.grouped_stores.items()
@@ -49,13 +49,13 @@ def kept_times(topology: Topology, stores: Iterable[str]) -> dict[str, int]:
 
 
 def disk_formats(topology: Topology, subtopology: Subtopology) -> dict[str, str]:
-    """Like `store_formats`, for state on disk."""
+    """Like `store_formats`, but also describe each store's on-disk layout."""
     formats = store_formats(topology, subtopology)
     return {name: f"{_layout(topology.stores[name])}: {format_}" for name, format_ in formats.items()}
 
 
 def closing_delay_name(store: str) -> str:
-    """Return the name of the saved time that has the `closing_delay_ms` of a store."""
+    """Return the name of the saved time that holds a store's `closing_delay_ms`."""
     return f"{store}/delay"
 
 
@@ -68,8 +68,10 @@ def check_formats(topology: Topology, metadata: OffsetMetadata) -> None:
                 f"The step {name} is incompatible with its stored state: found {stored!r}, but expected "
                 f"{needed!r}. {empty_state_advice(topology, name)}"
             )
+
     for store in topology.stores.values():
         _check_times(store, metadata, empty_state_advice(topology, store.name))
+
     for name, stores in topology.grouped_stores.items():
         for table in stores:
             # The contents of a copy depend on its topic, not on its name. See `topics/table_aggregations.py`.
@@ -86,7 +88,7 @@ def never_added(aggregation: str, table: str) -> TopologyError:
 
 
 def empty_state_advice(topology: Topology, store: str) -> str:
-    """Return how to replace a store's state. A table and its aggregation can only start over together."""
+    """Explain how to reset a store's state. A table and its aggregation must start over together."""
     is_paired = any(store in (name, *tables) for name, tables in topology.grouped_stores.items())
     return RESET_OR_UNDO if is_paired else _RENAME_OR_UNDO
 
@@ -99,6 +101,7 @@ def _check_times(store: Store, metadata: OffsetMetadata, advice: str) -> None:
             f"The step {name} has a history of {history_ms} ms. With a shorter one, it would lose values "
             f"that arrived late. {advice}"
         )
+
     delay_ms = metadata.times.get(closing_delay_name(name))
     if delay_ms is None:
         return
@@ -121,6 +124,7 @@ def _format(store: Store) -> str:
     """
     if store.source_topic is not None:
         return f"copy of the topic {store.source_topic}"
+
     assert isinstance(store.create, partial), "all steps create their stores in this way"
     kind = store.windows or _SAME_CHANGELOGS.get(_kind(store), _kind(store))
     size_ms = store.create.keywords.get("size_ms") if store.windows else None
@@ -130,7 +134,7 @@ def _format(store: Store) -> str:
 
 
 def _layout(store: Store) -> str:
-    """Describe the layout of a store's keys on disk. The segment length depends on retention or history."""
+    """Describe a store's on-disk key layout, whose segment length depends on retention or history."""
     kept_ms = store.history_ms or store.retention_ms
     return _kind(store) if kept_ms is None else f"{_kind(store)} for {kept_ms} ms"
 

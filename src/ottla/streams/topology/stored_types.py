@@ -1,6 +1,6 @@
-"""Finds state that a new version of an application can't decode, because a type has changed.
+"""Detects stored state that a new application version can't decode because a type has changed.
 
-The record that needs such a value is not at fault, so it is never skipped.
+The record that needs such a value isn't at fault, so it is never skipped.
 """
 
 import json
@@ -20,7 +20,7 @@ _CHECKED_AT_START: Final = 100
 
 
 class UnreadableState(TopologyError):
-    """Stored state does not have the type of its step."""
+    """The stored state doesn't match its step's type."""
 
     def __init__(self, store: str, error: Exception, advice: str) -> None:
         super().__init__(
@@ -30,7 +30,7 @@ class UnreadableState(TopologyError):
 
 
 def open_checked(store: Store, storage: Storage, log: ChangelogWriter, advice: str = RESET_OR_UNDO) -> Any:
-    """Open a store that raises UnreadableState for undecodable values. The first values are checked now.
+    """Open a store that raises UnreadableState for undecodable values, checking the first few now.
 
     The errors end with `advice`, which says how to start over with empty state.
     """
@@ -40,6 +40,7 @@ def open_checked(store: Store, storage: Storage, log: ChangelogWriter, advice: s
         serde if type(serde) in (Bytes, Text, Long) else _Checked(store.name, serde, advice)
         for serde in values
     ]
+
     opened = store.create.func(key, *checked, storage, log, **store.create.keywords)
     if hasattr(opened, "formats"):  # buffers can't be read without emptying them
         try:
@@ -50,13 +51,13 @@ def open_checked(store: Store, storage: Storage, log: ChangelogWriter, advice: s
                 list(islice(reader.items(), 1))
         except TopologyError:
             raise
-        except (TypeError, ValueError) as error:  # of a key
+        except (TypeError, ValueError) as error:  # a key couldn't be decoded
             raise UnreadableState(store.name, error, advice) from None
     return opened
 
 
 def stored_format_name(serde: Serde[Any]) -> str:
-    """Like `format_name`, for the serde of an open store."""
+    """Like `format_name`, but for an open store's serde."""
     return serde.format_name if isinstance(serde, _Checked) else format_name(serde)
 
 
@@ -74,14 +75,14 @@ class _Checked:
             return self._deserialize(data)
         except RegistryError:
             raise
-        except Exception as error:  # noqa: BLE001  # serdes of users can raise any
+        except Exception as error:  # noqa: BLE001  # a user's serde may raise anything
             raise UnreadableState(self._store, error, self._advice) from None
 
 
 class _SameFields:
-    """A check that stored JSON keys still have the fields that the key type has now.
+    """Checks that stored JSON keys have the same fields as the current key type.
 
-    A store looks up keys by their bytes, so it would never find a key with other fields.
+    A store looks keys up by their bytes, so it would never find a key that has different fields.
     """
 
     def __init__(self, store: str, serde: Serde[Any], advice: str) -> None:

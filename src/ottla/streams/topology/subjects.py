@@ -8,7 +8,7 @@ from ottla.streams.topology.graph import Sink, Store, Topology
 
 
 def register_schemas(topology: Topology) -> None:
-    """Register the schemas of all sinks and stores. Blocks until this is done. Raises RegistryError."""
+    """Register the schemas for all sinks and stores, blocking until done. Raises RegistryError."""
     for sink in topology.nodes.values():
         if isinstance(sink, Sink):
             Topic(topology.topic(sink.topic), key=sink.key, value=sink.value).register_blocking()
@@ -19,10 +19,10 @@ def register_schemas(topology: Topology) -> None:
 
 
 def changelog_of(application_id: str, store: Store) -> Topic[Any, Any]:
-    """Return the topic under whose subjects the schemas of a store are registered.
+    """Return the topic whose subjects a store's schemas are registered under.
 
-    A table that is restored from its input topic has no changelog, but also gets subjects with `-changelog`.
-    The table can't use the input topic's subjects, because these belong to the topic's producers.
+    A table that is restored from its input topic has no changelog, but still uses `-changelog` subjects. It
+    can't use the input topic's subjects, because those belong to that topic's producers.
     """
     assert isinstance(store.create, partial), "all steps create their stores in this way"
     key, value, *_ = store.create.args  # an outer join has a third serde, which another store registers

@@ -1,4 +1,4 @@
-"""The values of tables. Only some tables have a store. Others compute their values from another table."""
+"""Access to a table's values, which are either read from a store or computed from another table."""
 
 from collections.abc import Callable
 from functools import partial
@@ -10,40 +10,41 @@ from ottla.streams.topology.graph import Processor, ProcessorContext, Store, Top
 from ottla.streams.topology.user_function import UserFunction
 
 ValueGetter = Callable[..., Timestamped[Any] | None]
-"""Returns the current value of a key. In a versioned table, a second argument is the time in ms."""
+"""Returns a key's current value. For a versioned table, an optional second argument gives the time in
+milliseconds."""
 
 
 class Values(Protocol):
-    """The values of a table."""
+    """The interface through which later steps read a table's values."""
 
     sends_old: bool
-    """Whether the changes of the table contain the old value."""
+    """Whether the table's changes include the old value."""
 
     @property
     def is_versioned(self) -> bool:
-        """Whether the table also has earlier values of each key (KIP-914)."""
+        """Whether the table also keeps each key's earlier values (KIP-914)."""
 
     @property
     def store(self) -> str | None:
         """The name of the store, if the table has one of its own."""
 
     def require_stores(self) -> tuple[str, ...]:
-        """Return the stores that `getter` needs. Create them if a table has none yet."""
+        """Return the stores that `getter` needs, creating any that don't exist yet."""
 
     def old_value_stores(self) -> tuple[str, ...]:
-        """Return the stores that supply the old values in the table's changes. Create any missing ones."""
+        """Return the stores that supply the old values in the table's changes, creating any if needed."""
 
     def getter(self, context: ProcessorContext) -> ValueGetter: ...
 
     def require_old_values(self, *, if_stored: bool = False) -> bool:
-        """Ask the table to include the old value in each change. Returns whether the table will do so.
+        """Ask the table to include the old value in each change, and return whether it will.
 
         With `if_stored`, the table includes old values only if it already has a store.
         """
 
 
 class StoredValues:
-    """A table with a store."""
+    """The values of a table that has its own store."""
 
     is_versioned = False
 
@@ -67,7 +68,7 @@ class StoredValues:
 
 
 class SourceValues:
-    """A table that is read from a topic. It only has a store if a later step needs its values."""
+    """The values of a table read from a topic, which has a store only if a later step needs one."""
 
     def __init__(self, topology: Topology, step: Processor, store: Store) -> None:
         self._topology = topology
@@ -103,7 +104,7 @@ class SourceValues:
 
 
 class ComputedValues:
-    """Values that a function computes from another table. If it returns None, the key is left out."""
+    """Values that a function computes from another table. If it returns None, the key is omitted."""
 
     def __init__(self, parent: Values, function: UserFunction) -> None:
         self._parent = parent
@@ -136,16 +137,16 @@ class ComputedValues:
 
 
 class SuppressedValues:
-    """The values of a table after `suppress`: for each key, the value that was passed on last.
+    """A table's values after `suppress`, which are the values that were last forwarded.
 
-    If the parent's value goes from 1 to 2 and the store `pending` holds this change back, the value is 1.
-    For a key without a pending change, it is the parent's value.
+    If the parent's value goes from 1 to 2 while the `pending` store is holding that change back, the value is
+    still 1. A key without a pending change has the parent's value.
     """
 
     is_versioned = False
 
     def __init__(self, parent: Values, pending: str, *, is_final: bool) -> None:
-        """With `is_final`, each key only gets one value, so the parent need not send old values."""
+        """With `is_final`, each key is emitted only once, so the parent needn't send old values."""
         self._parent = parent
         self._pending = pending
         self.store = None
@@ -170,7 +171,8 @@ class SuppressedValues:
             if change.old is None:  # the key's first value is still held back
                 return None
             _, value_serde = pending.serdes
-            return Timestamped(value_serde.deserialize(change.old), timestamp=-1)  # the store lacks its time
+            # The timestamp isn't stored.
+            return Timestamped(value_serde.deserialize(change.old), timestamp=-1)
 
         return get
 

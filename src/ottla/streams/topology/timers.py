@@ -1,4 +1,4 @@
-"""Functions that a task calls at regular times."""
+"""Timers, which let a task call functions at regular intervals."""
 
 import operator
 from collections.abc import Callable, Mapping
@@ -12,11 +12,12 @@ from ottla.streams.state.segments import TIME_MAX
 TimerCallback = Callable[[int], object]
 """Called with the current time in milliseconds."""
 _SAVED_INTERVALS_MAX: Final = 10
-"""Offset metadata is small, and a constructor may create a timer for each key of a store."""
+"""Limits how many due times are saved, because offset metadata is small and a constructor may create a timer
+for every key in a store."""
 
 
 class Timer:
-    """A function that is called periodically. `Context.every` returns one.
+    """A handle to a periodic timer, as returned by `Context.every`.
 
     Java: `Cancellable`.
 
@@ -40,20 +41,20 @@ class Timer:
 
 
 class Timers:
-    """The periodic timers of one clock. A timer that has missed several intervals fires only once."""
+    """One clock's periodic timers. A timer that has missed several intervals fires only once."""
 
     def __init__(self) -> None:
         self.handled_ms = -1
         """The time up to which due timers have been called. A caller that skips `run` must set it."""
         self.call: Callable[[TimerCallback, int], object] = operator.call
-        """Calls a function that is due. Metrics replace this, to measure the calls."""
+        """Invokes a callback that is due. The metrics code replaces this in order to time the calls."""
         self._due: list[tuple[int, int, int, TimerCallback]] = []
-        """Entries of next time, number, interval and function, earliest first. Includes cancelled timers."""
+        """A heap of (due time, timer number, interval, callback), which may include cancelled timers."""
         self._active: dict[int, int] = {}
-        """The next time of each timer that is not cancelled, by number."""
+        """The next due time of each timer that hasn't been cancelled, by number."""
         self._numbers = count()
         self.next_ms = TIME_MAX
-        """The next time to call `run`."""
+        """When `run` next needs to be called."""
 
     def add(self, first_ms: int, interval_ms: int, function: TimerCallback) -> Timer:
         number = next(self._numbers)
@@ -68,35 +69,35 @@ class Timers:
         while self._due and self._due[0][0] <= now_ms:
             time_ms, number, interval_ms, function = heappop(self._due)
             if number in self._active:
-                following = time_ms + ((now_ms - time_ms) // interval_ms + 1) * interval_ms
-                self._active[number] = following
-                heappush(self._due, (following, number, interval_ms, function))
+                next_due_ms = time_ms + ((now_ms - time_ms) // interval_ms + 1) * interval_ms
+                self._active[number] = next_due_ms
+                heappush(self._due, (next_due_ms, number, interval_ms, function))
                 self.next_ms = self._due[0][0]
                 self.call(function, now_ms)
         self.next_ms = self._due[0][0] if self._due else TIME_MAX
 
     def _cancel(self, number: int) -> None:
         self._active.pop(number, None)
-        if len(self._due) > 2 * len(self._active):  # so that a cancellation takes constant time on average
+        if len(self._due) > 2 * len(self._active):  # keeps cancellation at amortized constant time
             self._due = [entry for entry in self._due if entry[1] in self._active]
             heapify(self._due)
 
 
 class WallTimers(Timers):
-    """The wall-clock timers of a task. The timers of constructors keep their due times across restarts.
+    """A task's wall-clock timers. Timers created in constructors keep their due times on restart.
 
-    A due time is saved under its interval, because a new version can change the names and the order of steps.
+    Due times are saved by interval, because a new version may rename or reorder the steps.
     """
 
     def __init__(self, due_ms: Mapping[int, int]) -> None:
-        """`due_ms` is the result of the method `due_ms` at the task's last commit."""
+        """`due_ms` is what the `due_ms` method returned at the task's last commit."""
         super().__init__()
         self._restored_ms = due_ms
         self._saved_intervals: dict[int, int] = {}
         """The interval of each timer whose due time is saved, by number."""
 
     def add(self, first_ms: int, interval_ms: int, function: TimerCallback) -> Timer:
-        # A due time that a fast clock has saved must not delay the timer.
+        # Take the earlier time, so that a due time saved by a fast clock can't delay the timer.
         first_ms = min(first_ms, self._restored_ms.get(interval_ms, TIME_MAX))
         return super().add(first_ms, interval_ms, function)
 

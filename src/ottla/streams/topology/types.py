@@ -1,4 +1,4 @@
-"""Finds the formats of keys and values: from types that the user passes, or from annotations of functions."""
+"""Infers key and value formats, either from types that the user passes or from function annotations."""
 
 import sys
 from collections.abc import Callable
@@ -48,15 +48,15 @@ class WritableTopic(Protocol[WrittenKey, WrittenValue]):
 def format_of(function: Callable[..., Any] | None, given: Any, step: str, part: str, *items: int) -> Format:
     """Return the format of what `function` returns.
 
-    `given` is the type or serde that the user has passed, or None. `items` are the positions of type
-    arguments in the annotation: for `list[tuple[int, str]]`, the items 0 and 1 lead to `str`.
+    `given` is the type or serde that the user passed, or None. `items` is a path of type-argument positions
+    within the annotation: for `list[tuple[int, str]]`, the items 0 and 1 lead to `str`.
     """
     if function is not None:
         check_is_function(function, may_be_async=True)
     if given is not None:
         return serde_for(given)
 
-    returned = _returned(function, items)
+    returned = _return_type(function, items)
     rejection = None
     if returned is not None:
         try:
@@ -67,7 +67,7 @@ def format_of(function: Callable[..., Any] | None, given: Any, step: str, part: 
 
 
 def require_serde(format_: Format, needed_by: str) -> Serde[Any]:
-    """Return the serde of a format.
+    """Return a format's serde.
 
     Raises TopologyError if the type is unknown, and TypeError if it contains a pydantic dataclass.
     """
@@ -95,7 +95,7 @@ def check_is_function(function: object, *, may_be_async: bool = False) -> None:
 def check_takes(function: Callable[..., Any], *arguments: str, may_be_async: bool = False) -> None:
     """Raise TypeError if `function` can't be called with these arguments, such as "key" and "value"."""
     check_is_function(function, may_be_async=may_be_async)
-    if isinstance(function, FunctionType):  # the signatures of other callables can be missing or wrong
+    if isinstance(function, FunctionType):  # other callables' signatures may be missing or wrong
         try:
             signature(function, follow_wrapped=False).bind(*arguments)
         except TypeError:
@@ -108,7 +108,7 @@ def check_takes(function: Callable[..., Any], *arguments: str, may_be_async: boo
 
 
 def check_is_function_or_none(function: object) -> None:
-    """Like `check_is_function`, for an optional argument."""
+    """Like `check_is_function`, but allow None."""
     if function is not None:
         check_is_function(function)
 
@@ -122,21 +122,22 @@ def check_time(time_ms: int, name: str) -> None:
 
 
 def check_is_topic(topic: object) -> None:
-    """Raise TypeError if `topic` is only the name of a topic."""
+    """Raise TypeError if `topic` is a topic name instead of a `Topic`."""
     if isinstance(topic, str):
         raise TypeError(
             f"{topic!r} has no types. Pass a topic, such as Topic({topic!r}, key=str, value=str)."
         )
 
 
-def _returned(function: Callable[..., Any] | None, items: tuple[int, ...]) -> Any:
-    """Return the annotated return type of `function`, or the part of it at `items`. None if it has none."""
+def _return_type(function: Callable[..., Any] | None, items: tuple[int, ...]) -> Any:
+    """Return a function's annotated return type (or the part at `items`), or None if it has none."""
     if isinstance(function, type | NewType):
         return None if items else function
     try:
         hint = get_type_hints(function, include_extras=True).get("return")
     except (TypeError, NameError):  # built-in functions have no annotations
         return None
+
     for item in items:
         arguments = get_args(unwrap(hint).type_)
         hint = arguments[item] if item < len(arguments) else None
@@ -144,7 +145,7 @@ def _returned(function: Callable[..., Any] | None, items: tuple[int, ...]) -> An
 
 
 def call_site() -> str:
-    """Return file and line of the user's call."""
+    """Return the file and line of the call in the user's code."""
     frame = sys._getframe()  # noqa: SLF001  # `inspect` would read source files
     while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("ottla.streams"):
         frame = frame.f_back

@@ -1,4 +1,4 @@
-"""A user's function for a step, and whether it takes the key of each record."""
+"""Wraps the functions that users pass to steps, and checks their results."""
 
 from collections.abc import Callable
 from inspect import isasyncgen, isawaitable, iscoroutine, isgenerator
@@ -9,9 +9,9 @@ ONLY_AWAITED_BY: Final = "Only map_values_async awaits its function: use it to f
 
 
 class UserFunction(NamedTuple):
-    """A function of a step. With `takes_key`, its first argument is the key.
+    """A user's function for a step. With `takes_key`, its first argument is the key.
 
-    Processors test `takes_key` themselves, because a wrapper would cost a call per record.
+    Processors check `takes_key` themselves, because a wrapper would cost an extra call per record.
     """
 
     call: Callable[..., Any]
@@ -29,7 +29,7 @@ class UserFunction(NamedTuple):
 
 
 def holds(result: object) -> bool:
-    """Return whether the result of a predicate is true. Raises TypeError like `check_has_run`."""
+    """Return whether a predicate's result is true. Raises TypeError as `check_has_run` does."""
     if result is True or result is False:
         return result
     check_has_run(result)
@@ -37,14 +37,14 @@ def holds(result: object) -> bool:
 
 
 def discard(_key: Any, value: Any, _timestamp: int) -> None:
-    """Discard the results of a step without children. Raises TypeError for a coroutine, which never ran."""
-    new = value[0] if value.__class__ is tuple and value else value  # tables pass pairs of new and old value
+    """Discard a childless step's result. Raises TypeError if it is a coroutine that never ran."""
+    new = value[0] if value.__class__ is tuple and value else value  # tables forward (new, old) pairs
     if new.__class__ is CoroutineType:
         check_has_run(new)
 
 
 def check_has_run(result: object) -> None:
-    """Raise TypeError if a function has returned a generator or an awaitable instead of a result."""
+    """Raise TypeError if a function returned a generator or an awaitable instead of a result."""
     if isgenerator(result):
         raise TypeError("A function returned a generator, which this step does not run. Remove `yield`.")
     if isawaitable(result) or isasyncgen(result):

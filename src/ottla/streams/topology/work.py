@@ -24,7 +24,7 @@ class TimerCall:
 
 @dataclass(frozen=True, slots=True)
 class HeldResult:
-    """A result that `emit="close"`, `suppress`, a `ttl` or a join has held back, and now releases.
+    """A result that `emit="close"`, `suppress`, a `ttl` or a join held back and is now releasing.
 
     `step` is the name of the step's store. To decode a windowed key, use `windowed(key_type, size)`.
 
@@ -44,21 +44,23 @@ class HeldResult:
 
 @dataclass(frozen=True, slots=True)
 class CacheFlush:
-    """The record cache forwards its changes. They are never skipped: their records can't be undone."""
+    """A record cache flush. It is never skipped, because the records behind it can't be undone."""
 
     partition: int
     step = "the record cache"
 
 
 Work = RawRecord | TimerCall | HeldResult | CacheFlush
-"""A record is an input, or with `is_replay` one that an operator has requested again."""
+"""A unit of work. A record is either an ordinary input or, with `is_replay`, one that an operator asked to
+replay."""
 StepWork = TimerCall | HeldResult | CacheFlush
-"""The work that has no input record."""
+"""Work that isn't tied to an input record."""
 
 Position = tuple[TopicPartition, int]
-"""Where work waits: a record's partition and offset, or a step's name and partition with `NO_OFFSET`."""
+"""Where a piece of work is: a record's partition and offset, or a step's name and partition with
+`NO_OFFSET`."""
 Identity = tuple[Position, bytes | None, bytes | None]
-"""A position, with the key and the value that tell the held-back results of a step apart."""
+"""A position, plus the key and value that distinguish a step's held-back results from one another."""
 
 
 def position_of(work: Work) -> Position:
@@ -78,7 +80,7 @@ def is_replay(work: Work) -> bool:
 
 
 def describe_work(work: Work) -> str:
-    """Describe work for an error message, without its content."""
+    """Describe work for an error message, without revealing its contents."""
     match work:
         case TimerCall():
             return f"a timer of {work.step}, partition {work.partition}"
@@ -89,9 +91,9 @@ def describe_work(work: Work) -> str:
 
 @dataclass(slots=True)
 class TaskActivity:
-    """What a task is doing now. Its steps, sinks and queues share this object."""
+    """What a task is currently doing. Its steps, sinks and queues all share this object."""
 
     partition: int
     work: Work
     headers: tuple[Header, ...] = ()
-    """The headers of the records that are forwarded next."""
+    """The headers for the records that are forwarded next."""
