@@ -54,7 +54,7 @@ def test_a_task_moves_with_its_state_restored(
             caplog.clear()
             async with second:
                 await wait_for_keys(second, in_second, 1)
-                assert "records of its changelogs" not in caplog.text
+                assert "changelog records" not in caplog.text
 
     run(work)
 

@@ -373,7 +373,7 @@ def test_a_standby_takes_over_without_restoring_state(
                 await first.__aexit__()
                 await words.send("hello")
                 assert (await words.results(2))[1] == ("hello", 2)
-        assert "records of its changelogs" not in caplog.text
+        assert "changelog records" not in caplog.text
 
     run(work)
 
@@ -542,9 +542,9 @@ def test_an_error_is_logged_when_it_ends_an_application_beside_other_code(
         app.stream(words.lines).map_values(int)
         async with app:
             await words.send("no number")
-            await wait_until_async(lambda: "processes no more records" in caplog.text)
+            await wait_until_async(lambda: "stopped processing records" in caplog.text)
 
     with pytest.raises(ValueError, match="no number"):
         run(work)
-    assert "processes no more records: ValueError" in caplog.text
+    assert "stopped processing records: ValueError" in caplog.text
     assert "no number" not in caplog.text

@@ -221,7 +221,7 @@ def test_a_restored_table_is_resumed_although_its_topic_ends_with_a_marker(
             app.table(beds, name="beds").to(words.totals)
             async with app:
                 await words.results(1)
-        assert "does not fit its changelogs" not in caplog.text
+        assert "doesn't match its changelogs" not in caplog.text
 
     run(work)
 

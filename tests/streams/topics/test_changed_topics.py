@@ -59,7 +59,7 @@ def test_an_input_that_was_created_again_is_read_from_its_start(
         await node.send(BEDS, d=3, e=3, f=3)
         await node.start(create(merge))
         assert [key for key, _ in await node.read(OUT)] == list("abcdef")
-        assert warnings(caplog).count("The topic of beds-0 was deleted and created again") == 1
+        assert warnings(caplog).count("The topic for beds-0 was deleted and recreated") == 1
 
     with_a_node(check)
 
@@ -84,7 +84,7 @@ def test_input_that_expires_before_it_is_read_is_logged(
         else:
             await node.start(create(count))
         assert await node.read(OUT) == [("a", 1), ("d", 1)]
-        assert "Offsets 1 to 2 of pulses-0 were deleted before task 0_0 has read them" in warnings(caplog)
+        assert "Offsets 1 to 2 of pulses-0 were deleted before task 0_0 could read them" in warnings(caplog)
 
     with_a_node(check)
 
@@ -127,7 +127,7 @@ def test_a_global_table_forgets_the_keys_of_a_deleted_topic(caplog: pytest.LogCa
         await node.settle()
         (store,) = process.runner.global_tables.stores.values()
         assert [key for key, _ in store.items()] == ["luis"]
-        assert "global table of beds is read again" in warnings(caplog)
+        assert "Reloading the global table for beds" in warnings(caplog)
 
     with_a_node(check)
 

@@ -60,7 +60,7 @@ def test_changed_steps_wait_until_no_process_has_the_old_ones(
 
         async with words.app()[0]:
             waiting = asyncio.create_task(run_changed())
-            await wait_until_async(lambda: "run another version of its steps" in caplog.text)
+            await wait_until_async(lambda: "a different version of the topology" in caplog.text)
             await words.send("hello")
             assert await words.results(1) == [("hello", 1)]
         await waiting

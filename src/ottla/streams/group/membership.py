@@ -26,9 +26,9 @@ _UNSUPPORTED = (
     "feature: {} upgrade --feature streams.version=1"
 )
 _OTHER_TOPOLOGY = (
-    "Other processes of %s run another version of its steps. This process starts when they have stopped. A "
-    "process that was killed or has a group_instance_id counts as running until its session times out, after "
-    "45 seconds by default."
+    "Other processes of %s are running a different version of the topology. This process will start once "
+    "they have stopped. A process that was killed or has a group_instance_id counts as running until its "
+    "session times out, after 45 seconds by default."
 )
 _OTHER_INSTANCE = (
     "Another process of %s has the same group_instance_id. This process starts when the other one has "
@@ -39,8 +39,8 @@ _RETRY_MS = 500
 _OLD_VERSION_REJECTIONS = 2
 """A single rejection of the topology may just be a race between processes running this version."""
 _STUCK = (
-    "The steps have processed the same records for more than max_poll_interval_ms=%d. Other processes of %s "
-    "get the partitions."
+    "The steps have been processing the same records for more than max_poll_interval_ms=%d. The partitions "
+    "will be reassigned to other processes of %s."
 )
 _log = logging.getLogger("ottla.streams")
 

@@ -25,6 +25,6 @@ class RestoreProgress(NamedTuple):
     def __str__(self) -> str:
         bar = "#" * (_BAR_WIDTH * self.restored // self.total)
         return (
-            f"Task {self.task} restores its state [{bar:.<{_BAR_WIDTH}}] "
-            f"{self.restored:,} of {self.total:,} records of its changelogs"
+            f"Task {self.task} is restoring its state [{bar:.<{_BAR_WIDTH}}] "
+            f"{self.restored:,} of {self.total:,} changelog records"
         )

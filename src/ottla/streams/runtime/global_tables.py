@@ -25,7 +25,7 @@ from ottla.streams.topics.offset_ranges import (
 from ottla.streams.topology.graph import Subtopology, Topology, TopologyError
 
 _POLL_MS: Final = 1_000
-_STALE: Final = "The global table of %s is read again, because its topic was deleted, truncated or restored."
+_STALE: Final = "Reloading the global table for %s, because its topic was deleted, truncated or restored."
 _log = logging.getLogger("ottla.streams")
 
 

@@ -64,7 +64,7 @@ class InputEnds:
                 self._ends |= await self._consumer.end_offsets(inputs)
                 break
             except KafkaError as error:
-                _log.warning("Task %s can't find the ends of its inputs, and tries again: %s", task_id, error)
+                _log.warning("Task %s can't look up its inputs' end offsets. Retrying: %s", task_id, error)
                 await asyncio.sleep(_RETRY_S)
 
         self._unknown.difference_update(inputs)

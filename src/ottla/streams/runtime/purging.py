@@ -38,7 +38,7 @@ async def purge_repartition_topics(
             await _delete_processed(cluster, topology.application_id, inputs)
         except KafkaError as error:
             _log.warning(
-                "%s could not delete processed records of its repartition topics, and tries again in %d "
+                "%s could not delete processed records from its repartition topics. Retrying in %d "
                 "seconds: %s",
                 topology.application_id,
                 _INTERVAL_S,

@@ -50,8 +50,8 @@ _NO_OFFSETS: Final = (
     f"and run `reset`. {RESET_WARNING}"
 )
 _STALE: Final = (
-    "The state of task %s does not fit its changelogs, so it is restored again. This happens if a topic was "
-    "deleted, offsets of the group were reset, or the cluster was restored from a backup."
+    "The state of task %s doesn't match its changelogs, so it will be restored again. This happens if a "
+    "topic was deleted, the group's offsets were reset, or the cluster was restored from a backup."
 )
 _log = logging.getLogger("ottla.streams")
 

@@ -503,15 +503,15 @@ class Runner:
         except MustAbort:
             self._manager.restart()
         except CallsAbandoned as error:
-            _log.warning("The application stops, and leaves its last records to the next start. %s", error)
+            _log.warning("Shutting down. The last records will be processed on the next start. %s", error)
             self._manager.restart()
         except POSITION_LOST as error:
-            _log.warning("An input has changed, so the tasks start again at their last commit: %s", error)
+            _log.warning("An input has changed, so the tasks will restart from their last commit: %s", error)
             self._manager.restart()
         except (ApiError, CallTimedOut) as error:
             if isinstance(error, ApiError) and not await self._can_repeat(error, consumer, producer):
                 raise
-            _log.warning("A transaction was aborted. Its records are processed again: %s", error)
+            _log.warning("A transaction was aborted. Its records will be processed again: %s", error)
             self._progress.abort(error)
             if isinstance(error, ApiError) and error.code in _FENCED:
                 self._change_id_unless_timed_out(membership)

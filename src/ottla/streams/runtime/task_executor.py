@@ -74,13 +74,13 @@ an abort.
 These transactions also bypass the record cache, so that a repeated failure is attributed to its input record.
 """
 _TOO_MANY_STORES: Final = (
-    "Task %s has too many stores to commit their formats with its offsets. A new version that does not fit "
-    "its state, or a topic that was created again, may not be noticed. Use shorter names for its steps, or "
-    "divide them with `repartition`."
+    "Task %s has too many stores to commit their formats with its offsets. An incompatible new version or a "
+    "recreated topic may go unnoticed. Use shorter names for its steps, or split them up with "
+    "`repartition`."
 )
-_RETRYING: Final = "A step has raised %s at %s. Task %s tries again in %d ms or later."
+_RETRYING: Final = "A step raised %s at %s. Task %s will retry in %d ms or later."
 _CACHED_CHANGE_FAILED: Final = (
-    "A step has raised %s for a change from the record cache. Its records are processed again without it."
+    "A step raised %s on a change from the record cache. Reprocessing its records without the cache."
 )
 _log = logging.getLogger("ottla.streams")
 

@@ -25,9 +25,9 @@ from ottla.streams.topology.ordering import ordered_topics
 from ottla.streams.topology.reset_advice import RESET_WARNING
 
 _RECREATED: Final = (
-    "The topic of %s was deleted and created again. Task %s reads it from its start. Its unread records are "
-    "lost, and stores keep the effects of the others. To begin without state, stop all processes and run "
-    f"`reset`. {RESET_WARNING}"
+    "The topic for %s was deleted and recreated, so task %s will read it from the start. Its unread records "
+    "are lost, and stores keep the effects of the others. To begin without state, stop all processes and "
+    f"run `reset`. {RESET_WARNING}"
 )
 _CANT_SUBTRACT: Final = (
     "The topic {} was deleted and recreated. With a topology_optimization, its table has no changelog, so "
@@ -46,8 +46,8 @@ _TOO_MANY_WRITERS: Final = (
     "max_task_idle_ms=-1."
 )
 _EXPIRED: Final = (
-    "Offsets %d to %d of %s were deleted before task %s has read them, so their records are lost. Increase "
-    "the retention of the topic."
+    "Offsets %d to %d of %s were deleted before task %s could read them, so their records are lost. "
+    "Increase the topic's retention."
 )
 _ADDED_INPUT: Final = (
     "Task %s has no committed offset for %s, and reads it from its start. For a new input, this is expected. "
