@@ -70,8 +70,12 @@ class ForeignKeyJoin:
     def _instructions(self, key: Any, new: Any, old: Any) -> list[tuple[Any, Instruction]]:
         """Return the foreign keys that a change affects, each with the instruction to send."""
         select, takes_key = self.select
-        new_key = None if new is None else select(key, new) if takes_key else select(new)
-        old_key = None if old is None else select(key, old) if takes_key else select(old)
+        new_key = None
+        if new is not None:
+            new_key = select(key, new) if takes_key else select(new)
+        old_key = None
+        if old is not None:
+            old_key = select(key, old) if takes_key else select(old)
 
         if new is None and old is None:
             return []

@@ -57,7 +57,9 @@ def join_stream(table: Values, function: UserFunction, *, is_left: bool) -> Proc
                 context.drop()
                 return
 
-            found = None if key is None else get(key, timestamp) if is_versioned else get(key)
+            found = None
+            if key is not None:
+                found = get(key, timestamp) if is_versioned else get(key)
             if (
                 is_versioned
                 and found is None

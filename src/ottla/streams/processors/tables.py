@@ -165,8 +165,12 @@ def group_by(function: UserFunction, serialize: Callable[[Any], object]) -> Proc
 
         def process(key: Any, change: Change, timestamp: int) -> None:
             new, old = change
-            new_key = None if new is None else call(key, new) if takes_key else call(new)
-            old_key = None if old is None else call(key, old) if takes_key else call(old)
+            new_key = None
+            if new is not None:
+                new_key = call(key, new) if takes_key else call(new)
+            old_key = None
+            if old is not None:
+                old_key = call(key, old) if takes_key else call(old)
 
             if new_key is not None and new_key == old_key and serialize(new_key) == serialize(old_key):
                 forward(new_key, (new, old), timestamp)

@@ -88,7 +88,8 @@ class _StageCalls:
 
         try:
             while awaited := self._pending_calls():
-                if (await asyncio.wait(awaited, timeout=_CHECK_INTERVAL_MS / 1000))[1]:
+                _, pending = await asyncio.wait(awaited, timeout=_CHECK_INTERVAL_MS / 1000)
+                if pending:
                     self._check()
         finally:
             self._timeouts.close()

@@ -58,7 +58,10 @@ class InputReader:
         position = lanes.wanted_position()
         if (position is None) != lanes.is_paused:
             lanes.is_paused = position is None
-            (self._consumer.pause if lanes.is_paused else self._consumer.resume)([partition])
+            if lanes.is_paused:
+                self._consumer.pause([partition])
+            else:
+                self._consumer.resume([partition])
 
         if position is not None and position != lanes.position:
             lanes.position = position

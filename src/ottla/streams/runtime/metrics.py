@@ -76,7 +76,12 @@ class StreamsMetrics:
         return metrics
 
     def set_state(self, *, is_rebalancing: bool = False, has_ended: bool = False) -> None:
-        state = _NOT_RUNNING if has_ended else _REBALANCING if is_rebalancing else _RUNNING
+        if has_ended:
+            state = _NOT_RUNNING
+        elif is_rebalancing:
+            state = _REBALANCING
+        else:
+            state = _RUNNING
         self.pushed.gauges |= {"client.state": state, "alive.stream.threads": int(not has_ended)}
 
     def set_tasks(self, tasks: Collection[StreamTask]) -> None:

@@ -56,9 +56,8 @@ class DeadLetterReplays(ReplayTarget):
     def skip(self, partition: TopicPartition, offset: int) -> None:
         if any((record.partition, record.offset) == (partition, offset) for record in self.waiting_records()):
             self._retries.skip(*self._progress.identify((partition, offset)))
-            if (
-                offset == NO_OFFSET
-            ):  # all held-back results of a step share this position, and a skip is for one
+            # All of a step's held-back results share this position, but a skip applies to only one.
+            if offset == NO_OFFSET:
                 self._progress.begin_again((partition, offset))
 
     async def replay(self, replays: Sequence[Replay]) -> None:

@@ -88,8 +88,8 @@ class PendingStore(LoggedStore, Generic[K, V]):
         """Count the restored changes, and keep `size` up to date from now on."""
         records = size_bytes = 0
         for key, data in self._changes.range():
-            records = records + 1
-            size_bytes = size_bytes + len(key) + len(data)
+            records += 1
+            size_bytes += len(key) + len(data)
 
         self._storage.put(_SIZE_KEY, _SIZE.pack(records, size_bytes))
         self._is_counting = True
@@ -136,8 +136,8 @@ class PendingStore(LoggedStore, Generic[K, V]):
             records, size_bytes = self.size
             for sign, entry in ((-1, self._changes.get(key)), (1, data)):
                 if entry is not None:
-                    records = records + sign
-                    size_bytes = size_bytes + sign * (len(key) + len(entry))
+                    records += sign
+                    size_bytes += sign * (len(key) + len(entry))
             self._storage.put(_SIZE_KEY, _SIZE.pack(records, size_bytes))
 
         self._change(_CHANGE + key, data, timestamp)

@@ -246,4 +246,5 @@ def _split(records: Sequence[RawRecord]) -> dict[int, Sequence[RawRecord]]:
 
 
 def _size_of(records: Sequence[RawRecord]) -> int:
-    return sum(map(len, filter(None, map(itemgetter(5), records))))
+    value_of = itemgetter(5)  # `ConsumerRecord.value`
+    return sum(map(len, filter(None, map(value_of, records))))

@@ -190,9 +190,9 @@ class StreamTask:
             if (source := extracting.get(record.topic)) is None:
                 return record.timestamp
             try:
-                return (
-                    0 if self.runner.given_up(record) is not None else decoded_timestamp(source, record) or 0
-                )
+                if self.runner.given_up(record) is not None:
+                    return 0
+                return decoded_timestamp(source, record) or 0
             except RegistryError as error:
                 self.runner.fail(record, error)
 

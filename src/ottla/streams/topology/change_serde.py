@@ -45,7 +45,8 @@ class ChangeSerde:
             return None, self._value.deserialize(content)
         if kind != _BOTH:
             raise ValueError(f"a table change has the unknown kind {kind}")
-        length, at = read_varint(content, 0)
-        return self._value.deserialize(content[at : at + length]), self._value.deserialize(
-            content[at + length :]
-        )
+
+        length, start = read_varint(content, 0)
+        new = self._value.deserialize(content[start : start + length])
+        old = self._value.deserialize(content[start + length :])
+        return new, old

@@ -459,10 +459,9 @@ class Topology:
             groups.append(linked.union(*touching))
 
         sources = (name for name in sorted(self.nodes) if isinstance(self.nodes[name], Source))
-        ordered = list(
-            dict.fromkeys(next(at for at, g in enumerate(groups) if name in g) for name in sources)
-        )
-        return [self._subtopology(number, groups[at]) for number, at in enumerate(ordered)]
+        indexes = (next(index for index, group in enumerate(groups) if name in group) for name in sources)
+        ordered = list(dict.fromkeys(indexes))
+        return [self._subtopology(number, groups[index]) for number, index in enumerate(ordered)]
 
     def _subtopology(self, number: int, names: set[str]) -> Subtopology:
         nodes = tuple(node for node in self.nodes.values() if node.name in names)
