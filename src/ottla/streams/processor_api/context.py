@@ -102,7 +102,7 @@ class BaseContext:
 
     @property
     def partition(self) -> int:
-        """The task's partition, which every record that it reads comes from."""
+        """The task's partition. Every record that the task reads comes from this partition."""
         return self._task.partition
 
     @property

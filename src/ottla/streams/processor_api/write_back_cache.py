@@ -76,5 +76,5 @@ def _is_equal(first: Any, second: Any, format_: Serde[Any]) -> bool:
     with suppress(ValueError):  # NumPy arrays have no truth value
         if first == second:
             return True
-    # If `__eq__` is missing.
+    # Fall back to comparing the bytes, for classes without a usable `__eq__`.
     return second is not None and format_.serialize(first) == format_.serialize(second)

@@ -47,7 +47,7 @@ class CaughtUp(NamedTuple):
     wall_ms: int
     """The task has processed every record written before this time."""
     held_ms: int
-    """The event time of the earliest result that an upstream task is still holding back, or TIME_MAX."""
+    """The earliest event time at which a result held back by an upstream task is due, or TIME_MAX."""
 
 
 @dataclass(slots=True)

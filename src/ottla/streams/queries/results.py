@@ -65,7 +65,7 @@ def result_as_json(query: KeyQuery, result: Result, format_: Serde[Any], *, with
 
 
 def _as_json(format_: Serde[Any], value: Any) -> Raw:
-    """Convert a value to JSON. Stored JSON passes through, and non-JSON values become Base64."""
+    """Convert a value to JSON. Stored JSON is unchanged, and values that JSON can't express are Base64."""
     if isinstance(value, float):  # `mean` produces a float subclass
         return Raw(json.encode(float(value)))
     if format_name(format_) == "JSON":

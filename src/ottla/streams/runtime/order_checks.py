@@ -118,9 +118,8 @@ class OrderChecks:
         Safe to call from any thread.
         """
         for upstream, _ in self._checks.copy().values():
-            if (
-                standstill := upstream.standstill
-            ) and self._now_s() - standstill.since_s >= stall_timeout_ms / 1000:
+            standstill = upstream.standstill
+            if standstill and self._now_s() - standstill.since_s >= stall_timeout_ms / 1000:
                 reason = _HELD_BACK if standstill.offset is None else _UNPROCESSED
                 return reason.format(offset=standstill.offset, partition=standstill.partition)
         return ""

@@ -25,7 +25,7 @@ _log = logging.getLogger("ottla.streams")
 async def purge_repartition_topics(
     cluster: Cluster, topology: Topology, tasks: Callable[[], Iterable[StreamTask]]
 ) -> None:
-    """Every 30 seconds until cancelled, delete the records that `tasks` have committed."""
+    """Every 30 seconds until cancelled, delete the records before the committed offsets of `tasks`."""
     topics = set(map(topology.topic, topology.repartition_topics))
     while True:
         inputs = [

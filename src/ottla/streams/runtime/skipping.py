@@ -142,7 +142,7 @@ class Skipper:
 
 
 def _as_record(work: Work, now_ms: int) -> RawRecord:
-    """Convert failed work to the record for its dead letter, using the step name as the topic."""
+    """Return the record for a dead letter. For work without an input record, its topic is the step name."""
     if isinstance(work, HeldResult):
         return ConsumerRecord(
             work.step, work.partition, NO_OFFSET, now_ms, work.key, work.value, work.headers

@@ -228,7 +228,7 @@ class TaskExecutor:
         return [feeder for feeder in self._free_feeders() if not feeder.task.pipeline.is_halted]
 
     async def renew_offsets(self, membership: Membership) -> None:
-        """Commit offsets to keep them from expiring, without running steps. Skips backing-off tasks."""
+        """Commit offsets to keep them from expiring, except for tasks that are backing off. Runs no steps."""
         assert not self._is_in_transaction, "an executor is not used again after an error"
 
         self._is_in_transaction = True

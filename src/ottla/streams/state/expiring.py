@@ -40,7 +40,7 @@ class ExpiringStore(KeyValueStore[K, V]):
 def key_value_store(
     key: Serde[Any], value: Serde[Any], ttl: timedelta | None
 ) -> Callable[[Storage, ChangelogWriter], KeyValueStore[Any, Any]]:
-    """Return a factory for a key-value store, whose values expire if `ttl` is set."""
+    """Return a factory for a key-value store whose values expire if `ttl` is set."""
     if ttl is None:
         return partial(KeyValueStore, key, value)
     check_positive(ttl, "ttl")

@@ -110,7 +110,10 @@ class VersionedStore(Generic[K, V]):
         return time_ms < self._stream_time_ms - self._history_ms
 
     def versions(self, key: K, from_ms: int, to_ms: int) -> Iterator[Version[V]]:
-        """Iterate over the values that were valid at any time from `from_ms` to `to_ms`, oldest first."""
+        """Iterate over the values that were valid at any time from `from_ms` to `to_ms`, oldest first.
+
+        Values that have expired from the history are omitted.
+        """
         key_bytes = self._key.serialize(key) or b""
         from_ms = max(from_ms, self._stream_time_ms - self._history_ms)
         earlier = self._all_ending_after(key_bytes, from_ms) if from_ms <= to_ms else ()

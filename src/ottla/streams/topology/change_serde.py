@@ -14,7 +14,7 @@ _BOTH = 2
 
 
 class ChangeSerde:
-    """The serde for (new, old) value pairs, either of which may be None."""
+    """The serde for (new, old) value pairs. One of the two values may be None, but not both."""
 
     def __init__(self, value: Serde[Any]) -> None:
         self._value = value

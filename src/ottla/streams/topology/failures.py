@@ -25,7 +25,7 @@ IN_EVENT_LOOP = (
 
 
 class InvalidResult(TypeError):
-    """A result can't be written, because it has the wrong type for its topic or exceeds its limits."""
+    """A result can't be written: it doesn't match its topic's type or violates the topic's limits."""
 
 
 class BufferFull(Exception):

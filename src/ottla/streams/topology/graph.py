@@ -274,7 +274,7 @@ class Topology:
     async_steps: dict[str, int] = field(default_factory=dict)
     """The maximum number of concurrent calls for each asynchronous step."""
     timed_steps: set[str] = field(default_factory=set)
-    """The custom processors, which are the only steps that can set timers."""
+    """The custom processors, which are the only steps that can set timers with `call_every`."""
     has_record_cache: bool = False
     table_serdes: dict[str, tuple[Serde[Any], Serde[Any]]] = field(default_factory=dict)
     """The key and value serdes for each step that forwards a stored table's changes."""
