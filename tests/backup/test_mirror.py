@@ -466,7 +466,7 @@ def test_a_second_restore_explains_how_to_take_over_the_stores_from_the_first(ha
         await site.lose_and_restore()
         await site.hand_over(site.mirror)
         await site.lose_and_restore(earlier.point_ms)
-        with pytest.raises(BackupError, match="empty the object `owner`"):
+        with pytest.raises(BackupError, match="empty the `owner` object"):
             await site.hand_over(site.mirror, has_backup=has_backup)
         del site.store.objects["owner"]
         site.mirror.objects["owner"] = b""

@@ -336,7 +336,7 @@ async def test_reverting_the_store_to_a_snapshot_leaves_no_gap_in_the_standby(si
     await site.back_up()
     await standby.follow()
     site.store.objects = snapshot
-    with pytest.raises(StoreUnavailable, match="no restore point since"):
+    with pytest.raises(StoreUnavailable, match="not created a restore point since"):
         await standby.follow()
     for value in "cd":
         await site.write(value)

@@ -140,7 +140,7 @@ def test_the_suggested_commands_delete_a_user_that_is_not_a_broker_after_all(she
         ("acls allow ana read", "", 2, "--topic"),
         ("acls allow '' read --topic t", "", 2, "empty"),
         ("acls allow ana reed --topic t", "", 2, "not one of the operations"),
-        ("acls allow ana write --group g", "", 2, "only the operations"),
+        ("acls allow ana write --group g", "", 2, "only supports the operations"),
         ("acls allow ana read --topic t --host ward", "", 2, "IPv4"),
         ("acls deny ana read --topic '*-dlq' --yes", "", 2, "only at the end"),
         ("acls deny ana read --topic a,b --yes", "", 2, "repeat the option"),

@@ -69,7 +69,7 @@ def test_requests_use_the_highest_common_version() -> None:
 
 def test_an_api_that_the_node_does_not_support_is_an_error() -> None:
     connection = opened(heartbeat=(0, 4), create_topics=(90, 99))
-    with pytest.raises(UnsupportedVersion, match="The node does not support a version of CREATE_TOPICS"):
+    with pytest.raises(UnsupportedVersion, match="The node does not support any version of CREATE_TOPICS"):
         connection.request(CreateTopicsRequest(), "token")
     with pytest.raises(UnsupportedVersion, match="The node does not support CREATE_TOPICS"):
         opened().request(CreateTopicsRequest(), "token")

@@ -49,7 +49,7 @@ def test_an_outage_is_logged_when_it_begins_and_when_it_ends(caplog: pytest.LogC
     asyncio.run(story())
     lost, found = [record.getMessage() for record in caplog.records if "onnection to" in record.getMessage()]
     assert lost.endswith("Node may not be available.")
-    assert found.endswith("is established again.")
+    assert found.endswith("was re-established.")
 
 
 def test_a_name_lookup_that_fails_after_a_timeout_is_not_reported_as_an_error() -> None:

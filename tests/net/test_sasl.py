@@ -33,10 +33,10 @@ def test_scram_escapes_the_separators_in_a_user_name() -> None:
 @pytest.mark.parametrize(
     ("challenge", "message"),
     [
-        (first_challenge(nonce="another"), "nonce of another authentication"),
-        (first_challenge(nonce=NONCE), "nonce of another authentication"),
-        (first_challenge(iterations=1), "asks for 1 iterations"),
-        (first_challenge(iterations=2**31), "asks for 2147483648 iterations"),
+        (first_challenge(nonce="another"), "nonce from a different authentication"),
+        (first_challenge(nonce=NONCE), "nonce from a different authentication"),
+        (first_challenge(iterations=1), "requested 1 iterations"),
+        (first_challenge(iterations=2**31), "requested 2147483648 iterations"),
         (b"r=x", "invalid SCRAM message"),
         (b"\xff", "invalid SCRAM message"),
         (b"nothing", "invalid SCRAM message"),

@@ -144,7 +144,7 @@ def test_equivalent_spellings_of_a_value_do_not_count_as_changes(operator: Opera
         ("users: {b: {}}", "needs a password"),
         ("users: {b: {password: !env UNSET_VARIABLE}}", "UNSET_VARIABLE is not set"),
         ("acls: {b: [{allow: read, topic: *}]}", "Put quotes"),
-        ("acls: {b: [{allow: write, group: g}]}", "A group has only the operations"),
+        ("acls: {b: [{allow: write, group: g}]}", "A group only supports the operations"),
         ("quotas: [{ip: 10.0.0.1, producer_byte_rate: 1}]", "quota of ip 10.0.0.1: "),
         ("schemas: {b: {file: schemas/patient.avsc}}", "schema b: "),
     ],

@@ -137,7 +137,11 @@ def test_a_move_to_a_lost_broker_is_redirected() -> None:
         (cluster([UP]), WITHOUT_1, "No running broker"),
         (cluster([UP, Broker(free_bytes=GB)], partition(1, size=GB)), WITHOUT_1, "broker 2 has no room"),
         (cluster([UP, UP], partition(1)._replace(leader=None)), WITHOUT_1, "orders-0 has no leader"),
-        (cluster([UP, Broker(is_up=False)], partition(1, 2)), BALANCE, "Broker 2 has replicas, and is down"),
+        (
+            cluster([UP, Broker(is_up=False)], partition(1, 2)),
+            BALANCE,
+            "Broker 2 hosts replicas, but is down",
+        ),
         (cluster([UP, Broker("a")]), BALANCE, "Broker 1 has no broker.rack"),
         (cluster([UP]), Goal(topics=frozenset({"typo"})), "no topic typo"),
         (cluster([UP, UP], partition(1, 2)._replace(min_isr=2)), Goal(replication_factor=1), "min.insync"),

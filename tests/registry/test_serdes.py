@@ -137,7 +137,7 @@ def test_a_serde_rejects_a_subject_that_maps_its_schema_to_a_different_id(url: s
     for name in ("first", "second", "app-top-changelog", "app-top-repartition"):
         Topic(name, value=serde).register_blocking()
     with pytest.raises(
-        RegistryError, match=r"id 1 in owned-value.*2 of first-value. Create a serde for each"
+        RegistryError, match=r"id 1 in owned-value.*2 from first-value. Create a separate serde for each"
     ):
         Topic("owned", value=serde).register_blocking()
 

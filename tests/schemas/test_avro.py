@@ -60,7 +60,7 @@ def test_a_conflict_names_its_field_and_its_rule(reader: Any, writer: Any, expec
     [
         (record(a="Bed"), "`Bed` is not defined"),
         (record(a=record()), "defined twice"),
-        (record(**{"a-b": "int"}), "`a-b` is not a name"),
+        (record(**{"a-b": "int"}), "`a-b` is not a valid name"),
         (["int", "int"], "the branch `int` twice"),
         ([["int"]], "contains a union"),
         (enum("A", "A"), "`A` appears twice"),

@@ -92,10 +92,10 @@ def test_the_lenient_policy_lets_an_open_schema_gain_and_lose_an_optional_proper
 @pytest.mark.parametrize(
     ("schema", "reason"),
     [
-        ({"$ref": "http://127.0.0.1:9/a.json"}, "fetches nothing"),
-        ({"$ref": "file:///etc/passwd"}, "fetches nothing"),
+        ({"$ref": "http://127.0.0.1:9/a.json"}, "doesn't fetch"),
+        ({"$ref": "file:///etc/passwd"}, "doesn't fetch"),
         ({"$ref": "#/nowhere"}, "has no target"),
-        ({"anyOf": [{"$ref": "#"}]}, "leads to itself"),
+        ({"anyOf": [{"$ref": "#"}]}, "refers to itself"),
         ({"type": "int"}, "`int` is not a type"),
         ({"minLength": "1"}, "must have the type integer"),
         ({"properties": {"a": "string"}}, "`string` is not a schema"),

@@ -79,7 +79,7 @@ def test_a_removed_user_is_refused_when_the_session_ends(
 
 def test_a_password_file_without_users_is_refused(tmp_path: Path) -> None:
     (tmp_path / "users").touch()
-    with pytest.raises(ConfigException, match="has no user"):
+    with pytest.raises(ConfigException, match="doesn't contain any users"):
         PasswordFile(tmp_path / "users")
 
 
@@ -88,7 +88,7 @@ def test_credentials_do_not_leave_the_machine_without_tls() -> None:
         async with aclosing(HttpClient(allows_plain=False)) as peers:
             await peers.call("GET", "http://other.example:80", "/", timeout_s=1, headers={})
 
-    with pytest.raises(PeerUnreachable, match="has no TLS"):
+    with pytest.raises(PeerUnreachable, match="doesn't use TLS"):
         asyncio.run(ask())
 
 
@@ -118,7 +118,7 @@ def test_only_named_certificates_log_in(cluster: WithLogins) -> None:
 @pytest.mark.integration
 def test_client_certificates_need_a_trust_store(cluster: WithLogins) -> None:
     tls = TlsSettings(str(cluster.certificates.server), client_auth="required")
-    with pytest.raises(ConfigException, match="need a trust store"), service_at("https", tls=tls):
+    with pytest.raises(ConfigException, match="require a trust store"), service_at("https", tls=tls):
         pass
 
 

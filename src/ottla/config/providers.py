@@ -55,7 +55,10 @@ def resolve_variables(
         is_withheld = is_among(_source(variable, defining), withheld)
         resolved = None if is_withheld else provider(variable["path"] or "", variable["key"])
         if resolved is None:
-            _log.warning("%s is not replaced: it has no value, or its provider may not read it", variable[0])
+            _log.warning(
+                "%s was not substituted: it has no value, or its provider is not allowed to read it",
+                variable[0],
+            )
         return variable[0] if resolved is None else resolved
 
     return {key: _VARIABLE.sub(value, text) if by_name else text for key, text in properties.items()}
@@ -139,7 +142,7 @@ def _from_file(path: Path, key: str) -> str | None:
     try:
         return parse_properties(path.read_bytes(), "utf-8").get(key)
     except (OSError, ValueError) as error:
-        reason = error.strerror if isinstance(error, OSError) else "it is not a properties file in UTF-8"
+        reason = error.strerror if isinstance(error, OSError) else "it is not a UTF-8 properties file"
         raise ConfigException(f"Could not read properties from file {path}: {reason}") from None
 
 

@@ -218,7 +218,7 @@ def definitions(configurable: Any) -> tuple[Definition, ...]:
         if kafka_type is None:
             raise ConfigException(
                 f"{configurable.__name__}.{member.name} is a setting, because it has an annotation. Give it "
-                "one of the types str, int, float, bool, list[str], Literal, Path and Secret, or begin its "
+                "one of the types str, int, float, bool, list[str], Literal, Path or Secret, or start its "
                 "name with an underscore."
             )
 
@@ -284,8 +284,8 @@ def _describe_attributes(class_: type) -> None:
         inherited = getattr(class_.__mro__[1], name, None)
         if inspect.isfunction(inherited) or isinstance(inherited, property):
             raise ConfigException(
-                f"The setting {class_.__name__}.{name} hides a part of its base class. Give it another name. "
-                f'`setting(key="{name}")` keeps its key.'
+                f"The setting {class_.__name__}.{name} shadows an attribute of its base class. Rename it, "
+                f'and use `setting(key="{name}")` to keep its key.'
             )
 
         is_private = name.startswith("_")

@@ -47,7 +47,10 @@ def ask_for_problem() -> str | None:
             connection.connect(_address())
             response = connection.recv(4096).decode(errors="replace")
         except (ConnectionRefusedError, FileNotFoundError):
-            return "No node or service has started in this container. Its log says what it waits for."
+            return (
+                "No node or service has started in this container. Check the log to see what it is waiting "
+                "for."
+            )
         except OSError:
             response = ""
 

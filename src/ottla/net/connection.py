@@ -99,7 +99,9 @@ class ClientConnection:
         lowest = max(lowest, theirs[0])
         highest = min(highest, theirs[1])
         if lowest > highest:
-            raise UnsupportedVersion(f"The node does not support a version of {_name(key)} that we know")
+            raise UnsupportedVersion(
+                f"The node does not support any version of {_name(key)} that this client supports"
+            )
         return highest
 
     def request(self, request: Message, token: Hashable, version: int | None = None) -> bytes:

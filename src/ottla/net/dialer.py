@@ -93,5 +93,5 @@ class Dialer:
             self._channels[channel] = None
         if address in self._unreachable:
             self._unreachable.remove(address)
-            _log.info("Connection to %s:%d is established again.", *address)
+            _log.info("Connection to %s:%d was re-established.", *address)
         return channel

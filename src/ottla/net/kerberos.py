@@ -14,7 +14,7 @@ try:
     import gssapi
 except (ImportError, OSError) as _error:  # OSError: the system's library is missing
     raise ConfigException(
-        f"GSSAPI needs the Python package gssapi: {_error}. {install_advice('kerberos')}"
+        f"GSSAPI requires the gssapi Python package: {_error}. {install_advice('kerberos')}"
     ) from _error
 
 
@@ -66,7 +66,7 @@ class GssapiClient:
             if not self._context.complete:
                 return self._context.step(challenge) or b""
             if not self._context.unwrap(challenge).message[0] & GSSAPI_NO_PROTECTION[0]:
-                raise ValueError("the node requires protection by Kerberos")
+                raise ValueError("the node requires Kerberos message protection")
             self._has_agreed = True
             return bytes(self._context.wrap(GSSAPI_NO_PROTECTION, encrypt=False).message)
         except gssapi.exceptions.GSSError as error:

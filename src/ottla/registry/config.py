@@ -14,7 +14,9 @@ class RegistryConfig(ServiceConfig):
     title = "The schema registry"
     client_prefix = "kafkastore."
     other_keys: ClassVar[KeyRules] = {
-        "authentication.method": "Remove it. Users log in with rest.password.file, or as users of Kafka.",
+        "authentication.method": (
+            "Remove it. Users log in with rest.password.file, or with their Kafka credentials."
+        ),
         "ssl.client.authentication": "Use ssl.client.auth.",
         "avro.compatibility.level": "Use schema.compatibility.level.",
     }

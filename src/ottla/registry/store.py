@@ -95,7 +95,8 @@ class Store:
                         failure = f" {error}"
 
         text = (
-            f"Kafka has not confirmed the change within {self._config.timeout_ms} ms. Send it again.{failure}"
+            f"Kafka did not confirm the change within {self._config.timeout_ms} ms. Retry the "
+            f"request.{failure}"
         )
         raise Refusal(Code.TIMED_OUT, text)
 

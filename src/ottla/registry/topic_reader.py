@@ -103,7 +103,10 @@ class TopicReader:
 
     async def _watch_outages(self) -> None:
         while await self._is_unavailable.wait():
-            _log.warning("%s can't be read. The registry serves the schemas that it has.", self._config.topic)
+            _log.warning(
+                "%s can't be read. The registry is serving the schemas that it has already loaded.",
+                self._config.topic,
+            )
             while not await self._try_catch_up():  # noqa: ASYNC110  # there is no event to wait for
                 await asyncio.sleep(_ERROR_PAUSE_S)
             _log.info("%s can be read again.", self._config.topic)

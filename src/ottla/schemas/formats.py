@@ -14,9 +14,9 @@ The packages are imported on first use, because Protobuf needs optional dependen
 """
 _OTHER_FORMAT: Final = Rule(
     "SCHEMA_TYPE_CHANGED",
-    "{reader} is {ours}, and {writer} is {theirs}.",
-    "Use a new topic for another format.",
-    "Use a new topic for another format.",
+    "{reader} is {ours}, but {writer} is {theirs}.",
+    "Use a new topic for a different format.",
+    "Use a new topic for a different format.",
 )
 _TOO_DEEP: Final = "its types are nested too deeply."
 

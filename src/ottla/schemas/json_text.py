@@ -11,7 +11,7 @@ _DEPTH_MAX: Final = 128
 
 def read_json(text: str) -> Any:
     """Parse JSON, rejecting excessive nesting. Raises InvalidSchema."""
-    too_deep = InvalidSchema(f"it has more than {_DEPTH_MAX} levels.")
+    too_deep = InvalidSchema(f"it is nested more than {_DEPTH_MAX} levels deep.")
     try:
         value = json.decode(text)
     except RecursionError:

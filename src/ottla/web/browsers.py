@@ -10,7 +10,7 @@ from ottla.web.errors import HttpError
 
 HEADERS = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff", "Server": "Ottla"}
 """The headers that are added to every response."""
-_FOREIGN = "This service does not take requests from pages of other sites."
+_FOREIGN = "This service does not accept cross-site requests."
 _parse_address = lru_cache(maxsize=16)(ip_address)
 
 
@@ -21,7 +21,7 @@ def check_host(host: str, names: Collection[str]) -> None:
         if name != "localhost" and name not in names:
             _parse_address(name)
     except ValueError:
-        text = "This service does not know the host name of the request. Use localhost or an IP address."
+        text = "This service does not recognize the request's host name. Use localhost or an IP address."
         raise HttpError(HTTPStatus.FORBIDDEN, text) from None
 
 

@@ -74,7 +74,9 @@ class HttpClient:
 
         url = urlsplit(base_url)
         if not (self._allows_plain or is_private(base_url)):
-            raise PeerUnreachable(f"{base_url} is not asked, because it has no TLS.", may_have_arrived=False)
+            raise PeerUnreachable(
+                f"The request was not sent to {base_url}, because it doesn't use TLS.", may_have_arrived=False
+            )
 
         if self._session is None:
             self._session = ClientSession(cookie_jar=DummyCookieJar(), max_field_size=_HEADER_BYTES_MAX)

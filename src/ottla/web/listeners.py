@@ -46,14 +46,14 @@ def parse_listener(text: str) -> Listener:
     """Parse a URL such as `https://host:8083`. Raises ValueError."""
     url = urlsplit(text.strip())
     if url.scheme not in ("http", "https") or url.port is None or url.path not in ("", "/"):
-        raise ValueError("A listener has the form http://HOST:PORT or https://HOST:PORT")
+        raise ValueError("A listener must have the form http://HOST:PORT or https://HOST:PORT")
     return Listener(url.scheme, url.hostname or "", url.port)
 
 
 def parse_listeners(key: str, urls: list[str]) -> list[Listener]:
     """Parse the value of the setting `key`. Raises ConfigException."""
     if not urls:
-        raise invalid(key, "", "Give an address, such as http://localhost:8083")
+        raise invalid(key, "", "Specify an address, such as http://localhost:8083")
     try:
         return [parse_listener(url) for url in urls]
     except ValueError as error:

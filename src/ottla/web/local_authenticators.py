@@ -21,7 +21,9 @@ class PasswordFile:
         """Check that the file defines at least one user. Raises ConfigException."""
         self._path = path
         if not any(self._read().values()):
-            raise ConfigException(f"The password file {path} has no user. Add a line `NAME: PASSWORD`.")
+            raise ConfigException(
+                f"The password file {path} doesn't contain any users. Add a line `NAME: PASSWORD`."
+            )
 
     async def verify(self, credentials: Credentials) -> User:
         try:
@@ -32,7 +34,7 @@ class PasswordFile:
 
         if compare_digest(expected.encode(errors="replace"), credentials.password.encode()) and expected:
             return User(credentials.name)
-        raise unauthenticated("Log in with a name and a password from the password file of this service.")
+        raise unauthenticated("Log in with a name and password from this service's password file.")
 
     def _read(self) -> dict[str, str]:
         try:
@@ -56,5 +58,7 @@ class CertificateAuthenticator:
         if not credentials.subject:
             raise HttpError(HTTPStatus.UNAUTHORIZED, "Connect with HTTPS and a client certificate.")
         if self._subjects is not None and credentials.subject not in self._subjects:
-            raise HttpError(HTTPStatus.FORBIDDEN, f"The certificate of {credentials.subject} has no access.")
+            raise HttpError(
+                HTTPStatus.FORBIDDEN, f"The certificate of {credentials.subject} is not authorized."
+            )
         return User(credentials.subject)

@@ -55,7 +55,7 @@ class Request:
         except json.JSONDecodeError as error:
             raise HttpError(HTTPStatus.BAD_REQUEST, f"The body is not JSON: {error}.") from None
         except (ValueError, RecursionError):
-            text = "The body has an invalid character or number, or is nested too deeply."
+            text = "The body contains an invalid character or number, or is nested too deeply."
             raise HttpError(HTTPStatus.BAD_REQUEST, text) from None
         return value
 

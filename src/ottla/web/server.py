@@ -119,7 +119,7 @@ class _Stages:
 
         headers = browsers.check_origin(request.headers, host, service.allowed_origins)
         if headers and request.method not in ("OPTIONS", *service.allowed_methods):
-            raise HttpError(HTTPStatus.FORBIDDEN, f"Pages of other sites may not use {request.method}.")
+            raise HttpError(HTTPStatus.FORBIDDEN, f"Cross-site {request.method} requests are not allowed.")
         return headers and {**headers, "Access-Control-Allow-Methods": ", ".join(service.allowed_methods)}
 
     async def _handle(self, request: web.BaseRequest) -> Response:

@@ -42,8 +42,8 @@ def listener_context(settings: TlsSettings) -> CurrentContext:
         settings.truststore_location or settings.truststore_certificates
     ):
         raise ConfigException(
-            "Client certificates need a trust store, or any certificate of a public authority could log in. "
-            "Set ssl.truststore.location."
+            "Client certificates require a trust store. Without one, any certificate from a public "
+            "authority could be used to log in. Set ssl.truststore.location."
         )
 
     try:

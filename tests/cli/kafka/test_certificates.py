@@ -46,8 +46,8 @@ def test_invalid_arguments_are_rejected_with_a_hint(arguments: tuple[str, ...]) 
 @pytest.mark.parametrize(
     ("arguments", "reason"),
     [
-        (("",), "The name '' must have 1 to 64 characters."),
-        (("x" * 65,), "must have 1 to 64 characters."),
+        (("",), "The name '' must be 1 to 64 characters long."),
+        (("x" * 65,), "must be 1 to 64 characters long."),
         (("node", "höst"), "'höst' is not a host name or an IP address."),
         (("node", "localhost:9092"), "'localhost:9092' is not a host name or an IP address."),
     ],

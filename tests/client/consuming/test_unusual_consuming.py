@@ -157,7 +157,7 @@ def test_a_deleted_topic_is_reported(ottla_servers: str, topic: str) -> None:
         ):
             assert (await anext(aiter(consumer))).value == 0
             await admin.delete_topics([topic])
-            with pytest.raises(ApiError, match="Topics that do not exist"):
+            with pytest.raises(ApiError, match="These topics still do not exist"):
                 await consumer.poll()
 
     run(work)

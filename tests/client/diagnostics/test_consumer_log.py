@@ -12,7 +12,7 @@ from tests.support.waiting import wait_until_async
 
 def test_losing_and_regaining_all_brokers_are_each_logged_once(caplog: pytest.LogCaptureFixture) -> None:
     def warnings() -> list[str]:
-        return [each.message for each in caplog.records if "The connection to" in each.message]
+        return [each.message for each in caplog.records if "brokers at" in each.message]
 
     async def live() -> None:
         await machine.start()
@@ -30,8 +30,8 @@ def test_losing_and_regaining_all_brokers_are_each_logged_once(caplog: pytest.Lo
     machine = single_node(world)
     world.run(live())
     assert warnings() == [
-        f"The connection to all brokers at {servers} is lost. Trying again.",
-        f"The connection to the brokers at {servers} is restored.",
+        f"Lost the connection to all brokers at {servers}. Retrying.",
+        f"Reconnected to the brokers at {servers}.",
     ]
 
 

@@ -83,8 +83,8 @@ async def _async_generator(_: object) -> AsyncIterator[None]:
     ("base", "body", "advice"),
     [
         (Sink, {"__init__": lambda _: None}, "in `open`"),
-        (Sink, {"__annotations__": {"flush": bool}, "flush": True}, "another name"),
-        (Source, {"__annotations__": {"task": str}}, "another name"),
+        (Sink, {"__annotations__": {"flush": bool}, "flush": True}, "Rename it"),
+        (Source, {"__annotations__": {"task": str}}, "Rename it"),
         (Sink, {"write": _generator}, "must not `yield`"),
         (Sink, {"flush": _async_generator}, "must not `yield`"),
         (Source, {"run": _async_generator}, "must not `yield`"),

@@ -147,7 +147,7 @@ def test_invalid_stores_are_rejected_with_a_reason(files: Certificates, tmp_path
 
 def test_unknown_cipher_suites_are_rejected(files: Certificates) -> None:
     settings = TlsSettings(keystore_location=str(files.server), cipher_suites=("TLS_RSA_NONSENSE",))
-    with pytest.raises(TlsError, match=r"ssl\.cipher\.suites has no suite .*: TLS_RSA_NONSENSE"):
+    with pytest.raises(TlsError, match=r"None of the suites in ssl\.cipher\.suites .*: TLS_RSA_NONSENSE"):
         server_context(settings)
 
 

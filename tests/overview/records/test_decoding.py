@@ -258,7 +258,7 @@ def test_a_decimal_is_written_shown_and_found_as_a_number(number: str) -> None:
 @pytest.mark.parametrize("number", ["1.005", "1e18", "1e999999999", '"NaN"', "true"])
 def test_a_number_that_a_decimal_can_not_hold_is_refused(number: str) -> None:
     name = int.from_bytes(value_of(with_field(DECIMAL), b""))
-    with pytest.raises(ReadRefused, match="2 after the point"):
+    with pytest.raises(ReadRefused, match="2 decimal places"):
         encode(Draft("schema", f'{{"a": {number}}}', str(name)), Schemas(REGISTRY))
 
 

@@ -93,7 +93,7 @@ def test_a_certificate_of_the_cluster_does_not_suffice_to_query(cluster: WithLog
         async with counter(id_, application_server=f"127.0.0.1:{free_ports(1)[0]}", **settings)[0]:
             await wait_for_counts(*counter(id_, **settings))
             other, totals = counter(id_, application_server_keystore_location=str(files.client), **settings)
-            with pytest.raises(QueryFailed, match="CN=client has no access"):
+            with pytest.raises(QueryFailed, match="CN=client is not authorized"):
                 await other.get(totals, "ana")
 
     run(work)

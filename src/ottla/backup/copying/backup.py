@@ -325,7 +325,7 @@ class Backup:
         self._omissions = omissions
 
         if self._problem:
-            _log.warning("The backup is creating restore points again.")
+            _log.warning("The backup resumed creating restore points.")
             self._problem = ""
         await self._on_point(series.manifest)
 
@@ -356,5 +356,5 @@ class Backup:
 
     def _report(self, problem: str) -> None:
         if problem != self._problem:
-            _log.warning("The backup can't create a restore point, but keeps trying. %s", problem)
+            _log.warning("The backup can't create a restore point and will retry. %s", problem)
         self._problem = problem

@@ -47,7 +47,7 @@ class Clocks:
         if (cluster_ms := self._cluster_ms) is None:
             return (
                 "The backup can't read the cluster's clock, so it won't delete old copies. It needs an "
-                "active controller, and Describe on the cluster."
+                "active controller and the Describe permission on the cluster."
             )
 
         if abs(ahead_ms := wall_ms() - cluster_ms) <= TOLERANCE_MS:

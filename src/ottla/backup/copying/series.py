@@ -111,8 +111,8 @@ class Series:
             self._busy |= busy
             self._sampling_s = min(2 * self._sampling_s, _SAMPLING_MAX_S)
             raise UnstableCluster(
-                "A transactional producer was committing whenever the backup read the offsets. Check that "
-                "all partitions have enough replicas in sync, and run the backup near the brokers."
+                "A transactional producer was committing every time the backup read the offsets. Check "
+                "that all partitions have enough in-sync replicas, and run the backup close to the brokers."
             )
         self._busy = busy
         self._sampling_s = max(0.8 * self._sampling_s, _SAMPLING_MIN_S)
@@ -233,8 +233,8 @@ class Series:
         check_cluster_id(view, self._cluster_id)
         if has_lost_all_topics:
             raise UnstableCluster(
-                "The cluster shows none of the topics in the backup. If it has lost its disks, restore it. "
-                "If it is another cluster with the same id, choose a new URL."
+                "None of the topics in the backup were found in the cluster. If the cluster lost its "
+                "disks, restore it. If it is a different cluster with the same id, choose a new URL."
             )
 
 
@@ -242,6 +242,6 @@ def check_cluster_id(view: ClusterView, backup_of: str) -> None:
     """Raise BackupError unless the brokers belong to the cluster that is backed up at the URL."""
     if view.cluster_id != backup_of:
         raise BackupError(
-            f"The URL contains the backup of the cluster {backup_of}, but this is the cluster "
-            f"{view.cluster_id}. Choose a new URL. A restored cluster needs a new URL too."
+            f"The URL contains a backup of cluster {backup_of}, but this is cluster {view.cluster_id}. "
+            "Choose a new URL. A restored cluster also needs a new URL."
         )

@@ -83,7 +83,8 @@ class HandOver:
             await catalog.catch_up()
             if keys and not catalog.partition_count:
                 raise BackupError(
-                    f"The cluster has no topic {REMOTE_LOG_METADATA_TOPIC}. Nothing was erased."
+                    f"The topic {REMOTE_LOG_METADATA_TOPIC} does not exist in the cluster. Nothing was "
+                    "erased."
                 )
             await delete_all(self._mirror, keys - {key for copy in catalog.copies() for key in keys_of(copy)})
 
@@ -103,14 +104,14 @@ class HandOver:
 
         if status is None:
             raise BackupError(
-                "The old backup is still needed: the new cluster shows no restore point. Start its backup. "
-                f"With ACLs, the backup must be allowed to write the topic {STATUS_PARTITION.topic}, and you "
-                "to read it."
+                "The old backup is still needed: no restore point was found for the new cluster. Start a "
+                "backup of the new cluster. If you use ACLs, the backup needs permission to write to the "
+                f"topic {STATUS_PARTITION.topic}, and you need permission to read it."
             )
         if status.age_ms > status.age_max_ms:
             raise BackupError(
-                "The old backup is still needed: the next restore point of the new cluster is overdue. "
-                "Check that its backup is running."
+                "The old backup is still needed: the new cluster's next restore point is overdue. Check "
+                "that its backup is running."
             )
         if status.omissions:
             raise IncompleteBackup(
@@ -160,8 +161,9 @@ async def store_warnings(cluster: Cluster, mirror_url: str) -> list[str]:
     brokers = [ConfigResource(ConfigResourceType.BROKER, str(node)) for node in sorted(cluster.view.nodes)]
     results = await call_each(cluster, (describe_configs([broker], names=[URL]) for broker in brokers))
     return [
-        f"Broker {broker.name} has {URL}={entry.value}. Unless that is the same store as {mirror_url}, the "
-        "broker uploads nothing, and may lack history. Correct --mirror, or that setting."
+        f"Broker {broker.name} is configured with {URL}={entry.value}. Unless that is the same store as "
+        f"{mirror_url}, the broker won't upload anything and may be missing history. Correct either "
+        "--mirror or that setting."
         for described in filter(None, results)
         for broker, entries in described.items()
         for entry in entries
@@ -176,6 +178,6 @@ def _normalize_url(url: str) -> str:
 def _handed_over_error(store: str, successor: str) -> BackupError:
     return BackupError(
         f"The {store} was already handed over to the cluster {successor}, which may have deleted history "
-        "since. To replace that cluster, stop it permanently, empty the object `owner` in the mirror, "
-        "delete the one in the backup, and repeat this command."
+        "since then. To replace that cluster, stop it permanently, empty the `owner` object in the mirror, "
+        "delete the `owner` object in the backup, and run this command again."
     )

@@ -178,8 +178,9 @@ class Mirror:
         await self._check_owner()
         if await self._claimant.is_shared():
             _log.warning(
-                "Erased records stay in the mirror until the --keep of its previous backup has passed. If "
-                "you have deleted that backup, delete all objects in %s/ in the mirror except the last one.",
+                "Erased records stay in the mirror until the previous backup's --keep period has passed. "
+                "If you have deleted that backup, delete all objects in %s/ in the mirror except the last "
+                "one.",
                 CLAIMS,
             )
             return

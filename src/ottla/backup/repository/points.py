@@ -84,7 +84,7 @@ async def _length_at(repository: Repository, series: int, at_ms: int) -> int:
         try:
             is_later = (await repository.manifest(series, middle)).point_ms > at_ms
         except DamagedObject as damage:
-            _log.warning("%s Only earlier restore points of its series can be used.", damage)
+            _log.warning("%s Only earlier restore points in the same series can be used.", damage)
             is_later = True
 
         if is_later:

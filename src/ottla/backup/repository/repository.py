@@ -87,7 +87,7 @@ class Repository:
             await store.create(_HEADER, msgspec.json.encode(header))
         elif _HEADER not in names:
             raise BackupError(
-                f"The URL contains {names[0]}, but no backup. Choose an empty directory or prefix."
+                f"The URL contains {names[0]}, but not a backup. Choose an empty directory or prefix."
             )
 
         return await cls.open(store, secret)
@@ -232,7 +232,7 @@ class Repository:
         if successor := await self.successor():
             raise ClusterReplaced(
                 f"The cluster {self.cluster_id} was replaced by the cluster {successor}, which was restored "
-                "from this backup. Stop the old cluster, and give the backup of the new cluster a new URL."
+                "from this backup. Stop the old cluster, and back up the new cluster to a new URL."
             )
         await self.check_present(series, numbers)
 
@@ -252,11 +252,13 @@ class Repository:
         header, *manifests = await asyncio.gather(*map(self._store.get, [_HEADER, *paths]))
         if header != self._header:
             raise StoreUnavailable(
-                f"The URL no longer contains this backup: {_HEADER} is missing or replaced. Mount the store "
-                "again, or start a backup with a new URL."
+                f"The URL no longer contains this backup: {_HEADER} is missing or was replaced. Remount the "
+                "store, or start a backup with a new URL."
             )
         if None in manifests:
-            raise StoreUnavailable(f"The store has lost the object {paths[manifests.index(None)]}.")
+            raise StoreUnavailable(
+                f"The object {paths[manifests.index(None)]} has disappeared from the store."
+            )
 
     async def content(self, path: str) -> bytes:
         """Read an object and return its unsealed content."""

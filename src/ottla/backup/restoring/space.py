@@ -27,7 +27,7 @@ def require_space(nodes: Sequence[NodeToRestore], size: int) -> None:
         directories = ", ".join(log_dir for node in nodes for log_dir in node.config.log_dirs)
         raise BackupError(
             f"The restore needs at least {size:,} bytes in {directories}, but only {free_bytes:,} are free. "
-            "Make room, or choose larger disks. Nothing was changed."
+            "Free up space, or use larger disks. Nothing was changed."
         )
 
 

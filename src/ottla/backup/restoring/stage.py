@@ -59,7 +59,10 @@ async def find_stage(config: NodeConfig, cluster_id: str, print_line: Callable[[
 
         if not doubts:
             return Stage.NEVER_RAN
-        print_line(f"Waiting for the controllers to say whether to restore this node. {' '.join(doubts)}")
+        print_line(
+            "Waiting for the controllers to determine whether this node needs to be restored. "
+            f"{' '.join(doubts)}"
+        )
         await asyncio.sleep(_RETRY_S)
 
 

@@ -69,7 +69,7 @@ class Standby:
             return "The standby has no restore point yet."
         point_ms = self._newest.manifest.point_ms
         if abs(wall_ms() - point_ms) > AGE_MAX_MS:
-            return f"The standby is behind: it has the state as of {time_text(point_ms)}."
+            return f"The standby is behind: its latest restore point is from {time_text(point_ms)}."
         return self._lack(self._newest) or self._tier_problem or None
 
     async def run(self, progress: ProgressCallback = no_progress, interval_s: float = 5) -> None:
@@ -84,7 +84,7 @@ class Standby:
                 if not (self.point or isinstance(error, StoreUnavailable | DamagedObject)):
                     raise
                 self._repository = None
-                problem = f"The standby is falling behind, but keeps trying. {error}"
+                problem = f"The standby is falling behind and will retry. {error}"
 
             await self.rehearse()
             if (problem := problem or self.problem() or "") != logged:
@@ -175,7 +175,7 @@ class Standby:
 
         held_ms = self._newest.manifest.point_ms
         if last is None or last.point_ms < held_ms:
-            raise StoreUnavailable(f"The backup has no restore point since {time_text(held_ms)}.")
+            raise StoreUnavailable(f"The backup has not created a restore point since {time_text(held_ms)}.")
         if self._lack(self._newest):
             return [(last.series, last.point_number)]
 

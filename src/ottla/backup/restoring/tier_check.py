@@ -85,6 +85,6 @@ async def require_mirror(settings: StoreSettings, store: ObjectStore, cluster_id
     """Raise BackupError unless the store is the cluster's mirror. May raise StoreUnavailable."""
     if not await is_mirror_of(store, cluster_id, settings.key_prefix):
         raise BackupError(
-            f"The store {settings.url} is not the mirror, whose object `owner` says "
+            f"The store {settings.url} is not the mirror: the mirror's `owner` object contains "
             f"`{mirror_owner(cluster_id)}`. Set {URL} to the backup's --mirror."
         )

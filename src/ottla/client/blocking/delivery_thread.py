@@ -71,7 +71,7 @@ class DeliveryThread:
                     notify(callback, argument)
                 except (SystemExit, KeyboardInterrupt):
                     _log.error(
-                        "The function on_delivery can't exit the program, because it runs in a thread."
+                        "The on_delivery callback can't exit the program, because it runs in a thread."
                     )
         finally:
             self._has_ended = True

@@ -423,7 +423,7 @@ class Cluster:
             _log.info("Connected to node %d at %s:%d.", node.id, node.host, node.port)
         if self._is_cut_off:
             self._is_cut_off = False
-            _log.warning("The connection to the brokers at %s is restored.", self.address)
+            _log.warning("Reconnected to the brokers at %s.", self.address)
 
     def _note_failure(self, node: NodeAddress, failures: int) -> None:
         backoff = Backoff(self.settings.reconnect_backoff_ms, self.settings.reconnect_backoff_max_ms)
@@ -445,7 +445,7 @@ class Cluster:
         has_tried_all = self._failures.keys() >= self.view.nodes.keys()
         if self._channels and has_tried_all and not self.is_connected and not self._is_cut_off:
             self._is_cut_off = True
-            _log.warning("The connection to all brokers at %s is lost. Trying again.", self.address)
+            _log.warning("Lost the connection to all brokers at %s. Retrying.", self.address)
 
 
 def _read(call: Call[Result], response: Any) -> Result:

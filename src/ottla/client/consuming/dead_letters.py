@@ -51,7 +51,7 @@ class DeadLetters:
             _log.warning("%s stays a dead letter: %s", described(record), loggable(error))
             return LetterId(record.partition, record.offset)
 
-        _log.warning("%s goes to topic %s: %s", described(record), self.topic, with_frames(error))
+        _log.warning("%s is being sent to topic %s: %s", described(record), self.topic, with_frames(error))
         await create_dead_letter_topic(cluster_of(self.producer), self.topic)
         headers = self._headers(record, record.headers, error, attempts)
 
@@ -69,7 +69,7 @@ class DeadLetters:
         Its key identifies the original record by topic, partition and offset.
         """
         _log.warning(
-            "%s does not fit into topic %s, which gets only a reference to it. Check the topic's "
+            "%s does not fit in topic %s, so only a reference to it is sent. Check the topic's "
             "max.message.bytes and cleanup.policy, and the producer's max_request_size.",
             described(record),
             self.topic,

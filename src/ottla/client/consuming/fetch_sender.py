@@ -128,7 +128,9 @@ class FetchSender:
             while self._awaiting_committed:
                 await self._seek_to_committed()
             for partition in self._fetcher.reset_recreated():
-                _log.warning("The topic of %s was recreated, so auto_offset_reset applies.", partition)
+                _log.warning(
+                    "The topic for partition %s was recreated, so auto_offset_reset applies.", partition
+                )
                 self.stream.queue.set_position(partition, None)
 
             now_ms = self._now_ms()

@@ -353,7 +353,7 @@ class Membership:
                         self._stop_reading(partitions)
                 case Lost(partitions):
                     _log.warning(
-                        "Group %s has removed this consumer: lost %s",
+                        "Group %s removed this consumer: lost %s",
                         group_id,
                         _format_partitions(partitions),
                     )

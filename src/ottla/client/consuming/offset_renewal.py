@@ -49,7 +49,7 @@ class ManualCommitRenewal:
                     async with asyncio.timeout(_TIMEOUT_S), self._membership.committing:
                         await self._renew(partitions)
             except (KafkaError, TimeoutError) as error:
-                _log.info("The offsets of quiet partitions were not renewed. Trying again later: %r", error)
+                _log.info("Could not renew the offsets of idle partitions. Will retry later: %r", error)
             self._previous = self._fetch_sender.stream.queue.returned()
 
     def _quiet_partitions(self) -> list[TopicPartition]:

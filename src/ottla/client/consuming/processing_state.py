@@ -80,7 +80,10 @@ class ProcessingState:
     def active(self, concurrency: int, handler_timeout_ms: int) -> Iterator[None]:
         """Set up and tear down the state for one `process` call. Re-raises a handler's SystemExit."""
         if self.is_active:
-            raise RuntimeError("This consumer is already processing records. Use `concurrency`.")
+            raise RuntimeError(
+                "This consumer is already processing records. To process records in parallel, use "
+                "`concurrency`."
+            )
 
         self.is_active = True
         self._failure = None

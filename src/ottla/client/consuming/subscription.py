@@ -103,7 +103,7 @@ class Subscription:
             try:
                 await self._refresh()
             except CallTimedOut as error:
-                _log.warning("No broker at %s is responding. Trying again: %s", self._cluster.address, error)
+                _log.warning("No broker at %s is responding. Retrying: %s", self._cluster.address, error)
                 found_s = loop.time()
                 continue
             self._fetch_sender.wake()
@@ -112,7 +112,7 @@ class Subscription:
             if missing and loop.time() - found_s > settings.default_api_timeout_ms / 1000:
                 raise ApiError(
                     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-                    f"Topics that do not exist after {settings.default_api_timeout_ms} ms: "
+                    f"These topics still do not exist after {settings.default_api_timeout_ms} ms: "
                     f"[{', '.join(missing)}]. Create them, or correct their names.",
                 )
 

@@ -122,7 +122,7 @@ class ClientSettings:
             value = getattr(self, field.name)
             is_duration = field.name.endswith("_ms") and field.name != "max_task_idle_ms"  # Kafka allows -1
             if is_duration and isinstance(value, int | float) and value < 0:
-                raise ValueError(f"{field.name} is {value}, but must not be negative.")
+                raise ValueError(f"{field.name} must not be negative, but is {value}.")
 
         check_choice("security_protocol", self.security_protocol, get_args(SecurityProtocol))
         for part, names in _NEEDS_PROTOCOL.items():

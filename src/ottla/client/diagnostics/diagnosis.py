@@ -210,7 +210,7 @@ async def _check_address(host: str, port: int, settings: ClientSettings) -> list
         async with asyncio.timeout(_timeout_s(settings)):
             _, writer = await asyncio.open_connection(host, port)
     except TimeoutError:
-        finding = f"port {port} does not respond within {_timeout_s(settings):g} s"
+        finding = f"port {port} did not respond within {_timeout_s(settings):g} s"
         return [
             *steps,
             StepResult(

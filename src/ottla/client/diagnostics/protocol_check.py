@@ -49,7 +49,7 @@ async def find_problem(host: str, port: int, settings: ClientSettings, timeout_s
         )
     except AuthenticationFailed as error:
         advice = [advice for part, advice in _ADVICE.items() if part in str(error)]
-        return Finding(f"it refuses the connection: {error}", advice[0] if advice else "")
+        return Finding(f"it rejected the connection: {error}", advice[0] if advice else "")
     except Disconnected as error:
         if isinstance(error.__cause__, NoToken):
             return Finding(

@@ -76,9 +76,9 @@ class EnqueuedWrites:
     def check_not_fenced(self, producer: object) -> None:
         if producer is self._fenced_producer:
             raise RuntimeError(
-                "The handler call that started this code has failed or timed out, so the code can't write to "
-                "a transaction anymore. If this task serves other records too, start it outside the handler, "
-                "or with `asyncio.create_task(..., context=contextvars.Context())`."
+                "The handler call that started this code failed or timed out, so the code can no longer "
+                "write to a transaction. If this task also serves other records, start it outside the "
+                "handler, or with `asyncio.create_task(..., context=contextvars.Context())`."
             )
 
     def _count_result(self) -> None:

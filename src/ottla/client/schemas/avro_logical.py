@@ -153,5 +153,5 @@ def decimal_bytes(number: Any, type_: Type, path: str) -> bytes:
         return unscaled.to_bytes(size, signed=True)
     except (DecimalException, ValueError, OverflowError):
         raise InvalidData(
-            f"Expected a number of at most {precision} digits, {scale} after the point - at `{path}`"
+            f"Expected a number with at most {precision} digits and {scale} decimal places - at `{path}`"
         ) from None

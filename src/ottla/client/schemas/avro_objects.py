@@ -42,7 +42,7 @@ def to_datum(data: Any, schema: Any, named: Mapping[str, Any]) -> Any:
         types = {field["name"]: field["type"] for field in schema["fields"]}
         if isinstance(data, ModelOutput) and (lost := [name for name in data if name not in types]):
             field = f".{lost[0]}" if data.declares(lost[0]) else "[...]"
-            raise InvalidData(f"the Avro schema lacks a field - at `{schema['name']}{field}`")
+            raise InvalidData(f"the Avro schema is missing a field - at `{schema['name']}{field}`")
         return {name: to_datum(value, types[name], named) for name, value in values.items() if name in types}
     if kind == "array" and isinstance(data, list | tuple | set | frozenset):
         return [to_datum(item, schema["items"], named) for item in data]

@@ -119,7 +119,7 @@ class Protobuf(RegisteredSerde[M]):
         own = self._message.DESCRIPTOR
         file = own.file if schema == self.schema else _compiled(schema)
         if file is not None and self._name_at(file, read_indexes(data)[0]).rpartition(".")[2] != own.name:
-            raise InvalidData(f"it is not a `{own.name}`. For a topic with several messages, use OneOf")
+            raise InvalidData(f"it is not a `{own.name}`. For a topic with several message types, use OneOf")
 
 
 @lru_cache(_ACCEPTED_MAX)

@@ -127,8 +127,8 @@ class RegisteredSerde(ABC, Generic[T]):
             self._first_subject = self.subject(subject)
         elif id_.number != self._id and not subject.rpartition("-")[0].endswith(_STREAMS_TOPIC_SUFFIXES):
             raise RegistryError(
-                f"The schema has the id {id_.number} in {self.subject(subject)}, but its serde writes the id "
-                f"{self._id} of {self._first_subject}. Create a serde for each topic."
+                f"The schema has the id {id_.number} in {self.subject(subject)}, but its serde writes the "
+                f"id {self._id} from {self._first_subject}. Create a separate serde for each topic."
             )
 
     def _place(self) -> bytes:

@@ -42,7 +42,7 @@ _TRUST_ADVICE: Final = (
 _KEY_ADVICE: Final = (
     "If the registry requires a client certificate, check schema.registry.ssl.keystore.location."
 )
-_STORES_ADVICE: Final = "Check the registry's TLS settings, which begin with schema.registry.ssl."
+_STORES_ADVICE: Final = "Check the registry's TLS settings, which start with schema.registry.ssl."
 
 
 class SchemaResponse(Struct, rename={"kind": "schemaType", "text": "schema", "rule_set": "ruleSet"}):

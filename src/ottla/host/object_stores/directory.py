@@ -105,7 +105,7 @@ class DirectoryObjects:
             stack.callback(os.close, descriptor)
             for name in directory.relative_to(self._root).parts:
                 if stat.S_ISLNK(os.lstat(name, dir_fd=descriptor).st_mode):
-                    raise StoreUnavailable(f"{directory} leads through a symbolic link. Remove the link.")
+                    raise StoreUnavailable(f"The path {directory} contains a symbolic link. Remove the link.")
                 descriptor = os.open(name, flags | os.O_NOFOLLOW, dir_fd=descriptor)
                 stack.callback(os.close, descriptor)
             yield descriptor

@@ -28,6 +28,6 @@ def store_at(
             try:
                 from ottla.host.object_stores.s3 import S3Objects
             except ModuleNotFoundError:
-                raise StoreUnavailable(f"S3 needs the package obstore. {install_advice('s3')}") from None
+                raise StoreUnavailable(f"S3 requires the obstore package. {install_advice('s3')}") from None
             return S3Objects(url, s3_options or {})
     raise StoreUnavailable("A store URL must be a directory or s3://BUCKET/PREFIX.")

@@ -74,7 +74,9 @@ class ProbeConnections:
 
     async def _respond(self, request: Request | None) -> Response:
         if request is None:
-            return text_response(HTTPStatus.BAD_REQUEST, "This port takes short requests in plain HTTP/1.1.")
+            return text_response(
+                HTTPStatus.BAD_REQUEST, "This port only accepts short requests in plain HTTP/1.1."
+            )
         if self._is_local and request.host is not None and not is_local(request.host):
             # Guard against DNS rebinding, where a web page points its own host name at this machine.
             return text_response(HTTPStatus.FORBIDDEN, "Use localhost in the address.")
@@ -83,7 +85,7 @@ class ProbeConnections:
 
         if page := self._pages.get(request.path.removesuffix("/")):
             return await page()
-        return text_response(HTTPStatus.NOT_FOUND, "This port has /metrics, /health and /ready.")
+        return text_response(HTTPStatus.NOT_FOUND, "This port serves /metrics, /health and /ready.")
 
 
 async def _read_request(reader: asyncio.StreamReader) -> Request | None:

@@ -58,7 +58,7 @@ def parse_jaas_file(text: str) -> dict[str, list[LoginModule]]:
     sections = dict[str, list[LoginModule]]()
     for section, _ in tokens:
         if next(tokens, _END) != _OPEN:
-            raise ConfigException(f"The section {section} of the JAAS file does not begin with {{")
+            raise ConfigException(f"The section {section} of the JAAS file does not start with {{")
 
         modules = sections[section] = []
         for token in tokens:

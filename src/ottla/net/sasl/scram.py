@@ -53,11 +53,11 @@ class Scram:
         iterations = int(fields["i"])
 
         if not nonce.startswith(self._nonce) or len(nonce) == len(self._nonce):
-            raise ValueError("the node sent the nonce of another authentication")
+            raise ValueError("the node sent a nonce from a different authentication exchange")
         if not _ITERATIONS_MIN <= iterations <= _ITERATIONS_MAX:
             raise ValueError(
-                f"the node asks for {iterations} iterations, but only {_ITERATIONS_MIN} to {_ITERATIONS_MAX} "
-                "are allowed"
+                f"the node requested {iterations} iterations, but only {_ITERATIONS_MIN} to "
+                f"{_ITERATIONS_MAX} are allowed"
             )
 
         salted = self._hash.salted_password(self._password, salt, iterations)
@@ -72,6 +72,6 @@ class Scram:
 
     def _check(self, fields: dict[str, str]) -> None:
         if "e" in fields:
-            raise ValueError(f"the node refused the authentication: {fields['e']}")
+            raise ValueError(f"the node rejected the authentication: {fields['e']}")
         if not hmac.compare_digest(b64decode(fields["v"]), self._signature or b""):
             raise ValueError("the node does not know the password")

@@ -122,7 +122,7 @@ def _decrypt_jks_key(data: bytes, password: str) -> bytes:
     """Decrypt the private key in an EncryptedPrivateKeyInfo."""
     _, encryption, rest = data.partition(_JKS_ENCRYPTION)
     if not encryption:
-        raise ValueError("The private key has an unknown encryption")
+        raise ValueError("The private key uses an unknown encryption algorithm")
     rest = rest.removeprefix(_DER_NULL)  # older Java releases write NULL parameters, and newer ones omit them
 
     # Skip the octet string's type and its length, which takes 1 to 5 bytes.

@@ -84,7 +84,7 @@ def _limit_versions(context: ssl.SSLContext, settings: TlsSettings) -> None:
             context.set_ciphers(":".join(map(_openssl_name, older)))
         except ssl.SSLError:
             suites = ", ".join(older)
-            raise TlsError(f"ssl.cipher.suites has no suite that is supported here: {suites}") from None
+            raise TlsError(f"None of the suites in ssl.cipher.suites are supported here: {suites}") from None
     else:
         context.minimum_version = ssl.TLSVersion.TLSv1_3
 

@@ -49,7 +49,7 @@ class Authority(NamedTuple):
             days: How long the certificate is valid. Defaults to ten years.
         """
         if not 0 < len(name) <= _NAME_CHARACTERS_MAX:
-            raise ValueError(f"The name '{name}' must have 1 to {_NAME_CHARACTERS_MAX} characters.")
+            raise ValueError(f"The name '{name}' must be 1 to {_NAME_CHARACTERS_MAX} characters long.")
 
         try:
             signing_key = load_pem_private_key(self.key, None)
@@ -123,7 +123,7 @@ def _host(host: str) -> x509.GeneralName:
     except ValueError:
         if _HOST_NAME.fullmatch(host) is None:
             raise ValueError(
-                f"'{host}' is not a host name or an IP address. Give it without a port."
+                f"'{host}' is not a host name or an IP address. Specify it without a port."
             ) from None
         return x509.DNSName(host)
 

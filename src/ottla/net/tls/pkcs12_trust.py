@@ -26,7 +26,7 @@ _DIGESTS = {
 }
 _SEQUENCE_TAG = 0x30
 _UNKNOWN_ENCRYPTION = (
-    "It has a private key and an encryption other than AES, so its trusted certificates can't be "
+    "It contains a private key and uses encryption other than AES, so its trusted certificates can't be "
     "distinguished from the others. Copy it with `keytool -importkeystore`, or use a separate trust store"
 )
 

@@ -30,8 +30,8 @@ from ottla.protocol.errors import ApiError, ErrorCode
 
 _OPERATIONS: Final = {name.replace("_", ""): code for code, name in OPERATION_NAMES.items() if code != ANY}
 _MAY_BE_OWN: Final = (
-    "The brokers may know you under this name, and deleting its ACLs would then lock you out. "
-    "Declare its rules to keep them, or declare it with `[]` to delete them."
+    "This may be your own principal, in which case deleting its ACLs would lock you out. Declare its rules "
+    "to keep them, or declare it with `[]` to delete them."
 )
 
 
@@ -133,7 +133,9 @@ def check_acl(acl: Acl) -> None:
     """Reject an ACL that could never match."""
     kind = ResourceType(acl.resource_type)
     if acl.operation not in (supported := {ALL_OPERATIONS, *SUPPORTED_OPERATIONS[kind]}):
-        raise ApplyRefused(f"A {kind.name.lower()} has only the operations {_operation_names(supported)}.")
+        raise ApplyRefused(
+            f"A {kind.name.lower()} only supports the operations {_operation_names(supported)}."
+        )
     if acl.host != WILDCARD:
         ip_network(acl.host)
 

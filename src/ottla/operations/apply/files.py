@@ -109,7 +109,9 @@ def _secret(tag: str, name: str, directory: Path) -> str:
     if tag == "!file":
         return read_text(directory / name).rstrip("\n")
     if tag != "!env":
-        raise ApplyRefused("The only tags are !env and !file. Put quotes around text that begins with !.")
+        raise ApplyRefused(
+            "Only the !env and !file tags are supported. Put quotes around text that starts with !."
+        )
     if not os.environ.get(name):
         raise ApplyRefused(f"The variable {name} is not set.")
     return os.environ[name]

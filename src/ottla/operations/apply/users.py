@@ -51,7 +51,10 @@ async def plan_users(cluster: Cluster, wanted: Mapping[str, UserDeclaration]) ->
                 "create", f"user {name}", write, details=[f"+ {mechanism}"], refusal=forbidden
             )
         elif password and not await _can_log_in(cluster, name, password, mechanism):
-            detail = f"? The password is set, because a login with it and {mechanism} was not possible."
+            detail = (
+                "? The password will be set, because it could not be verified by logging in with "
+                f"{mechanism}."
+            )
             yield PlannedChange("change", f"user {name}", write, details=[detail], refusal=forbidden)
 
     used_by_brokers = await broker_mechanisms(cluster)

@@ -70,7 +70,7 @@ class Batch:
         self._deviations = self._deviations + 1 if deviating else 0
         if self._deviations >= _DEVIATIONS_MAX:
             self.unfinished = [move for move in self.unfinished if move.name not in deviating]
-            raise PlanningError(f"Another command has cancelled or changed the move of {deviating[0]}.")
+            raise PlanningError(f"Another command cancelled or changed the move of {deviating[0]}.")
 
     async def measure(self) -> CopyProgress:
         """Measure progress by comparing the new replicas' sizes with the planned sizes."""

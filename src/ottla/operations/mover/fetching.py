@@ -69,7 +69,9 @@ async def fetch_layout(cluster: Cluster) -> Layout:
     await require_visible_topics(cluster, {name.topic for name in sizes} - topics)
     min_isr = await fetch_min_isr(cluster, sorted(topics))
     if unreadable := topics - min_isr.keys():
-        raise PlanningError(f"This needs DescribeConfigs on all topics, including {min(unreadable)}.")
+        raise PlanningError(
+            f"This operation requires DescribeConfigs on all topics, including {min(unreadable)}."
+        )
 
     used = {
         broker for found in assignments.values() for broker in (*found.replicas, *(found.moving_to or ()))

@@ -106,7 +106,7 @@ class Mover:
 
         for batch in batches(moves, self._bytes_per_s * _BATCH_S):
             if not await self._retry(partial(self._throttle.apply, batch, self._bytes_per_s)):
-                self._on_notice("The cluster has a default replication throttle. Its rate applies.")
+                self._on_notice("The cluster has a default replication throttle, so that rate will be used.")
             self._batch = Batch(self._cluster, batch)
             await self._retry(self._batch.start)
 

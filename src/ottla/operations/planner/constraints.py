@@ -9,8 +9,8 @@ def resize(placement: Placement, name: TopicPartition, factor: int) -> None:
     """Add or remove replicas until the partition has `factor` of them. Raises PlanningError."""
     if factor > len(placement.racks):
         raise PlanningError(
-            f"Topic {name.topic} needs {factor} brokers for its replicas, and the cluster would have "
-            f"{len(placement.racks)}. Add a broker, or give the topic a lower replication factor."
+            f"Topic {name.topic} needs {factor} brokers for its replicas, but the cluster would have only "
+            f"{len(placement.racks)}. Add a broker, or lower the topic's replication factor."
         )
 
     while len(placement.replicas[name]) > factor:
@@ -19,9 +19,10 @@ def resize(placement: Placement, name: TopicPartition, factor: int) -> None:
         destination = _best_destination(placement, name)
         if not placement.has_room(name, destination):
             raise PlanningError(
-                f"{name} has {placement.partitions[name].size:,} bytes, and broker {destination} has no "
-                "room for it, nor does any other broker in a suitable rack. A plan fills at most "
-                f"{FREE_SPACE_SHARE_MAX:.0%} of the free space. Add space or a broker, or delete records."
+                f"{name} holds {placement.partitions[name].size:,} bytes, and broker {destination} has no "
+                "room for it, nor does any other broker in a suitable rack. A plan uses at most "
+                f"{FREE_SPACE_SHARE_MAX:.0%} of the free space. Add disk space or a broker, or delete "
+                "records."
             )
         placement.add(name, destination)
 

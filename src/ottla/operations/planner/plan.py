@@ -78,7 +78,7 @@ def _staying_brokers(layout: Layout, goal: Goal) -> dict[int, Broker]:
     }
     if down := used - brokers.keys() - goal.leaving:
         raise BrokerDown(
-            f"Broker {min(down)} has replicas, and is down or can't be reached. Start it. If it will never "
+            f"Broker {min(down)} hosts replicas, but is down or unreachable. Start it. If it will never "
             f"return, decommission {','.join(map(str, sorted(down | goal.leaving)))}."
         )
     if not brokers:

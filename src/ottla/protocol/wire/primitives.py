@@ -196,7 +196,7 @@ class Reader:
     def string(self) -> str:
         text = self.nullable_string()
         if text is None:
-            raise ProtocolError("a string that may not be null is null")
+            raise ProtocolError("a non-nullable string is null")
         return text
 
     def nullable_string(self) -> str | None:
@@ -206,7 +206,7 @@ class Reader:
     def compact_string(self) -> str:
         text = self.compact_nullable_string()
         if text is None:
-            raise ProtocolError("a string that may not be null is null")
+            raise ProtocolError("a non-nullable string is null")
         return text
 
     def compact_nullable_string(self) -> str | None:
@@ -339,13 +339,13 @@ class Reader:
 
     def _sized(self, size: int) -> memoryview:
         if size < 0:
-            raise ProtocolError("bytes that may not be null are null")
+            raise ProtocolError("a non-nullable bytes field is null")
         return self.take(size)
 
     def _elements(self, count: int, element_min: int) -> int:
         if count <= 0:
             if count:
-                raise ProtocolError("an array that may not be null is null")
+                raise ProtocolError("a non-nullable array is null")
             return 0
         if count * element_min > len(self.frame) - self.at:
             raise self._short(count * element_min)

@@ -33,7 +33,9 @@ def _constant(value: object) -> Handler:
 
 
 async def _refuse_association(_: Call) -> object:
-    raise Refusal(Code.NOT_PERMITTED, "This registry has no associations. Use a strategy for subject names.")
+    raise Refusal(
+        Code.NOT_PERMITTED, "This registry doesn't support associations. Use a subject name strategy instead."
+    )
 
 
 _UNCHANGING: Final[dict[str, Handler]] = {
@@ -136,7 +138,10 @@ async def _result(handler: Handler, call: Call, is_unchanging: bool) -> object:
         if is_current or refusal.code.status != HTTPStatus.NOT_FOUND:
             raise
         # Don't return "not found", which a consumer would treat as final, and skip its record.
-        text = f"Kafka can't be reached, so this instance may lack the newest changes. It has: {refusal}"
+        text = (
+            "Kafka can't be reached, so this instance may be missing the latest changes. Its local result "
+            f"is: {refusal}"
+        )
         raise Refusal(Code.STORE_ERROR, text) from None
 
 

@@ -74,5 +74,7 @@ async def _versions(call: Call) -> list[Version]:
             if refusal.status != HTTPStatus.FORBIDDEN:
                 raise
             # The usual message would reveal the topic's name.
-            raise HttpError(refusal.status, "Reading this schema needs Describe on its topic.") from None
+            raise HttpError(
+                refusal.status, "Reading this schema requires the Describe permission on its topic."
+            ) from None
     return visible or versions[:1]

@@ -23,29 +23,29 @@ _PROMOTIONS: Final = {
 _NEW_FIELD: Final = "Keep the type, and add a new field with a default."
 _NO_DEFAULT: Final = Rule(
     "READER_FIELD_MISSING_DEFAULT_VALUE",
-    "{writer} lacks this field, and {reader} has no valid default for it.",
-    'Give it a default, such as "type": ["null", …], "default": null. After a renaming, add the old name '
+    "{writer} doesn't have this field, and {reader} has no valid default for it.",
+    'Give it a default, such as "type": ["null", …], "default": null. If you renamed it, add the old name '
     'to its "aliases".',
-    "Keep the field. To remove it, first give it a default in a version of its own.",
+    "Keep the field. To remove it, first give it a default in a separate version.",
 )
 _TYPE: Final = Rule(
     "TYPE_MISMATCH", "{writer} writes {theirs}, which {reader} can't read as {ours}.", _NEW_FIELD, _NEW_FIELD
 )
 _MEANING: Final = Rule(
     "LOGICAL_TYPE_MISMATCH",
-    "{writer} writes {theirs}, and {reader} would read other values from it as {ours}.",
+    "{writer} writes {theirs}, and {reader} would get different values by reading it as {ours}.",
     _NEW_FIELD,
     _NEW_FIELD,
 )
 _BRANCH: Final = Rule(
     "MISSING_UNION_BRANCH",
-    "{writer} can write {theirs}, and {reader} reads only {ours}.",
+    "{writer} can write {theirs}, but {reader} reads only {ours}.",
     "Keep the branch.",
     "Add a new field with a default instead.",
 )
 _NAME: Final = Rule(
     "NAME_MISMATCH",
-    "{writer} calls this type {theirs}, and {reader} calls it {ours}.",
+    "{writer} calls this type {theirs}, but {reader} calls it {ours}.",
     'Keep the name, or add "aliases": [NAME] with the old full name.',
     "Keep the name.",
 )
@@ -53,11 +53,11 @@ _SYMBOLS: Final = Rule(
     "MISSING_ENUM_SYMBOLS",
     "{writer} can write {symbols}, which {reader} does not know.",
     'Keep the symbols, or give the enum a "default".',
-    'First give the enum a "default" in a version of its own.',
+    'First give the enum a "default" in a separate version.',
 )
 _SIZE: Final = Rule(
     "FIXED_SIZE_MISMATCH",
-    "{writer} writes {theirs} bytes, and {reader} reads {ours}.",
+    "{writer} writes {theirs} bytes, but {reader} reads {ours}.",
     _NEW_FIELD,
     _NEW_FIELD,
 )

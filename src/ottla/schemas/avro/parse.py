@@ -80,9 +80,12 @@ class _Parser:
 
         kind = "record" if schema["type"] == "error" else schema["type"]
         defined = Type(kind, _without(schema, "type", "name", "namespace", "fields"), name)
-        _check_names("The names of types", [defined.simple_name])
+        _check_names("Type names", [defined.simple_name])
         if name in self.defined or name in PRIMITIVES:
-            raise InvalidSchema(f"the type {shown(name)} is defined twice. The second time, write its name.")
+            raise InvalidSchema(
+                f"the type {shown(name)} is defined twice. Define it once, and refer to it by name after "
+                "that."
+            )
 
         self.defined.add(name)
         self._named[name] = defined
@@ -119,7 +122,8 @@ def _check_names(owner: str, names: list[Any]) -> None:
     for name in names:
         if not isinstance(name, str) or not _NAME.fullmatch(name):
             raise InvalidSchema(
-                f"{shown(name)} is not a name. {owner} have letters, digits and _, and no digit first."
+                f"{shown(name)} is not a valid name. {owner} may contain only letters, digits and _, and "
+                "can't start with a digit."
             )
     if twice := _repeated(names):
         raise InvalidSchema(f"{shown(twice)} appears twice. {owner} must differ.")

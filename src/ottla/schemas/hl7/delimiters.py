@@ -50,7 +50,7 @@ class Delimiters:
 
         escaped = text.translate(self._escapes)
         if not self.escape_character and escaped != text:
-            raise Hl7Error("A value contains a delimiter, and MSH-2 has no escape character.")
+            raise Hl7Error("A value contains a delimiter, but MSH-2 doesn't define an escape character.")
         return escaped
 
     def resolve_bytes(self, text: str, encoding: str) -> str:

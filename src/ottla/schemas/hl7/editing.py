@@ -16,7 +16,7 @@ def check_editable(path: str) -> None:
     if place.is_delimiter:
         raise ValueError("MSH-1 and MSH-2 are the delimiters, and can't be set")
     if max(place.field, place.repetition, place.component, place.subcomponent) > _NUMBER_MAX:
-        raise ValueError(f"The numbers of a path must not exceed {_NUMBER_MAX}")
+        raise ValueError(f"The numbers in a path must not exceed {_NUMBER_MAX}")
 
 
 def with_value(message: Message, path: str, value: str) -> Message:
@@ -85,7 +85,7 @@ def _with_part(text: str, levels: list[tuple[str, int]], value: str) -> str:
         return value
     delimiter, number = levels[0]
     if not delimiter:
-        raise Hl7Error("The path names a subcomponent, and MSH-2 has no delimiter for it.")
+        raise Hl7Error("The path refers to a subcomponent, but MSH-2 doesn't define a delimiter for it.")
 
     parts = text.split(delimiter)
     parts += [""] * (number - len(parts))

@@ -206,7 +206,7 @@ class _Form:
         if value is None or type(value) in (str, int):
             return "" if value is None else self._delimiters.escape(str(value))
         if self._levels[level] == "\r":
-            raise Hl7Error("A value has subcomponents, and MSH-2 has no delimiter for them.")
+            raise Hl7Error("A value has subcomponents, but MSH-2 doesn't define a delimiter for them.")
 
         known = names or NO_NAMES
         parts = {
@@ -218,14 +218,14 @@ class _Form:
         last = max(parts, default=0)
         self._gaps += last - len(parts)
         if self._gaps > _GAPS_MAX:
-            raise Hl7Error("The numbers of the fields are too large.")
+            raise Hl7Error("The field numbers are too large.")
         return [parts.get(number, "") for number in range(1, last + 1)]
 
 
 def _digits(number: Decimal) -> str:
     """Format a number without an exponent, as HL7's type NM requires."""
     if not number.is_finite() or abs(number.adjusted()) > _EXPONENT_MAX:
-        raise Hl7Error("A number can't be written in digits.")
+        raise Hl7Error("A number can't be written in plain decimal notation.")
     return f"{number:f}"
 
 

@@ -99,7 +99,7 @@ class Message:
             overrides: Use `default_encoding` regardless of MSH-18, and correct MSH-18 to match.
         """
         if (header := _HEADER.match(data)) is None:
-            raise Hl7Error("The message does not begin with the segment MSH.", SEGMENT_SEQUENCE_ERROR)
+            raise Hl7Error("The message does not start with an MSH segment.", SEGMENT_SEQUENCE_ERROR)
 
         declared = "utf-8" if header[1] else declared_encoding(header[3].decode("latin-1"))
         default = codecs.lookup(default_encoding).name
@@ -188,7 +188,9 @@ def _split(text: str) -> list[Segment]:
 
     segments = [Segment("".join(line[:-1]).split(separator), line[-1]) for line in lines]
     if any(segment.fields[0] == "MSH" for segment in segments[1:]):
-        raise Hl7Error("There are several messages. Send each by itself.", SEGMENT_SEQUENCE_ERROR)
+        raise Hl7Error(
+            "The data contains several messages. Send each one separately.", SEGMENT_SEQUENCE_ERROR
+        )
     segments[0].fields.insert(1, separator)
     return segments
 
@@ -214,4 +216,6 @@ def _encode(text: str, encoding: str) -> bytes:
     try:
         return text.encode(encoding)
     except UnicodeError:
-        raise Hl7Error(f"The message has a character that {encoding} lacks. Change MSH-18.") from None
+        raise Hl7Error(
+            f"The message contains a character that can't be encoded in {encoding}. Change MSH-18."
+        ) from None

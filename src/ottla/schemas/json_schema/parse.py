@@ -86,7 +86,9 @@ class _Parser:
         try:
             TopologicalSorter(graph).prepare()
         except CycleError:
-            raise InvalidSchema("a $ref leads to itself, without a property or an item in between.") from None
+            raise InvalidSchema(
+                "a $ref refers to itself, without a property or an item in between."
+            ) from None
         return root
 
     def _index(self, schema: Any, scope: _Scope, *, has_keywords: bool = True) -> None:
@@ -163,8 +165,8 @@ class _Parser:
         if known := _METASCHEMA.fullmatch(ref):
             return Node(metaschema=known[1])
         raise InvalidSchema(
-            f"the $ref {shown(ref)} is not among its references, and the registry fetches nothing. "
-            "Register that schema, and add a reference with this name."
+            f"the $ref {shown(ref)} is not among its references, and the registry doesn't fetch remote "
+            "schemas. Register that schema, and add a reference with this name."
         )
 
 

@@ -18,33 +18,33 @@ VALUE: Final = Rule(
 )
 LIMIT: Final = Rule(
     "LIMIT_NARROWED",
-    "{reader} demands {limit}, and {writer} does not.",
+    "{reader} requires {limit}, but {writer} does not.",
     "Keep the old limit, and check new data in the producer.",
     "Keep the old limit.",
 )
 REQUIRED: Final = Rule(
     "REQUIRED_ATTRIBUTE_ADDED",
-    "{reader} requires this property, and {writer} can leave it out.",
+    "{reader} requires this property, but {writer} can omit it.",
     "Make it optional. In a Python type, give the field a default.",
     "Keep it required.",
 )
 OPEN_WRITER: Final = Rule(
     "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
-    "only {reader} declares this property. {writer} allows any other property, so its data can have this one "
-    "with another type.",
+    "only {reader} declares this property. {writer} allows additional properties, so its data may contain "
+    "this one with a different type.",
     f"If producers write only declared properties, {_LENIENT}. New subjects can start with "
     '"additionalProperties": false.',
     f"Keep the property, or {_LENIENT}.",
 )
 CLOSED_READER: Final = Rule(
     "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
-    "{writer} can write this property, and {reader} allows only those that it declares.",
+    "{writer} can write this property, but {reader} allows only the properties that it declares.",
     "Keep it as an optional property.",
     f'First register a version without "additionalProperties": false, and {_LENIENT}.',
 )
 CLOSED: Final = Rule(
     "ADDITIONAL_PROPERTIES_REMOVED",
-    "{writer} allows other properties than the declared ones, and {reader} restricts them.",
+    "{writer} allows additional properties, but {reader} restricts them.",
     f"Keep allowing them, or {_LENIENT}.",
     f"Keep restricting them, or {_LENIENT}.",
 )
@@ -56,7 +56,7 @@ AMBIGUOUS: Final = Rule(
 )
 CHANGED: Final = Rule(
     "KEYWORD_CHANGED",
-    "the keyword {keyword} of {reader} may reject data that {writer} allows.",
+    "the keyword {keyword} in {reader} may reject data that {writer} allows.",
     "Keep it unchanged, relax it, or remove it.",
     "Keep it unchanged.",
 )

@@ -27,7 +27,7 @@ _TYPE: Final = Rule(
 )
 _REPEATED: Final = Rule(
     "FIELD_LABEL_CHANGED",
-    "{writer} can repeat it, and {reader} reads only one value.",
+    "{writer} can repeat it, but {reader} reads only one value.",
     _NEW_FIELD,
     _NEW_FIELD,
 )
@@ -45,26 +45,26 @@ _ENUM_NUMBER: Final = Rule(
 )
 _REQUIRED: Final = Rule(
     "REQUIRED_FIELD_ADDED",
-    "{reader} requires this field, and {writer} can leave it out.",
+    "{reader} requires this field, but {writer} can omit it.",
     "Make it optional.",
     "Keep it required.",
 )
 _ONEOF: Final = Rule(
     "MULTIPLE_FIELDS_MOVED_TO_ONEOF",
-    "{writer} can set {fields} together, and {reader} keeps only one of them.",
+    "{writer} can set {fields} together, but {reader} keeps only one of them.",
     "Move at most one existing field into a new oneof.",
     "Keep these fields in their oneof.",
 )
 _MEMBER: Final = Rule(
     "ONEOF_FIELD_REMOVED",
-    "{reader} lacks this field of a oneof, and would see the oneof as unset.",
+    "{reader} is missing this oneof field, and would see the oneof as unset.",
     "Keep the field, and mark it as deprecated.",
     "Add the field outside of the oneof.",
 )
 _MESSAGE: Final = Rule(
     "MESSAGE_REMOVED",
-    "{writer} has this message, and {reader} does not.",
-    "Keep the message with its name.",
+    "{writer} defines this message, but {reader} does not.",
+    "Keep the message, and don't rename it.",
     "Define it in another file, and import that with a reference.",
 )
 _PACKAGE: Final = Rule(

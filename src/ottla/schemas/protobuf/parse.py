@@ -34,7 +34,7 @@ def parse(text: str, dependencies: Dependencies) -> Parsed:
     file = files[-1]
     descriptor = _pool_of(files).FindFileByName(FILE_NAME)
     if not (file.message_type or file.enum_type or file.extension or file.service or file.dependency):
-        raise InvalidSchema("it defines no message.")
+        raise InvalidSchema("it doesn't define any messages.")
     name = ".".join(filter(None, (file.package, file.message_type[0].name))) if file.message_type else None
 
     identity = _base64(canonical(file, normalizes=False))

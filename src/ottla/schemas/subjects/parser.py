@@ -101,5 +101,5 @@ def _why_missing(subject: str, number: int, found: Version | None, schema: Schem
             f"it refers to version {number} of {shown(subject)}, which does not exist. Register that first."
         )
     if found.kind != schema.kind:
-        return f"it is {schema.kind}, and refers to {shown(subject)}, which is {found.kind}."
+        return f"it is {schema.kind}, but refers to {shown(subject)}, which is {found.kind}."
     return f"it has more than {_DEPENDENCIES_MAX} references."

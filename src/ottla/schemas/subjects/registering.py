@@ -101,7 +101,7 @@ class Registrar:
             raise Refusal(Code.NOT_PERMITTED, f"Overwrite new schema with id {id_} is not permitted.")
         if (taken := state.version(subject, number)) is not None and taken.id != id_:
             raise Refusal(
-                Code.NOT_PERMITTED, f"Version {number} of {subject} exists, with the id {taken.id}."
+                Code.NOT_PERMITTED, f"Version {number} of {subject} already exists, with the id {taken.id}."
             )
 
         guid = namesakes[0].guid if namesakes else guid or self._ids_for(schema)[1]

@@ -93,13 +93,15 @@ class State:
         try:
             key = json.decode(record.key, type=_Key)
             if (key.subject or "").startswith(":."):
-                raise UnknownRecord("It belongs to a context, whose ids could be those of other schemas.")
+                raise UnknownRecord(
+                    "It belongs to a context, whose ids could collide with those of other schemas."
+                )
             if key.keytype == "SCHEMA":
                 self._apply_version(key, record.value)
             elif key.keytype != "NOOP" or key.subject == LAST_ID_SUBJECT:
                 self._apply_other(key, record.value and json.decode(record.value, type=dict))
         except (MsgspecError, RecursionError, UnicodeError):
-            raise UnknownRecord("It does not have the format of a schema registry.") from None
+            raise UnknownRecord("It is not in the schema registry format.") from None
 
         others = tuple(spelling for spelling in self._spellings.get(key, ()) if spelling != record.key)
         spellings = others if record.value is None else (*others, record.key)
@@ -113,7 +115,7 @@ class State:
             self.last_id = max(self.last_id, json.decode(value, type=_WithId, strict=False).id)
         new = None if value is None else json.decode(value, type=Version, strict=False)
         if new is not None and (new.subject, new.version) != (key.subject, key.version):
-            raise UnknownRecord("Its key and its value name different versions.")
+            raise UnknownRecord("Its key and value refer to different versions.")
         if new is not None and not new.guid:
             new = structs.replace(new, guid=new.guid_for(new.text))
         self._replace(self.version(key.subject or "", key.version), new)
@@ -138,7 +140,7 @@ class State:
             case "CLEAR_SUBJECT", dict():
                 self._delete((version for version in versions if version.is_deleted), is_permanent=True)
             case _, dict():
-                raise UnknownRecord("The registry does not know its type or its value.")
+                raise UnknownRecord("The registry does not recognize its type or value.")
 
     def _delete(self, versions: Iterable[Version], *, is_permanent: bool = False) -> None:
         for version in versions:

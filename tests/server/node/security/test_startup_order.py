@@ -70,7 +70,7 @@ KEYTAB = (
         ),
         pytest.param(
             {MECHANISMS: "GSSAPI", "gssapi.sasl.jaas.config": KEYTAB},
-            "missing.keytab|needs the Python package gssapi",
+            "missing.keytab|requires the gssapi Python package",
             id="keytab or Kerberos library",
         ),
     ],

@@ -84,7 +84,7 @@ def test_a_killed_command_continues_at_a_new_rate(
 def test_a_cancellation_from_another_terminal_ends_the_command(cluster: OurCluster) -> None:
     with slow_decommission(cluster) as process:
         assert run(["decommission", "1", cluster.bootstrap, "--cancel", "--yes"]) == 0
-        assert "Another command has cancelled" in process.communicate(timeout=60)[1]
+        assert "Another command cancelled" in process.communicate(timeout=60)[1]
     assert (Replicated(cluster.bootstrap).replicas, is_throttled(cluster)) == ([1], False)
 
 

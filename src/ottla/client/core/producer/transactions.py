@@ -83,7 +83,7 @@ class TransactionState(Enum):
     ABORTABLE = "the transaction could not be committed, and must be aborted"
     ABORTING = "the transaction is being aborted"
     ABORTED = "the last transaction was aborted"
-    FAILED = "the producer has failed, and must be closed"
+    FAILED = "the producer failed and must be closed"
 
 
 _State = TransactionState
